@@ -119,7 +119,8 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     forensics: Forensics | None = None
     """Hooks that identify the validators that caused a fork; None disables forensics."""
     specified: bool = False
-    """Whether ``chainsim/specification`` models this protocol, so sweeps check conformance."""
+    """Whether the protocol has PBFT's messages and rules, so that checks can judge each step, and
+    sweeps compare it with ``chainsim/specification``. A subclass doesn't inherit it."""
     qbft_rules: bool = False
     """Whether the protocol has QBFT's messages and rules, so that checks can judge each step."""
     buffered: int = 0

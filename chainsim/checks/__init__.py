@@ -5,7 +5,7 @@ To add a check, add a module here and a row to ``RANKS``.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from chainsim.checks.base import Check, CheckResult, Finding, Kind, NotApplicable
@@ -167,14 +167,12 @@ class CheckSuite:
         ]
         self._behind: Final = LeftBehind(context.honest, context.parameters, forgetful)
 
-    def _create(self, factory: Callable[..., Check], context: CheckContext) -> Check:
-        if isinstance(factory, type) and issubclass(factory, Check):
-            if factory.needs and context.protocol.opaque:
-                return NotApplicable(context, factory)
-            if factory is Liveness and context.protocol.opaque:
-                factory = OpaqueLiveness
-        shares = isinstance(factory, type) and issubclass(factory, ClusterCheck)
-        return factory(context, self.cluster) if shares else factory(context)
+    def _create(self, check: type[Check], context: CheckContext) -> Check:
+        if context.protocol.opaque:
+            if check.needs:
+                return NotApplicable(context, check)
+            check = OpaqueLiveness if check is Liveness else check
+        return check(context, self.cluster) if issubclass(check, ClusterCheck) else check(context)
 
     def listen(self, recorder: Recorder) -> None:
         """Subscribe the checks to the trace; coverage checks only if it isn't sealed yet."""

@@ -9,6 +9,7 @@ from typing import Any, Final
 from consensus.common.back_off import IDLE_INTERVALS
 from consensus.common.catch_up import STATUS
 from consensus.common.checkpoints import Checkpoints
+from consensus.common.containers import Bound, LedgerFacts, bounds
 from consensus.common.core import Core
 from consensus.common.execution import Execution
 from consensus.common.membership import Membership
@@ -94,6 +95,10 @@ class Replica(ABC):
     @abstractmethod
     def waits_for(self) -> str:
         """Describe what this replica needs to make progress, for stall reports."""
+
+    def containers(self, ledger: LedgerFacts) -> Iterable[Bound]:
+        """The bound of each pool, cache and index of the replica (rule 32)."""
+        return bounds(self.core)
 
     def inside(self, most: int) -> Iterable[tuple[str, str]]:
         """Describe the internal state in about ``most`` (label, text) rows; none by default."""

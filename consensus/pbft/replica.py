@@ -10,6 +10,7 @@ from typing import ClassVar, Final
 
 from consensus.common import replica
 from consensus.common.catch_up import STATUS
+from consensus.common.containers import Bound, LedgerFacts
 from consensus.common.replica import check_parameters
 from consensus.common.requests import Requests
 from consensus.common.state_transfer import TRANSFER
@@ -26,7 +27,7 @@ from consensus.messages import (
     PrePrepare,
     ViewChange,
 )
-from consensus.pbft import invariants
+from consensus.pbft import containers, invariants
 from consensus.pbft.catch_up import CatchUp
 from consensus.pbft.core import Core
 from consensus.pbft.current_view import CurrentView
@@ -103,6 +104,9 @@ class Replica(replica.Replica):
     def violations(self, timers: Collection[TimerKey]) -> Iterable[str]:
         """Describe each broken invariant, given the keys of the running timers."""
         return () if self.core.halted else invariants.violations(self.core, timers)
+
+    def containers(self, ledger: LedgerFacts) -> Iterable[Bound]:
+        return *super().containers(ledger), *containers.bounds(self.core, ledger)
 
     def on_executed(self, event: Executed) -> None:
         self.core.normal.on_executed(event)

@@ -6,13 +6,14 @@ from collections.abc import Collection, Iterable
 from typing import ClassVar
 
 from consensus.common import replica
+from consensus.common.containers import Bound, LedgerFacts
 from consensus.declaration import Declaration
 from consensus.effects import TimerKey
 from consensus.events import Boot, Executed
 from consensus.messages import Checkpoint
 from consensus.promises import Promises
 from consensus.protocol import Environment
-from consensus.qbft import invariants
+from consensus.qbft import containers, invariants
 from consensus.qbft.agreement import HELD, Agreement
 from consensus.qbft.catch_up import CatchUp
 from consensus.qbft.core import Core
@@ -74,6 +75,9 @@ class Replica(replica.Replica):
         """Describe each broken invariant, given the keys of the running timers."""
         return () if self.core.halted else invariants.violations(self.core, timers)
 
+    def containers(self, ledger: LedgerFacts) -> Iterable[Bound]:
+        return *super().containers(ledger), *containers.bounds(self.core)
+
     def on_executed(self, event: Executed) -> None:
         self.core.agreement.on_executed(event)
 
@@ -87,6 +91,8 @@ class Replica(replica.Replica):
 
 class LapsingReplica(Replica):
     """The replica of 0.4.0 and earlier, for replays: a new round doesn't restart forwarding."""
+
+    containers = Replica.containers
 
     def __init__(self, environment: Environment) -> None:
         super().__init__(environment)

@@ -42,7 +42,7 @@ class Bounds:
         self._context: Final = context
         self._parameters: Final = context.parameters
         timeouts = self._parameters.request_timeout_us, self._parameters.view_change_timeout_us
-        self._min_timeout_us: Final = min(timeouts)
+        self.min_timeout_us: Final = min(timeouts)
         self.timeout_us: Final = max(timeouts)
         """The longer of the two configured time-outs."""
         self.repair_us: Final = (
@@ -100,7 +100,7 @@ class Bounds:
 
     def record_lag_us(self, node: NodeId, since_us: int) -> int:
         """The longest time from a step of the node to its trace record."""
-        return self.processing_us(node, since_us) + 4 * self._min_timeout_us // DELAY_RESOLUTION
+        return self.processing_us(node, since_us) + 4 * self.min_timeout_us // DELAY_RESOLUTION
 
     def conditions(
         self, nodes: Iterable[NodeId], since_us: int, by_us: int = FOREVER_US
@@ -153,13 +153,6 @@ class Bounds:
             needed_us += 2 * parameters.status_interval_us
         return needed_us
 
-    def grown_timeout_us(self, needed_us: int) -> int:
-        """The longer of the request and view-change time-outs, once the shorter has grown to
-        ``needed_us``. Under PBFT both double together (rule 20)."""
-        if self._context.protocol.rounds:
-            return needed_us
-        return needed_us * self.timeout_us // self._min_timeout_us
-
     def is_timely(self, nodes: Iterable[NodeId], since_us: int, blocks: int = 1) -> bool:
         """Whether, since ``since_us``, ``nodes`` had no message loss and delays short enough for an
         honest leader to serve a request within the configured time-outs."""
@@ -167,7 +160,7 @@ class Bounds:
         conditions = self.conditions(nodes, since_us)
         needed_us = self.needed_timeout_us(conditions, blocks)
         needed_us += self.request_queue_us(nodes, since_us)
-        return conditions.delivery_ppm == PPM and needed_us <= self._min_timeout_us
+        return conditions.delivery_ppm == PPM and needed_us <= self.min_timeout_us
 
     def progress_us(self, conditions: Conditions, timeout_us: int, failed_leaders: int) -> int:
         """The time within which a live quorum must make progress, for time-out T, r failed leaders

@@ -77,6 +77,9 @@ UNKNOWN: Final = Cause(
 class Causes:
     """The rules that explain a wait."""
 
+    GROWTH_SETTING = ""
+    """The setting that caps a doubling time-out, if the protocol has one."""
+
     def __init__(self, cluster: ClusterState) -> None:
         self._cluster: Final = cluster
         self._context: Final = cluster.context
@@ -180,17 +183,23 @@ class Causes:
 
     def _grown_timer(self, wait: Wait) -> Cause | None:
         """A time-out that earlier failures had doubled, and that accounts for much of the wait."""
-        grown_us = self._cluster.timeout_us(self._connectivity.best_effort(), wait.since_us)
-        if not self._context.protocol.rounds:  # the rules allow more doublings than they demand
-            actual = (it.request_timeout_us for it in wait.statuses.values())
-            grown_us = min(grown_us, max(actual, default=0))
+        grown_us = self._grown_us(wait)
         if grown_us <= max(self._cluster.bounds.timeout_us, (wait.now_us - wait.since_us) // 3):
             return None
         if overload := self._overload(wait):  # the views failed for this reason
             return overload._replace(clause=f"{overload.clause}, so that time-outs expired")
         clause = f"the time-out had doubled with each failed view, up to {long_duration(grown_us)}"
-        setting = ROUND_CAP if self._context.protocol.qbft_rules else self._timeout.setting
+        setting = self.GROWTH_SETTING or self._timeout.setting
         return Cause("grown-timer", f"{clause}, and validators waited for it to expire", setting)
+
+    def _grown_us(self, wait: Wait) -> int:
+        """The longest time-out of the validators. The rules allow more doublings than they demand,
+        so the validators' own values count too."""
+        actual_us = max((it.request_timeout_us for it in wait.statuses.values()), default=0)
+        return min(self._allowed_us(wait), actual_us)
+
+    def _allowed_us(self, wait: Wait) -> int:
+        return self._cluster.timeout_us(self._connectivity.best_effort(), wait.since_us)
 
     def _short_timeout(self, wait: Wait) -> Cause | None:
         cluster, timeout = self._cluster, self._timeout
@@ -306,3 +315,16 @@ class Causes:
 def was(nodes: Iterable[NodeId]) -> str:
     """The verb for a list of nodes."""
     return "was" if len(list(nodes)) == 1 else "were"
+
+
+class RoundCauses(Causes):
+    """The causes under a protocol whose time-out follows from the number of the round."""
+
+    def _grown_us(self, wait: Wait) -> int:
+        return self._allowed_us(wait)
+
+
+class QbftCauses(RoundCauses):
+    """The causes under QBFT, whose options can cap the time-out."""
+
+    GROWTH_SETTING = ROUND_CAP

@@ -19,12 +19,9 @@ from chainsim.checks.liveness.timeouts import BlockTime, RoundTimeoutRange, Time
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Reached, Refused
-from consensus.common.pacing import MIN_IN_FLIGHT
-from consensus.common.timeouts import CROWD
 from consensus.messages import Batch
 from consensus.types import NodeId, Sequence, View
 from scenarios.faults.clock import CLOCK_FAULTS
-from scenarios.rng import PPM
 
 VIEW_EVENTS: Final = ("view-change-started", "new-view-entered", "epoch-entered")
 
@@ -67,11 +64,6 @@ class ClusterState:
             gossip=context.conduct.relays,
         )
         self.bounds: Final = Bounds(context)
-        max_txs = max(
-            1, context.conduct.block_txs(context.parameters.block_max_txs, context.cpu_us)
-        )
-        self._block_txs: Final = min(max_txs, context.block_room or max_txs)
-        """The number of requests for which a block always has room."""
         self.requests: Final = OpenRequests(context.clients)
         self.validators: Final[dict[NodeId, ValidatorState]] = defaultdict(
             partial(ValidatorState, context)
@@ -133,22 +125,6 @@ class ClusterState:
         """When a fault that had any effect last began or ended; 0 if none did."""
         return max((self.connectivity.changed_us, *self._fault_changes.values()))
 
-    @property
-    def min_batch(self) -> int:
-        """The size to which flow control may reduce a batch while blocks are slow (rule 7)."""
-        return min(self._block_txs, MIN_IN_FLIGHT)
-
-    @property
-    def blocks_per_turn(self) -> int:
-        """The number of successive agreements that it takes to serve each client once. Within a
-        view, PBFT agrees on all blocks that its window has room for at the same time."""
-        parameters = self.context.parameters
-        room = parameters.window - parameters.checkpoint_interval
-        if parameters.block_max_bytes is None and self._block_txs < parameters.block_max_txs:
-            room = 1  # rule 7: one batch at a time
-        capacity = self._block_txs * (room if self.context.protocol.specified else 1)
-        return max(1, -(-len(self.context.clients) // capacity))
-
     def is_growing(self, since_us: int, until_us: int) -> bool:
         """Whether blocks were still decided in the second half of this period."""
         return 2 * self.block_us[self.top] > since_us + until_us
@@ -173,6 +149,10 @@ class ClusterState:
             if both <= present and len(present) >= self.connectivity.committee.quorum:
                 return quorum
         return None
+
+    def has_reliable_timers(self, node: NodeId) -> bool:
+        """Whether no fault impairs the node now, and none ever changed its clock."""
+        return self.connectivity.is_healthy(node) and node not in self.wrong_clocks
 
     def laggards(self) -> Iterator[tuple[NodeId, Sequence, int]]:
         """Yield (honest validator, its height, since when it has lacked its next block)."""
@@ -222,59 +202,6 @@ class ClusterState:
         """The longest time-out that the protocol allowed any quorum member at ``at_us``."""
         allowed = (self.validators[node].timeouts.longest_at(at_us) for node in quorum.members)
         return max((self.bounds.timeout_us, *allowed))
-
-    def progress_bound_us(self, quorum: Quorum, since_us: int, *waiting: NodeId) -> int:
-        """The time within which the quorum must serve these nodes, which have waited since then.
-
-        Retransmissions can fill queues for ever in a stalled cluster. So that this can't hide the
-        stall, work counts only if it was queued within one time-out and one round of
-        retransmissions after the last protocol step.
-        """
-        bounds, clients = self.bounds, self.context.clients
-        timeout_us = self.timeout_us(quorum, since_us)
-        grace_us = timeout_us + bounds.repair_us
-        validators = quorum.members.union(node for node in waiting if node not in clients)
-        conditions = bounds.conditions(
-            validators, since_us, max(since_us, self.active_us) + grace_us
-        )
-        needed_us = bounds.needed_timeout_us(conditions, self.blocks_per_turn)
-        timeout_us = max(timeout_us, bounds.grown_timeout_us(needed_us))
-        if self.context.protocol.specified:
-            # Rule 18 extends a deadline for every CROWD other clients that are served meanwhile.
-            timeout_us *= 1 + self.requests.served_since(since_us) // CROWD
-        # Under PBFT rule 18, the first failed primary is left after one time-out.
-        is_changing = any(self.validators[node].left_us >= since_us for node in quorum.members)
-        failed = quorum.failed_leaders if is_changing or not self.context.protocol.specified else 0
-        # Validators that reach the highest round by their own timers need one doubling more.
-        failed += not self.context.conduct.joins_early
-        if not self.context.conduct.resends:
-            failed += 1  # the round in which the wait began may have lost its messages for good
-            if conditions.delivery_ppm < PPM:  # and so may each later one
-                timeout_us = max(timeout_us, self.timeout_us(quorum, self.active_us))
-        bound_us = quorum.hops * bounds.progress_us(conditions, timeout_us, failed)
-        bound_us *= self._heights(quorum, since_us)
-        by_us = max(since_us, self.executed_us) + grace_us
-        access_us = bounds.request_queue_us(validators, since_us, by_us)
-        access_us += bounds.conditions(waiting, since_us, by_us).step_us
-        # Both the request and the reply may need a second attempt.
-        return max(bound_us + conditions.with_loss(4 * access_us), self.context.within_us or 0)
-
-    def _heights(self, quorum: Quorum, since_us: int) -> int:
-        """The number of block heights over which a request may have had to wait since ``since_us``.
-        Above 1 only with rotating proposers and blocks too small for all clients."""
-        if not self.context.protocol.rounds:
-            return 1
-        blocks = self.blocks_per_turn
-        if not self.bounds.is_timely(quorum.members, since_us - self.bounds.shortest_us):
-            blocks = -(-len(self.context.clients) // self.min_batch)
-        if blocks <= 1:
-            return 1
-        n = self.connectivity.committee.n
-        is_idle = self.filled_us <= since_us < self.block_us.get(self.top - n, 0)
-        if is_idle and self.context.conduct.max_build_us is not None:
-            return 1  # each proposer had a turn, and no other request took the room
-        ahead = range(blocks * n)
-        return 1 + sum(self.block_us.get(self.top - back, 0) > since_us for back in ahead)
 
     # Records
 

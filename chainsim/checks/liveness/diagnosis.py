@@ -18,8 +18,6 @@ from chainsim.trace.records import Executed, Installed, Reached
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import NodeId, Sequence, View
 
-__all__ = ["Diagnosis", "Failure", "Observation", "names"]
-
 GROUPS_NAMED: Final = 4
 """Maximum number of different waits that a finding names."""
 TRANSFER: Final = "state-transfer-started"
@@ -63,11 +61,11 @@ class Observation(NamedTuple):
 class Diagnosis:
     """Classifies and describes a lack of progress from the state of the cluster."""
 
-    def __init__(self, cluster: ClusterState) -> None:
+    def __init__(self, cluster: ClusterState, causes: type[Causes] = Causes) -> None:
         self._cluster: Final = cluster
         self._context: Final = cluster.context
         self._connectivity: Final = cluster.connectivity
-        self._causes: Final = Causes(cluster)
+        self._causes: Final = causes(cluster)
         self.statuses: Callable[[], Statuses] = self._context.statuses
         """Reads the current state of the validators."""
         self._seen: Final[dict[NodeId, Observation]] = {}
@@ -137,12 +135,12 @@ class Diagnosis:
             seen = self._seen[wait.node] = describe(wait._replace(statuses=self.statuses()))
         return seen
 
+    def _attempts(self, wait: Wait) -> int:
+        """The number of views that have begun during the wait."""
+        return sum(at_us >= wait.since_us for at_us in self._views.values())
+
     def _of_client(self, wait: Wait) -> Observation:
-        attempts = sum(at_us >= wait.since_us for at_us in self._views.values())
-        if self._context.protocol.opaque:  # a term without a winner leaves no record
-            terms = (it.view for node, it in wait.statuses.items() if node in self._context.honest)
-            attempts = max(attempts, max(terms, default=0) - self._block_view)
-        wait = wait._replace(attempts=attempts)
+        wait = wait._replace(attempts=self._attempts(wait))
         category, progress = self.classify(wait)
         activity = "; ".join(
             filter(None, (progress, self._holders(wait), self.waits(wait.statuses)))
@@ -246,3 +244,11 @@ class Diagnosis:
             return 0, f"waiting for {status.waits_for}"
         view = f"in view {status.view}" if status.active else f"changing to view {status.view}"
         return 1, f"{'idle ' * status.idle}at height {status.executed} {view}"
+
+
+class TermDiagnosis(Diagnosis):
+    """The diagnosis under an opaque protocol, where a term without a winner leaves no record."""
+
+    def _attempts(self, wait: Wait) -> int:
+        terms = (it.view for node, it in wait.statuses.items() if node in self._context.honest)
+        return max(super()._attempts(wait), max(terms, default=0) - self._block_view)

@@ -14,10 +14,14 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from chainsim.checks.base import Finding, moment, seconds
+from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.bounds import FOREVER_US, Conditions
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
-from chainsim.checks.liveness.diagnosis import Failure, names
+from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.liveness.progress_bound import ProgressBound
+from chainsim.checks.liveness.rules import Rules
+from chainsim.text.names import names
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, NodeChanged, Proven, Reached
 from consensus.types import NodeId, Sequence
@@ -46,12 +50,11 @@ class _Gap(NamedTuple):
     ended_us: int = 0
 
 
-class ObserverProgress:
+class ObserverProgress(Rules):
     """Finds light observers that lag for too long, or that leave out a balance."""
 
-    def __init__(self, cluster: ClusterState) -> None:
-        self._cluster: Final = cluster
-        self._context: Final = cluster.context
+    def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
+        super().__init__(cluster, bound)
         genesis = cluster.context.genesis
         self._stable: Final[list[_Checkpoint]] = [_Checkpoint(0, 0, 0)]
         """The checkpoints that became stable at an honest validator. Empty
@@ -169,7 +172,7 @@ class ObserverProgress:
             since_us = max(height_us, next_.at_us)
             if since_us < before_us and (found := next(self._served(node, since_us), None)):
                 quorum, since_us, conditions = found
-                due_us = since_us + self._cluster.progress_bound_us(quorum, since_us, node)
+                due_us = since_us + self._bound.progress_us(quorum, since_us, node)
                 due_us += self._queries(node, height, due_us) * self._query_us(
                     node, quorum, conditions
                 )
@@ -183,8 +186,8 @@ class ObserverProgress:
         """Whether an observer lags, and its deadline is still ahead."""
         return any(gap.due_us >= now_us for _, gap in self._deadlines())
 
-    def at_end(self, now_us: int) -> Iterator[Finding]:
-        """Yield the violations, given that the run ends now."""
+    def at_end(self, end: RunEnd) -> Iterator[Finding]:
+        now_us = end.at_us
         for (node, height), (at_us, missing) in self._unproven.items():
             if missing:
                 what = (

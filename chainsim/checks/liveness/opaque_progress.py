@@ -11,7 +11,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import CheckResult, Finding
+from chainsim.checks.base import CheckResult
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterState
@@ -21,7 +21,7 @@ from chainsim.checks.liveness.stability import Stability
 from chainsim.text.names import names
 from chainsim.text.quantities import plural
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import FaultChanged, Hindered, NodeChanged, Signed, Submitted
+from chainsim.trace.records import FaultChanged, Hindered, NodeChanged, Submitted
 from consensus.types import NodeId
 
 TIMEOUTS_PER_VOTER: Final = 25
@@ -39,7 +39,6 @@ class OpaqueLiveness(Liveness):
 
     def __init__(self, context: CheckContext, cluster: ClusterState | None = None) -> None:
         super().__init__(context, cluster)
-        self.subscribes = tuple(kind for kind in self.subscribes if kind is not Signed)
         self._stability: Final = Stability(self.cluster)
         derived_us = TIMEOUTS_PER_VOTER * context.committee.quorum * self.cluster.bounds.timeout_us
         self._shortest_us = context.protocol.progress_us or derived_us
@@ -174,9 +173,6 @@ class OpaqueLiveness(Liveness):
             return
         obstacles = (self._stability.obstacle(quorum, client) for client in waiting)
         self._unjudged = next(filter(None, obstacles), "")
-
-    def _timer_violations(self, end: RunEnd) -> tuple[Finding, ...]:
-        return ()
 
     def _unjudged_lag(self) -> str:
         """A statement of the validators whose lag had no deadline; empty if there were none."""

@@ -20,7 +20,8 @@ from chainsim.checks.context import CheckContext, NodeStatus, RunEnd
 from chainsim.checks.liveness.bounds import REJOIN_INTERVALS
 from chainsim.checks.liveness.causes import Wait
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
-from chainsim.checks.liveness.diagnosis import TRANSFER, Diagnosis, Failure, Observation
+from chainsim.checks.liveness.diagnosis import TRANSFER, Failure, Observation
+from chainsim.checks.liveness.profiles import profile_of
 from chainsim.text.quantities import seconds
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Record, Signed
@@ -65,7 +66,8 @@ class Participation(ClusterCheck):
         self._opened: dict[tuple[int, View, NodeId], set[bytes]] = {}
         """The NEW-VIEWs that each Byzantine validator sent, by epoch and view."""
         self._transfer_us: dict[NodeId, int] = {}
-        self._diagnosis: Final = Diagnosis(self.cluster)
+        profile = profile_of(context.protocol)
+        self._diagnosis: Final = profile.diagnosis(self.cluster, profile.causes)
         self._absent: dict[NodeId, tuple[_Absence, Sequence, Observation]] = {}
         """Each member's first absence, with the height of its last vote and the diagnosis."""
         self._first_missed: dict[NodeId, Sequence] = {}

@@ -12,16 +12,14 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import CheckResult, Finding
+from chainsim.checks.base import CheckResult
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.causes import Wait
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
-from chainsim.checks.liveness.diagnosis import Diagnosis, Failure, Observation
-from chainsim.checks.liveness.invariants import Invariants
+from chainsim.checks.liveness.diagnosis import Failure, Observation
 from chainsim.checks.liveness.observers import ObserverProgress
-from chainsim.checks.liveness.round_rules import RoundRules
-from chainsim.checks.liveness.timer_rules import TimerRules
+from chainsim.checks.liveness.profiles import profile_of
 from chainsim.text.names import names, shown_node
 from chainsim.text.quantities import seconds
 from chainsim.trace.recorder import Recorder
@@ -31,11 +29,8 @@ from chainsim.trace.records import (
     Installed,
     Record,
     Refused,
-    Signed,
-    Skipped,
     TimerExpired,
 )
-from consensus.messages import Request
 from consensus.types import NodeId, Sequence
 
 TO_THE_END = "until the end of the run"
@@ -55,16 +50,15 @@ class Liveness(ClusterCheck):
 
     name = "liveness"
     needs_honest = False
-    subscribes: tuple[type[Record], ...] = (Signed, Executed, Installed)
-    names = (Request.TYPE,)
+    subscribes = (Executed, Installed)
 
     def __init__(self, context: CheckContext, cluster: ClusterState | None = None) -> None:
         super().__init__(context, cluster)
-        self._diagnosis = Diagnosis(self.cluster)
-        self._timers = TimerRules(self.cluster)
-        self._rounds = RoundRules(self.cluster)
-        self._invariants = Invariants(self.cluster)
-        self._observers = ObserverProgress(self.cluster)
+        cluster, profile = self.cluster, profile_of(context.protocol)
+        self._bound = profile.bound(cluster)
+        self._diagnosis = profile.diagnosis(cluster, profile.causes)
+        self._observers = ObserverProgress(cluster, self._bound)
+        self._rules = (*(it(cluster, self._bound) for it in profile.rules), self._observers)
         self._shortest_us = self.cluster.bounds.shortest_us
         self._next_due_us = 0
         """No deadline can pass before this time."""
@@ -81,18 +75,14 @@ class Liveness(ClusterCheck):
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
-        recorder.subscribe(Skipped, self._timers.time_skipped)
         if self.context.lossless:
             recorder.subscribe(TimerExpired, self._on_timer)
         self._diagnosis.listen(recorder)
-        self._rounds.listen(recorder)
-        self._invariants.listen(recorder)
-        self._observers.listen(recorder)
+        for rules in self._rules:
+            rules.listen(recorder)
 
     def on_record(self, record: Record) -> None:
-        if isinstance(record, Signed):
-            self._timers.request_sent(record)
-        elif isinstance(record, Executed | Installed) and record.node in self.context.honest:
+        if isinstance(record, Executed | Installed) and record.node in self.context.honest:
             since_us = self.cluster.block_us.get(record.sequence, record.at_us)
             self._wait_ended(record.node, 0, since_us, record.at_us)
 
@@ -178,7 +168,7 @@ class Liveness(ClusterCheck):
             start_us = max(since_us, connected_us, available_us)
             due_us = start_us + cluster.bounds.shortest_us
             if due_us < now_us:
-                due_us = start_us + cluster.progress_bound_us(quorum, start_us, node)
+                due_us = start_us + self._bound.progress_us(quorum, start_us, node)
             if due_us < now_us:
                 return Deadline(start_us, due_us)
             self._next_due_us = min(self._next_due_us, due_us)
@@ -226,7 +216,7 @@ class Liveness(ClusterCheck):
         waiting = [*cluster.requests.waiting_clients(), *laggards]
         quorum = cluster.connectivity.best_effort()
         if cluster.connectivity.may_have_quorum():
-            bound_us = cluster.progress_bound_us(quorum, since_us, *waiting)
+            bound_us = self._bound.progress_us(quorum, since_us, *waiting)
         else:  # only messages that are under way can still change anything
             conditions = bounds.conditions(quorum.members.union(waiting), since_us, since_us)
             bound_us = bounds.repair_us + STEPS * conditions.step_us
@@ -247,7 +237,7 @@ class Liveness(ClusterCheck):
             self._report_stuck_validators(end)
         if is_stuck or is_dead or self._overdue:
             self._report_open_requests(end)
-        for it in (*self._timer_violations(end), *self._observers.at_end(end.at_us)):
+        for it in [it for rules in self._rules for it in rules.at_end(end)]:
             self.fail(it.at_us, it.node, it.height, it.what, it.category)
         self._check_within(end)  # last, so that its findings displace no others
         self.findings.sort(key=lambda finding: finding.at_us)
@@ -264,10 +254,6 @@ class Liveness(ClusterCheck):
         return max(
             timeouts[: 1 + (committee.weak_quorum if joins else committee.quorum)], default=0
         )
-
-    def _timer_violations(self, end: RunEnd) -> tuple[Finding, ...]:
-        lapses = self._invariants.findings.values()
-        return (*self._timers.at_end(end), *self._rounds.at_end(end), *lapses)
 
     def _find_starvation(self, now_us: int) -> None:
         """Correct the category of open requests that others overtook only after the deadline."""

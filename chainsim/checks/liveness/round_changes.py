@@ -7,6 +7,9 @@ from typing import Final
 from chainsim.checks.base import moment, seconds
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.pending_work import PendingWork
+from chainsim.checks.liveness.progress_bound import ProgressBound
+from chainsim.checks.liveness.rules import ChangeRules
+from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Record, TimerExpired
 from consensus.common.timeouts import MAX_DOUBLINGS
 from consensus.types import NodeId, Sequence, View
@@ -14,13 +17,11 @@ from consensus.types import NodeId, Sequence, View
 ROUND_TIMER: Final = "request:round"
 
 
-class RoundChanges:
+class RoundChanges(ChangeRules):
     """Judges the cause of each round change. Rounds count from 0 at every height."""
 
-    def __init__(self, cluster: ClusterState, pending: PendingWork) -> None:
-        self._cluster: Final = cluster
-        self._context: Final = cluster.context
-        self._pending: Final = pending
+    def __init__(self, cluster: ClusterState, bound: ProgressBound, pending: PendingWork) -> None:
+        super().__init__(cluster, bound, pending)
         self._left_for: dict[Sequence, dict[NodeId, View]] = {}
         """For each height, the highest round that each validator asked for."""
         self._accepted: dict[NodeId, Sequence] = {}
@@ -31,6 +32,9 @@ class RoundChanges:
         """The time of the highest block, from which the next empty block is due."""
         cluster.before_block.append(self._on_block)
 
+    def listen(self, recorder: Recorder) -> None:
+        recorder.subscribe(Reached, self._on_accepted, ("pre-prepare-accepted",))
+
     def forget(self, last: Sequence) -> None:
         self._left_for = {n: left for n, left in self._left_for.items() if n > last}
 
@@ -38,12 +42,10 @@ class RoundChanges:
         self._proposer = record.block.batch.proposer if record.block else ""
         self._made_us = min(record.at_us, record.block.batch.time_us) if record.block else 0
 
-    def accepted(self, record: Reached) -> None:
+    def _on_accepted(self, record: Reached) -> None:
         self._accepted[record.node] = max(record.sequence, self._accepted.get(record.node, 0))
 
     def objection(self, record: Reached, last: Record | None) -> str:
-        """Explain why a round change has no valid cause; empty if it has one. ``last`` is the
-        validator's preceding event."""
         node, height = record.node, record.sequence + 1
         left_for = self._left_for.setdefault(height, {})
         others = sum(id_ != node and view >= record.view for id_, view in left_for.items())

@@ -12,34 +12,35 @@ from chainsim.checks.base import Finding, seconds
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterState
-from chainsim.checks.liveness.diagnosis import Failure, names
+from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.liveness.progress_bound import ProgressBound
+from chainsim.checks.liveness.rules import Rules
+from chainsim.text.names import names
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached, Sent
 from consensus.messages import Request
 from consensus.types import NodeId, Sequence
 
 
-class RoundRules:
-    """Finds validators that break QBFT rule 3 or 10. The ``liveness`` check reports them."""
+class RoundRules(Rules):
+    """Finds validators that break QBFT rule 3 or 10."""
 
-    def __init__(self, cluster: ClusterState) -> None:
-        self._cluster: Final = cluster
-        self._context: Final = cluster.context
+    def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
+        super().__init__(cluster, bound)
         self._prepared: tuple[Sequence, int] = (0, 0)
         """The highest height that any validator has prepared, and when the first one did."""
         self._accepted: Final[dict[NodeId, Reached]] = {}
         self._timed: Final[dict[NodeId, tuple[Reached, Reached]]] = {}
         """The acceptance and the decision of the last block that each validator surely timed."""
-        self._unforwarded: Final[dict[NodeId, Finding]] = {}
 
     def listen(self, recorder: Recorder) -> None:
-        if self._context.protocol.qbft_rules and self._context.lossless:
+        if self._context.lossless:
             steps = ("pre-prepare-accepted", "prepared", "committed", "view-change-started")
             recorder.subscribe(Reached, self._on_step, steps)
             recorder.subscribe(Sent, self._on_request, (Request.TYPE,))
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
-        yield from self._unforwarded.values()
+        yield from self._first.values()
         for node, status in end.nodes.items():
             if node in self._timed and node in self._context.honest:
                 yield from self._wrong_timeout(end.at_us, node, status)
@@ -113,4 +114,4 @@ class RoundRules:
                 "round 0 all members need it to start their timers (QBFT rule 3)"
             )
             finding = Finding(record.at_us, node, state.height, what, Failure.NOT_FORWARDED)
-            self._unforwarded.setdefault(node, finding)
+            self._first.setdefault(node, finding)

@@ -9,46 +9,43 @@ from chainsim.checks.base import Finding, moment, seconds
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.liveness.progress_bound import ProgressBound
+from chainsim.checks.liveness.rules import Rules
+from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Finality
 from chainsim.trace.records import Reached, Refused, Signed, Skipped
+from consensus.messages import Request
 from consensus.types import NodeId, Sequence
 from nodes.client import MAX_DOUBLINGS, SILENCE_SHARE
 
 
-class TimerRules:
-    """Finds timers that break PBFT rules 20 and 21. The ``liveness`` check reports them."""
+class ClientTimers(Rules):
+    """Finds clients that don't retransmit an open request (PBFT rule 21)."""
 
-    def __init__(self, cluster: ClusterState) -> None:
-        self._cluster: Final = cluster
-        self._context: Final = cluster.context
+    def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
+        super().__init__(cluster, bound)
         self._sent_us: dict[tuple[NodeId, int], int] = {}
-        self._silent_clients: dict[NodeId, Finding] = {}
-        self._abandoned: dict[NodeId, tuple[Reached, Sequence]] = {}
-        """Each validator's last departure from a view that could have worked, with its height."""
         cluster.before_result.append(self._on_result)
-        cluster.before_view_change.append(self._on_view_change)
 
-    def request_sent(self, record: Signed) -> None:
+    def listen(self, recorder: Recorder) -> None:
+        recorder.subscribe(Signed, self._on_request, (Request.TYPE,))
+        recorder.subscribe(Skipped, self._on_skip)
+
+    def _on_request(self, record: Signed) -> None:
         # A request that waited for the client's disk may leave after its result has arrived.
         if record.sequence in self._cluster.requests.sent.get(record.node, ()):
             if (record.node, record.sequence) in self._sent_us:
                 self._check_retransmission(record.node, record.sequence, record.at_us)
             self._sent_us[record.node, record.sequence] = record.at_us
 
-    def time_skipped(self, record: Skipped) -> None:
+    def _on_skip(self, record: Skipped) -> None:
         """Retransmissions in skipped time have no records; the next is due within two intervals."""
         self._sent_us = dict.fromkeys(self._sent_us, record.at_us)
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
         for client, number in self._sent_us:
             self._check_retransmission(client, number, end.at_us)
-        yield from self._silent_clients.values()
-        yield from self._late_view_changes(end)
-        # Only members can start a view change, so the trace shows no expiries of others.
-        members = self._context.honest.intersection(self._cluster.connectivity.committee.ids)
-        for node, status in end.nodes.items():
-            if node in members and not self._context.protocol.rounds:
-                yield from self._wrong_timeouts(end.at_us, node, status)
+        yield from self._first.values()
 
     def _on_result(self, record: Finality | Refused) -> None:
         key, timeout_us = (record.node, record.number), self._context.parameters.request_timeout_us
@@ -66,7 +63,7 @@ class TimerRules:
         retry_us = self._retry_us(now_us - cluster.requests.sent[client][number])
         silent_us = now_us - max(sent_us, oldest_us, cluster.connectivity.since_us(client))
         excess_us = silent_us - 2 * retry_us
-        if excess_us <= 0 or not self._has_reliable_timers(client):
+        if excess_us <= 0 or not cluster.has_reliable_timers(client):
             return
         if excess_us > 2 * cluster.bounds.processing_us(client, sent_us):
             what = (
@@ -75,23 +72,34 @@ class TimerRules:
                 f"after {seconds(retry_us)} (rule 21)"
             )
             finding = Finding(now_us, client, 0, what, Failure.SILENT_CLIENT)
-            self._silent_clients.setdefault(client, finding)
+            self._first.setdefault(client, finding)
 
     def _retry_us(self, waited_us: int) -> int:
         """The longest retransmission interval for a request that has been open for so long."""
         doubled_us = self._context.parameters.request_timeout_us << MAX_DOUBLINGS
         return min(max(doubled_us, waited_us // SILENCE_SHARE), self._context.client_retry_us)
 
-    def _has_reliable_timers(self, node: NodeId) -> bool:
-        cluster = self._cluster
-        return cluster.connectivity.is_healthy(node) and node not in cluster.wrong_clocks
+
+class ViewsSettle(Rules):
+    """Finds validators that keep leaving views that could have worked."""
+
+    def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
+        super().__init__(cluster, bound)
+        self._abandoned: Final[dict[NodeId, tuple[Reached, Sequence]]] = {}
+        """Each validator's last departure from such a view, with its height."""
+        cluster.before_view_change.append(self._on_view_change)
 
     def _on_view_change(self, record: Reached) -> None:
-        cluster = self._cluster
-        if self._context.protocol.rounds or cluster.serving_quorum(record.node):
-            self._abandoned[record.node] = record, cluster.validators[record.node].height
+        if self._could_work(record.node):
+            self._abandoned[record.node] = record, self._cluster.validators[record.node].height
 
-    def _late_view_changes(self, end: RunEnd) -> Iterator[Finding]:
+    def _could_work(self, node: NodeId) -> bool:
+        return self._cluster.serving_quorum(node) is not None
+
+    def _is_excused(self, status: NodeStatus, height: Sequence) -> bool:
+        return False
+
+    def at_end(self, end: RunEnd) -> Iterator[Finding]:
         """Report validators still changing views long after the last fault, on a timely network."""
         cluster, quorums = self._cluster, self._cluster.connectivity.quorums()
         if (
@@ -102,15 +110,13 @@ class TimerRules:
         ):
             return
         healed_us = cluster.last_fault_us
-        bound_us = cluster.progress_bound_us(quorums[-1], healed_us)
+        bound_us = self._bound.progress_us(quorums[-1], healed_us)
         for node, (record, height) in self._abandoned.items():
-            if self._context.protocol.rounds and (
-                end.nodes[node].executed > height or cluster.requests.count
-            ):
-                continue  # a round that is needed for a block is a matter of progress
+            if self._is_excused(end.nodes[node], height):
+                continue
             since_us = record.at_us - bound_us
             if since_us > healed_us and cluster.bounds.is_timely(
-                quorums[-1].members, since_us, cluster.blocks_per_turn
+                quorums[-1].members, since_us, self._bound.blocks_per_turn
             ):
                 what = (
                     f"still changing views (to {record.view}: {record.cause or 'no cause given'})"
@@ -118,11 +124,33 @@ class TimerRules:
                 what += f" {seconds(record.at_us - healed_us)} after the last fault"
                 yield Finding(record.at_us, node, height, what, Failure.LIVELOCK)
 
+
+class RoundsSettle(ViewsSettle):
+    """Finds validators that keep changing rounds although no block is needed."""
+
+    def _could_work(self, node: NodeId) -> bool:
+        return True
+
+    def _is_excused(self, status: NodeStatus, height: Sequence) -> bool:
+        """Rounds that are needed for a block are left to the progress bound."""
+        return status.executed > height or self._cluster.requests.count > 0
+
+
+class ViewTimeouts(Rules):
+    """Finds time-outs that have not doubled or not fallen back at the end (PBFT rule 20)."""
+
+    def at_end(self, end: RunEnd) -> Iterator[Finding]:
+        # Only members can start a view change, so the trace shows no expiries of others.
+        members = self._context.honest.intersection(self._cluster.connectivity.committee.ids)
+        for node, status in end.nodes.items():
+            if node in members:
+                yield from self._wrong_timeouts(end.at_us, node, status)
+
     def _wrong_timeouts(self, now_us: int, node: NodeId, status: NodeStatus) -> Iterator[Finding]:
         state = self._cluster.validators[node]
         allowed, actual_us = state.timeouts, status.request_timeout_us
         is_current = status.executed == state.height
-        if not actual_us or not is_current or not self._has_reliable_timers(node):
+        if not actual_us or not is_current or not self._cluster.has_reliable_timers(node):
             return
         base_us = self._context.parameters.request_timeout_us
         what = f"its request time-out is {seconds(actual_us)} "

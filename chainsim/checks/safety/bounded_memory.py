@@ -15,24 +15,17 @@ the protocol declares its own.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
 from typing import Final
 
 from chainsim.checks.base import Check
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.safety.containers import excesses
+from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace import records
 from chainsim.trace.records import Reached, Record
-from consensus.protocol import Parameters
 from consensus.types import NodeId, Sequence
 
 STABLE: Final = "checkpoint-stable"
-LIMITS: Final[dict[str, Callable[[Parameters], int]]] = {
-    "future": lambda parameters: 6 * parameters.window,
-    "early": lambda parameters: 3 * parameters.window,
-    "slots": lambda parameters: parameters.window,
-}
-"""Buffer name -> capacity; per sender for ``future`` and ``early``."""
 DESCRIPTIONS: Final = {
     "future": "messages of one sender for later views and windows",
     "early": "messages of one sender for the next epoch",
@@ -66,12 +59,14 @@ class BoundedMemory(Check):
     def _inspect(self, at_us: int, id_: NodeId, height: Sequence, *, pruned: bool = False) -> None:
         context = self.context
         if id_ in context.honest or id_ in context.clients:
-            for what in excesses(context.node_of(id_), context.parameters, pruned=pruned):
+            for what in excesses(context.node_of(id_), context.parameters.limits, pruned=pruned):
                 if (id_, what) not in self._reported:
                     self._reported.add((id_, what))
                     self.fail(at_us, id_, height, what)
 
     def at_end(self, end: RunEnd) -> None:
+        window, future = self.context.parameters.window, profile_of(self.context).buffered
+        limits = {"future": future, "early": 3 * window, "slots": window}
         for client in self.context.clients:
             self._inspect(end.at_us, client, 0)
         for node, status in sorted(end.nodes.items()):
@@ -80,11 +75,7 @@ class BoundedMemory(Check):
             self._inspect(end.at_us, node, status.executed)
             self._validators += any(status.held.values())
             for table, peak in sorted(status.held.items()):
-                limit = LIMITS[table](self.context.parameters)
-                if table == "future":
-                    limit = self.context.protocol.buffered or limit
-                    if self.context.protocol.qbft_rules:
-                        limit = self.context.parameters.limits.early_per_sender
+                limit = limits[table]
                 self._fullest = max(self._fullest, 100 * peak // limit)
                 if peak > limit:
                     self.fail(

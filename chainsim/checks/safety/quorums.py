@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.checks.base import Check, one
-from chainsim.checks.epochs import Epochs
+from chainsim.checks.safety.rules import Rules
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, NodeChanged, Reached, Signed
+from chainsim.trace.records import NodeChanged, Reached, Signed
 from consensus.messages import Checkpoint
 from consensus.types import Digest, NodeId, Sequence, View
 
 
-class Quorums:
-    """Reports to ``check`` each stable checkpoint or QBFT COMMIT that lacks a quorum of votes.
+class Quorums(Rules):
+    """Reports each stable checkpoint that lacks a quorum of votes.
 
     Byzantine validators count as voters. So do crashed ones at a checkpoint, because their proof
     can hold a vote that they wrote but never sent. A lone member has no peer to send to, so it
@@ -21,33 +21,21 @@ class Quorums:
     """
 
     def __init__(self, check: Check) -> None:
-        self._check: Final = check
-        self._context: Final = check.context
-        self._epochs: Final = Epochs(check.context.committee)
+        super().__init__(check)
         self._voters: dict[tuple[Sequence, str, View, Digest], set[NodeId]] = {}
         self._crashed: Final[set[NodeId]] = set()
         self._forgotten: Sequence = 0
 
     def listen(self, recorder: Recorder) -> None:
-        protocol = self._context.protocol
-        if not self._context.lossless or not (protocol.specified or protocol.qbft_rules):
-            return
-        recorder.subscribe(Executed, self._on_executed)
+        super().listen(recorder)
         recorder.subscribe(NodeChanged, self._on_process)
         recorder.subscribe(Signed, self._on_vote, (Checkpoint.TYPE,))
         recorder.subscribe(Reached, self._on_stable, ("checkpoint-stable",))
         recorder.subscribe(Reached, self._on_transfer, ("state-transfer-started",))
-        if protocol.qbft_rules:
-            recorder.subscribe(Signed, self._on_vote, (protocol.votes[0].TYPE,))
-            recorder.subscribe(Signed, self._on_commit, (protocol.votes[-1].TYPE,))
 
     def forget(self, last: Sequence) -> None:
         self._voters = {key: voters for key, voters in self._voters.items() if key[0] > last}
         self._forgotten = last
-
-    def _on_executed(self, record: Executed) -> None:
-        if record.block and record.block.system_receipts and record.node in self._context.honest:
-            self._epochs.learn(record.block)
 
     def _on_process(self, record: NodeChanged) -> None:
         if record.state == "down":
@@ -56,10 +44,6 @@ class Quorums:
     def _on_vote(self, record: Signed) -> None:
         key = (record.sequence, record.type, record.view, record.digest)
         self._voters.setdefault(key, set()).add(record.node)
-
-    def _on_commit(self, record: Signed) -> None:
-        first = self._context.protocol.votes[0].TYPE
-        self._judge(record, f"sent {one(record.type)}", first, record.view, set())
 
     def _on_stable(self, record: Reached) -> None:
         if self._epochs.at(record.sequence).ids == (record.node,):
@@ -91,3 +75,17 @@ class Quorums:
         if count < committee.quorum:
             what = f"{step} with at most {count} {vote.upper()}s; {committee.quorum} are needed"
             self._check.fail_at(record, what, "no-quorum")
+
+
+class CommitQuorums(Quorums):
+    """Also reports each QBFT COMMIT that lacks a quorum of PREPAREs."""
+
+    def listen(self, recorder: Recorder) -> None:
+        super().listen(recorder)
+        votes = self._context.protocol.votes
+        recorder.subscribe(Signed, self._on_vote, (votes[0].TYPE,))
+        recorder.subscribe(Signed, self._on_commit, (votes[-1].TYPE,))
+
+    def _on_commit(self, record: Signed) -> None:
+        first = self._context.protocol.votes[0].TYPE
+        self._judge(record, f"sent {one(record.type)}", first, record.view, set())

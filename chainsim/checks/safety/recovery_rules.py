@@ -10,8 +10,8 @@ from collections import defaultdict
 from typing import Final, cast
 
 from chainsim.checks.base import Check, one
-from chainsim.checks.epochs import Epochs
 from chainsim.checks.safety.promises import broken
+from chainsim.checks.safety.rules import Rules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Executed,
@@ -34,59 +34,79 @@ _Round = tuple[int, Sequence, View]
 """(epoch, height, round)"""
 
 
-class RecoveryRules:
-    """Reports votes with a lost key, and any state that a restart has lost, to ``check``."""
+class RecoveryRules(Rules):
+    """Reports votes that are signed with a key whose vote log was lost."""
 
     def __init__(self, check: Check) -> None:
-        self._check: Final = check
-        self._context: Final = check.context
-        self._epochs: Final = Epochs(check.context.committee)
+        super().__init__(check)
         self._byzantine: Final[set[NodeId]] = set()
         """Validators with a Byzantine behaviour; a damaged disk alone doesn't count."""
+        self._damaged: Final[set[NodeId]] = set()
+        """Validators that may have lost durable blocks."""
         self._voted_in: Final[dict[NodeId, set[int]]] = defaultdict(set)
         self._lost: Final[dict[NodeId, set[bytes | None]]] = {}
         """The public keys that each validator had used when it lost its vote log."""
-        self._latest: Final[dict[NodeId, tuple[_Round, set[str]]]] = {}
-        """Each honest validator's highest round, with the message types that it signed there."""
-        self._decided: Final[dict[NodeId, Sequence]] = defaultdict(int)
-        """The highest block that each validator ever executed. If it loses that block, it need not
-        remember its votes for it: it signs nothing there again (QBFT rule 13)."""
-        self._accepted: Final[dict[NodeId, tuple[Sequence, View, Digest]]] = {}
-        self._progress: Final[dict[NodeId, tuple[int, Sequence, Sequence]]] = {}
-        """The (epoch, stable checkpoint, executed height) that each validator has made durable."""
-        self._stable: Final[dict[NodeId, Reached]] = {}
-        self._damaged: Final[set[NodeId]] = set()
-        """Validators that may have lost durable blocks."""
-        self._halted: Final[set[NodeId]] = set()
-        """Validators that have durably stopped voting."""
 
     def listen(self, recorder: Recorder) -> None:
-        if not self._context.lossless:
-            return
-        recorder.subscribe(Executed, self._on_executed)
+        super().listen(recorder)
         recorder.subscribe(FaultChanged, self._on_fault)
         recorder.subscribe(VotesLost, self._on_loss)
-        if self._context.protocol.specified or self._context.protocol.qbft_rules:
-            recorder.subscribe(Reached, self._on_stable, ("checkpoint-stable",))
-            recorder.subscribe(NodeChanged, self._on_process)
-            recorder.subscribe(Sent, self._on_progress, (Status.TYPE,))
-            recorder.subscribe(Reached, self._on_halt, ("halted",))
-            recorder.subscribe(Recovered, self._on_recovery)
-            recorder.subscribe(Rebooted, self._on_reboot)
-        if self._context.protocol.qbft_rules:
-            recorder.subscribe(Sent, self._on_status, (Status.TYPE,))
-            recorder.subscribe(Reached, self._on_accepted, ("pre-prepare-accepted",))
 
-    def _on_executed(self, record: Executed) -> None:
-        self._decided[record.node] = max(self._decided[record.node], record.sequence)
-        if record.block and record.block.system_receipts and record.node in self._context.honest:
-            self._epochs.learn(record.block)
+    def signed(self, record: Signed) -> None:
+        """Judge a vote that a validator has not signed before."""
+        node = record.node
+        if node not in self._context.honest and node not in self._byzantine:
+            if node in self._lost and self._key(node, record.epoch) in self._lost[node]:
+                what = (
+                    f"signed {one(record.type)} with a key whose vote log was damaged or lost; it "
+                    "may return only with a new key (PBFT rule 25)"
+                )
+                self._check.fail_at(record, what, "vote-after-amnesia")
+            self._voted_in[node].add(record.epoch)
+
+    def forget_votes(self, node: NodeId) -> None:
+        """Let a validator start again in round 0, because it keeps no votes (QBFT rule 19)."""
 
     def _on_fault(self, record: FaultChanged) -> None:
         if record.kind == "byzantine":
             self._byzantine.update(record.nodes)
         elif traits_of(record.kind).DAMAGES_DATA:
             self._damaged.update(record.nodes)
+
+    def _on_loss(self, record: VotesLost) -> None:
+        node = record.node
+        self._lost[node] = {self._key(node, epoch) for epoch in self._voted_in[node]} - {None}
+
+    def _key(self, node: NodeId, epoch: int) -> bytes | None:
+        committee = self._epochs.of(epoch)
+        return (
+            committee.public_key(node) if committee.epoch == epoch and node in committee else None
+        )
+
+
+class DurableState(RecoveryRules):
+    """Also reports any progress, promise or halt that PBFT or QBFT loses in a restart."""
+
+    def __init__(self, check: Check) -> None:
+        super().__init__(check)
+        self._progress: Final[dict[NodeId, tuple[int, Sequence, Sequence]]] = {}
+        """The (epoch, stable checkpoint, executed height) that each validator has made durable."""
+        self._stable: Final[dict[NodeId, Reached]] = {}
+        self._halted: Final[set[NodeId]] = set()
+        """Validators that have durably stopped voting."""
+
+    def listen(self, recorder: Recorder) -> None:
+        super().listen(recorder)
+        recorder.subscribe(Reached, self._on_stable, ("checkpoint-stable",))
+        recorder.subscribe(NodeChanged, self._on_process)
+        recorder.subscribe(Sent, self._on_progress, (Status.TYPE,))
+        recorder.subscribe(Reached, self._on_halt, ("halted",))
+        recorder.subscribe(Recovered, self._on_recovery)
+        recorder.subscribe(Rebooted, self._on_reboot)
+
+    def _on_loss(self, record: VotesLost) -> None:
+        super()._on_loss(record)
+        self._halted.discard(record.node)
 
     def _on_stable(self, record: Reached) -> None:
         self._stable[record.node] = record
@@ -140,36 +160,36 @@ class RecoveryRules:
                 text = f"a restart lost {what}, although its writes were durable (PBFT rule 23)"
                 self._check.fail(record.at_us, node, after.executed, text, "broken-promise")
 
-    def _on_loss(self, record: VotesLost) -> None:
-        node = record.node
-        self._halted.discard(node)
-        self._lost[node] = {self._key(node, epoch) for epoch in self._voted_in[node]} - {None}
 
-    def _key(self, node: NodeId, epoch: int) -> bytes | None:
-        committee = self._epochs.of(epoch)
-        return (
-            committee.public_key(node) if committee.epoch == epoch and node in committee else None
-        )
+class DurableRounds(DurableState):
+    """Also reports a QBFT validator that returns to an earlier round, or forgets a vote."""
+
+    def __init__(self, check: Check) -> None:
+        super().__init__(check)
+        self._latest: Final[dict[NodeId, tuple[_Round, set[str]]]] = {}
+        """Each honest validator's highest round, with the message types that it signed there."""
+        self._decided: Final[dict[NodeId, Sequence]] = defaultdict(int)
+        """The highest block that each validator ever executed. If it loses that block, it need not
+        remember its votes for it: it signs nothing there again (QBFT rule 13)."""
+        self._accepted: Final[dict[NodeId, tuple[Sequence, View, Digest]]] = {}
+
+    def listen(self, recorder: Recorder) -> None:
+        super().listen(recorder)
+        recorder.subscribe(Sent, self._on_status, (Status.TYPE,))
+        recorder.subscribe(Reached, self._on_accepted, ("pre-prepare-accepted",))
 
     def signed(self, record: Signed) -> None:
-        """Report a vote signed with a key whose vote log was lost, or out of order under QBFT."""
-        node = record.node
-        if node in self._context.honest:
-            if self._context.protocol.qbft_rules and record.type != Checkpoint.TYPE:
-                self._in_order(record)
-        elif node not in self._byzantine:
-            if node in self._lost and self._key(node, record.epoch) in self._lost[node]:
-                what = (
-                    f"signed {one(record.type)} with a key whose vote log was damaged or lost; it "
-                    "may return only with a new key (PBFT rule 25)"
-                )
-                self._check.fail_at(record, what, "vote-after-amnesia")
-            self._voted_in[node].add(record.epoch)
+        super().signed(record)
+        if record.node in self._context.honest and record.type != Checkpoint.TYPE:
+            self._in_order(record)
 
     def forget_votes(self, node: NodeId) -> None:
-        """Let a validator start again in round 0, because it keeps no votes (QBFT rule 19)."""
         self._latest.pop(node, None)
         self._accepted.pop(node, None)
+
+    def _on_executed(self, record: Executed) -> None:
+        super()._on_executed(record)
+        self._decided[record.node] = max(self._decided[record.node], record.sequence)
 
     def _in_order(self, record: Signed) -> None:
         now = (record.epoch, record.sequence, record.view)

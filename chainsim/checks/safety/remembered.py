@@ -18,7 +18,7 @@ from typing import Final, cast
 
 from chainsim.checks.base import Check, one
 from chainsim.checks.context import CheckContext
-from chainsim.checks.safety.round_proposals import RoundProposals
+from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import CertificatesShown, NodeChanged, Reached, Record, Sent, Signed
 from consensus.declaration import Place
@@ -53,12 +53,13 @@ class RememberedCommits(Check):
         """A copy of each validator's ``_sent`` entry from its last process start."""
         self._commits = 0
         self._justifications: Final = Justifications(context, self.fail)
-        self._proposals: Final = RoundProposals(self)
+        self._proposals: Final = profile_of(context).proposals(self)
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
         self._justifications.listen(recorder)
-        self._proposals.listen(recorder)
+        if self.context.lossless:
+            self._proposals.listen(recorder)
 
     def on_record(self, record: Record) -> None:
         if type(record) is Signed:

@@ -10,7 +10,7 @@ from collections.abc import Sequence as Items
 from typing import Any, Final
 
 from chainsim.checks.base import Check
-from chainsim.checks.epochs import Epochs
+from chainsim.checks.safety.rules import Rules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Sent
 from consensus.declaration import Place
@@ -20,13 +20,11 @@ from consensus.types import NodeId, Sequence
 CATEGORY: Final = "unjustified-proposal"
 
 
-class RoundProposals:
-    """Reports invalid proposals and round changes of honest validators to ``check``."""
+class RoundProposals(Rules):
+    """Reports invalid proposals and round changes of honest validators."""
 
     def __init__(self, check: Check) -> None:
-        self._check: Final = check
-        self._context: Final = check.context
-        self._epochs: Final = Epochs(check.context.committee)
+        super().__init__(check)
         self._proposers: dict[Sequence, NodeId] = {0: ""}
         """The original proposer of each block."""
         self._copies: dict[Place, list[Any]] = {}
@@ -35,11 +33,10 @@ class RoundProposals:
 
     def listen(self, recorder: Recorder) -> None:
         protocol = self._context.protocol
-        if protocol.qbft_rules and self._context.lossless:
-            recorder.subscribe(Executed, self._on_executed)
-            recorder.subscribe(Sent, self._on_proposal, (protocol.proposal.TYPE,))
-            recorder.subscribe(Sent, self._on_change, protocol.moves)
-            recorder.subscribe(Reached, self._on_accepted, ("pre-prepare-accepted",))
+        super().listen(recorder)
+        recorder.subscribe(Sent, self._on_proposal, (protocol.proposal.TYPE,))
+        recorder.subscribe(Sent, self._on_change, protocol.moves)
+        recorder.subscribe(Reached, self._on_accepted, ("pre-prepare-accepted",))
 
     def forget(self, last: Sequence) -> None:
         self._proposers = {n: id_ for n, id_ in self._proposers.items() if n >= last}

@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from chainsim.checks.base import Check, CheckResult, short
 from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.forgotten import ForgottenVotes
-from chainsim.checks.safety.recovery_rules import RecoveryRules
+from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Record, Signed
 from consensus.messages import Checkpoint, Message
@@ -51,12 +51,13 @@ class OneSigned(Check):
         self._forgotten = 0
         self._starts: Counter[NodeId] = Counter()
         self._pruned: Sequence = 0
-        self._recovery: Final = RecoveryRules(self)
+        self._recovery: Final = profile_of(context).recovery(self)
         self._forgetful: Final = ForgottenVotes(context)
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
-        self._recovery.listen(recorder)
+        if self.context.lossless:
+            self._recovery.listen(recorder)
         self._forgetful.listen(recorder)
 
     def on_record(self, record: Record) -> None:

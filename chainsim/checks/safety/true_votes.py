@@ -11,7 +11,7 @@ from typing import Final
 
 from chainsim.checks.base import Check, one, short
 from chainsim.checks.context import CheckContext
-from chainsim.checks.safety.quorums import Quorums
+from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, NodeChanged, Record, Signed
 from consensus.types import NodeId, Sequence
@@ -41,11 +41,12 @@ class TrueVotes(Check):
         self._crashed: dict[NodeId, None] = {}
         self._votes = 0
         self._forgotten: Sequence = 0
-        self._quorums: Final = Quorums(self)
+        self._quorums: Final = profile_of(context).quorums(self)
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
-        self._quorums.listen(recorder)
+        if self.context.lossless:
+            self._quorums.listen(recorder)
 
     def on_record(self, record: Record) -> None:
         if type(record) is Signed:

@@ -10,6 +10,7 @@ from collections import defaultdict
 
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ENVELOPE_CODES, ChainProperty, Numbers
+from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace.records import Executed, Reached, Record, Submitted
 from consensus.external import INVALID_DECISION
 from consensus.limits import request_is_bounded
@@ -39,8 +40,7 @@ class Validity(ChainProperty):
         """Client -> the numbers of its requests that took effect."""
         self._honest_parties = frozenset(context.clients.values())
         self._requests = 0
-        self._has_rules = context.protocol.specified or context.protocol.qbft_rules
-        """Whether the protocol promises PBFT's rules on admitting requests and dating blocks."""
+        self._has_rules = profile_of(context).vets_requests
 
     def on_record(self, record: Record) -> None:
         if isinstance(record, Submitted):

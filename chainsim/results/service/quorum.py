@@ -8,8 +8,8 @@ from itertools import chain
 from typing import Final
 
 from chainsim.checks.liveness.connectivity import unbridged
-from chainsim.checks.liveness.diagnosis import names
 from chainsim.results.service.periods import Period, extend
+from chainsim.text.names import names
 from chainsim.trace.records import FlappingLinks
 from consensus.types import Committee, NodeId, Tolerance
 

@@ -19,7 +19,6 @@ from typing import Final
 from msgspec import UNSET
 
 from chainsim.checks.liveness.cluster import ClusterState
-from chainsim.checks.liveness.diagnosis import names
 from chainsim.results.request_log import RequestLog, RequestRow
 from chainsim.results.service.elections import explained
 from chainsim.results.service.periods import (
@@ -33,6 +32,7 @@ from chainsim.results.service.periods import (
 from chainsim.results.service.quorum import Link, QuorumLoss
 from chainsim.results.service.saturation import Saturation
 from chainsim.results.summary import MAX_CLIENTS
+from chainsim.text.names import names
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, FaultChanged, Hindered, NodeChanged, Reached

@@ -10,12 +10,13 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.checks.safety.containers import Inspected, bounds_of, excesses
+from chainsim.checks.safety.containers import bounds_of, excesses
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.runs.build import Simulation, build
 from consensus.common.checkpoints import Checkpoints
 from consensus.effects import SupplyBlocks
 from consensus.messages import State
+from consensus.pbft.replica import Replica
 from nodes.chain import Chain
 from nodes.client import Client
 from nodes.client_log import ClientLog
@@ -56,9 +57,10 @@ def finished(protocol: str) -> Simulation:
     return simulation
 
 
-def containers(it: Inspected) -> Iterator[str]:
-    """The shortest path of each mutable container that the node's objects refer to."""
-    queue = deque((name, getattr(it, name)) for name in ("core", "pool", "node"))
+def containers(node: Any) -> Iterator[tuple[str, object]]:
+    """Each mutable container that the node's objects refer to, with its shortest path."""
+    core = getattr(getattr(node, "replica", None), "core", None)
+    queue = deque((("core", core), ("node", node)))
     seen: list[Any] = []
     while queue:
         path, value = queue.popleft()
@@ -68,7 +70,7 @@ def containers(it: Inspected) -> Iterator[str]:
         if path in EXEMPT:
             continue
         if isinstance(value, dict | list | set | deque | bytearray):
-            yield path
+            yield path, value
         elif type(value).__module__.startswith(("consensus.", "nodes.")):
             if isinstance(value, msgspec.Struct) and value.__struct_config__.frozen:
                 continue
@@ -81,10 +83,25 @@ def containers(it: Inspected) -> Iterator[str]:
 def test_every_mutable_container_has_a_bound_or_an_exemption(protocol: str, id_: str) -> None:
     simulation = finished(protocol)
     node = simulation.world.node(id_)
-    found = set(containers(Inspected(node, simulation.parameters)))
+    found = dict(containers(node))
     assert len(found) >= 3
-    bounded = {path for bound in bounds_of(node) for path in bound.paths.split()}
-    assert sorted(found - bounded) == []
+    bounds = bounds_of(node, simulation.parameters.limits)
+    bounded = {id(container) for bound in bounds for container in bound.containers.values()}
+    assert [path for path, container in found.items() if id(container) not in bounded] == []
+
+
+class Subclass(Replica):
+    """A user's variant of PBFT, which may keep other state."""
+
+
+def test_a_subclass_of_a_replica_gets_only_the_bounds_of_the_validator() -> None:
+    simulation = build(load("quick", (f"consensus.protocol={__name__}:Subclass",)))
+    simulation.run()
+    bounds = bounds_of(
+        simulation.world.node(simulation.context.committee.ids[0]), simulation.parameters.limits
+    )
+    owners = {name.partition(".")[0] for bound in bounds for name in bound.containers}
+    assert owners == {"pool", "responder", "snapshots"}
 
 
 LEAKS: dict[str, Edit] = {
@@ -123,4 +140,4 @@ def test_a_transfer_that_blocks_overtake_leaves_no_partial_state() -> None:
         host.receive(effect.message)
     bench.run_for(3_000_000)
     assert (host.height, host.validator.full.fetching, host.installed) == (10, False, [])
-    assert not list(excesses(host.validator, bench.parameters, pruned=True))
+    assert not list(excesses(host.validator, bench.parameters.limits, pruned=True))

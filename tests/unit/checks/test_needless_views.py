@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.checks import CheckResult
+from chainsim.checks import CheckResult, CheckSuite
 from chainsim.trace.records import (
     Accused,
     Delayed,
@@ -26,7 +26,7 @@ from consensus.declaration import Declaration
 from consensus.messages import NULL_DIGEST, NewView, Prepare
 from consensus.misbehaviour import Misbehaviour
 from nodes.ledger.receipts import EPOCH_END
-from tests.unit.checks.story import NAMES, SECOND, Act, Story, executed, judge
+from tests.unit.checks.story import NAMES, SECOND, Act, Story, executed, hear, judge
 
 D = b"\x01" * 32
 BOUND_S = 12
@@ -66,6 +66,14 @@ def judged(*records: Record, **context: Any) -> CheckResult:
         [*up, *story.records, *records],
         story.end(60 * SECOND),
     )
+
+
+def test_a_view_change_is_judged_once_after_the_checks_have_subscribed_again() -> None:
+    """Sealing the trace drops its subscribers, but not the callbacks of the cluster."""
+    suite = CheckSuite(Story().context(), ["no-needless-view-change"])
+    hear(suite, [])
+    hear(suite, [left("v1", 1, 3)])
+    assert len(suite.violations()) == 1
 
 
 def test_a_request_timeout_justifies_a_view_change() -> None:

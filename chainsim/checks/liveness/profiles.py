@@ -1,0 +1,49 @@
+"""Selects the progress bound, the rules and the diagnosis that apply to a protocol."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from chainsim.checks.liveness.causes import Causes, QbftCauses, RoundCauses
+from chainsim.checks.liveness.diagnosis import Diagnosis, TermDiagnosis
+from chainsim.checks.liveness.progress_bound import PbftBound, ProgressBound, RoundBound
+from chainsim.checks.liveness.round_changes import RoundChanges
+from chainsim.checks.liveness.round_rules import RoundRules
+from chainsim.checks.liveness.rules import ChangeRules, Invariants, Rules
+from chainsim.checks.liveness.timer_rules import (
+    ClientTimers,
+    RoundsSettle,
+    ViewsSettle,
+    ViewTimeouts,
+)
+from chainsim.checks.liveness.view_causes import ViewChanges
+from consensus.declaration import Declaration
+
+
+class Profile(NamedTuple):
+    """The parts of the liveness checks that differ between protocols."""
+
+    bound: type[ProgressBound]
+    rules: tuple[type[Rules], ...]
+    changes: type[ChangeRules] | None
+    """None if the valid causes of a view change are unknown."""
+    causes: type[Causes]
+    diagnosis: type[Diagnosis] = Diagnosis
+
+
+VIEWS: Final = Profile(
+    ProgressBound, (ClientTimers, ViewsSettle, ViewTimeouts), ViewChanges, Causes
+)
+ROUNDS: Final = Profile(RoundBound, (ClientTimers, RoundsSettle), None, RoundCauses)
+PBFT: Final = Profile(PbftBound, (*VIEWS.rules, Invariants), ViewChanges, Causes)
+QBFT: Final = Profile(RoundBound, (*ROUNDS.rules, RoundRules, Invariants), RoundChanges, QbftCauses)
+
+
+def profile_of(protocol: Declaration) -> Profile:
+    """The profile of a protocol. A custom one gets ``VIEWS`` or ``ROUNDS``, unless it declares that
+    it follows the rules of PBFT or QBFT."""
+    if protocol.rounds:
+        profile = QBFT if protocol.qbft_rules else ROUNDS
+    else:
+        profile = PBFT if protocol.specified else VIEWS
+    return profile._replace(rules=(), diagnosis=TermDiagnosis) if protocol.opaque else profile

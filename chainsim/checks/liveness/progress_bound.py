@@ -1,0 +1,124 @@
+"""The time within which a live quorum must serve a client or a lagging validator."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.checks.liveness.connectivity import Quorum
+from consensus.common.pacing import MIN_IN_FLIGHT
+from consensus.common.timeouts import CROWD
+from consensus.types import NodeId
+from scenarios.rng import PPM
+
+
+class ProgressBound:
+    """The bound for a protocol whose leader stays until a view change replaces it."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        self._cluster: Final = cluster
+        self._context: Final = cluster.context
+        context = cluster.context
+        max_txs = max(
+            1, context.conduct.block_txs(context.parameters.block_max_txs, context.cpu_us)
+        )
+        self._block_txs: Final = min(max_txs, context.block_room or max_txs)
+        """The number of requests for which a block always has room."""
+        self.min_batch: Final = min(self._block_txs, MIN_IN_FLIGHT)
+        """The size to which flow control may reduce a batch while blocks are slow (rule 7)."""
+
+    @property
+    def blocks_per_turn(self) -> int:
+        """The number of successive agreements that it takes to serve each client once."""
+        return max(1, -(-len(self._context.clients) // (self._block_txs * self._blocks_at_once())))
+
+    def progress_us(self, quorum: Quorum, since_us: int, *waiting: NodeId) -> int:
+        """The time within which the quorum must serve these nodes, which have waited since then.
+
+        Retransmissions can fill queues for ever in a stalled cluster. So that this can't hide the
+        stall, work counts only if it was queued within one time-out and one round of
+        retransmissions after the last protocol step.
+        """
+        cluster, bounds, context = self._cluster, self._cluster.bounds, self._context
+        timeout_us = cluster.timeout_us(quorum, since_us)
+        grace_us = timeout_us + bounds.repair_us
+        validators = quorum.members.union(node for node in waiting if node not in context.clients)
+        conditions = bounds.conditions(
+            validators, since_us, max(since_us, cluster.active_us) + grace_us
+        )
+        needed_us = bounds.needed_timeout_us(conditions, self.blocks_per_turn)
+        timeout_us = self._grown_timeout_us(timeout_us, needed_us, since_us)
+        failed = self._failed_leaders(quorum, since_us)
+        # Validators that reach the highest round by their own timers need one doubling more.
+        failed += not context.conduct.joins_early
+        if not context.conduct.resends:
+            failed += 1  # the round in which the wait began may have lost its messages for good
+            if conditions.delivery_ppm < PPM:  # and so may each later one
+                timeout_us = max(timeout_us, cluster.timeout_us(quorum, cluster.active_us))
+        bound_us = quorum.hops * bounds.progress_us(conditions, timeout_us, failed)
+        bound_us *= self._heights(quorum, since_us)
+        by_us = max(since_us, cluster.executed_us) + grace_us
+        access_us = bounds.request_queue_us(validators, since_us, by_us)
+        access_us += bounds.conditions(waiting, since_us, by_us).step_us
+        # Both the request and the reply may need a second attempt.
+        return max(bound_us + conditions.with_loss(4 * access_us), context.within_us or 0)
+
+    def _blocks_at_once(self) -> int:
+        """The number of blocks on which the validators agree at the same time."""
+        return 1
+
+    def _grown_timeout_us(self, timeout_us: int, needed_us: int, since_us: int) -> int:
+        """The longest time-out once the shortest has grown to ``needed_us``. The request and
+        view-change time-outs double together (rule 20)."""
+        bounds = self._cluster.bounds
+        return max(timeout_us, needed_us * bounds.timeout_us // bounds.min_timeout_us)
+
+    def _failed_leaders(self, quorum: Quorum, since_us: int) -> int:
+        """The number of leaders in a row that may fail, each of which doubles the time-out."""
+        return quorum.failed_leaders
+
+    def _heights(self, quorum: Quorum, since_us: int) -> int:
+        """The number of heights at which a request may have had to wait for the whole bound."""
+        return 1
+
+
+class PbftBound(ProgressBound):
+    """The bound under PBFT's rules 7 and 18."""
+
+    def _blocks_at_once(self) -> int:
+        parameters = self._context.parameters
+        if parameters.block_max_bytes is None and self._block_txs < parameters.block_max_txs:
+            return 1  # rule 7: one batch at a time
+        return parameters.window - parameters.checkpoint_interval
+
+    def _grown_timeout_us(self, timeout_us: int, needed_us: int, since_us: int) -> int:
+        """Rule 18 extends a deadline for every ``CROWD`` other clients served meanwhile."""
+        extensions = self._cluster.requests.served_since(since_us) // CROWD
+        return super()._grown_timeout_us(timeout_us, needed_us, since_us) * (1 + extensions)
+
+    def _failed_leaders(self, quorum: Quorum, since_us: int) -> int:
+        """Under rule 18, the first failed primary is left after one time-out."""
+        states = self._cluster.validators
+        is_changing = any(states[node].left_us >= since_us for node in quorum.members)
+        return quorum.failed_leaders if is_changing else 0
+
+
+class RoundBound(ProgressBound):
+    """The bound for a protocol whose proposer changes with each block, and that has one timer."""
+
+    def _grown_timeout_us(self, timeout_us: int, needed_us: int, since_us: int) -> int:
+        return max(timeout_us, needed_us)
+
+    def _heights(self, quorum: Quorum, since_us: int) -> int:
+        """Above 1 only if blocks are too small for all clients."""
+        cluster, blocks = self._cluster, self.blocks_per_turn
+        if not cluster.bounds.is_timely(quorum.members, since_us - cluster.bounds.shortest_us):
+            blocks = -(-len(self._context.clients) // self.min_batch)
+        if blocks <= 1:
+            return 1
+        n = cluster.connectivity.committee.n
+        is_idle = cluster.filled_us <= since_us < cluster.block_us.get(cluster.top - n, 0)
+        if is_idle and self._context.conduct.max_build_us is not None:
+            return 1  # each proposer had a turn, and no other request took the room
+        ahead = range(blocks * n)
+        return 1 + sum(cluster.block_us.get(cluster.top - back, 0) > since_us for back in ahead)

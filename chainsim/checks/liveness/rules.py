@@ -1,0 +1,63 @@
+"""Base classes of the protocol rules that liveness checks apply, and the replicas' invariants."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from chainsim.checks.base import Finding
+from chainsim.checks.context import RunEnd
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.liveness.pending_work import PendingWork
+from chainsim.checks.liveness.progress_bound import ProgressBound
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Inconsistent, Reached, Record
+from consensus.types import NodeId, Sequence
+
+
+class Rules:
+    """Follows the trace, and finds the nodes that break some rules of their protocol."""
+
+    def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
+        self._cluster: Final = cluster
+        self._context: Final = cluster.context
+        self._bound: Final = bound
+        self._first: Final[dict[NodeId, Finding]] = {}
+        """Each node's first violation during the run."""
+
+    def listen(self, recorder: Recorder) -> None:
+        """Subscribe to the trace. This is called again once the trace is sealed."""
+
+    def at_end(self, end: RunEnd) -> Iterable[Finding]:
+        """All violations, including those that only the final state shows."""
+        return self._first.values()
+
+
+class ChangeRules(Rules):
+    """Judges why validators leave their views."""
+
+    def __init__(self, cluster: ClusterState, bound: ProgressBound, pending: PendingWork) -> None:
+        super().__init__(cluster, bound)
+        self._pending: Final = pending
+
+    def objection(self, record: Reached, last: Record | None) -> str:
+        """Explain why a view change has no valid cause; empty if it has one. ``last`` is the
+        validator's preceding event."""
+        raise NotImplementedError
+
+    def forget(self, last: Sequence) -> None:
+        """Drop what is known about heights up to ``last``."""
+
+
+class Invariants(Rules):
+    """Collects the invariants that honest PBFT and QBFT replicas report as broken."""
+
+    def listen(self, recorder: Recorder) -> None:
+        recorder.subscribe(Inconsistent, self._on_record)
+
+    def _on_record(self, record: Inconsistent) -> None:
+        node = record.node
+        if node in self._context.honest and node not in self._first:
+            height = self._cluster.validators[node].height
+            self._first[node] = Finding(record.at_us, node, height, record.what, Failure.LAPSE)

@@ -1,0 +1,149 @@
+"""The causes for which an honest validator may leave a view (PBFT rules 15 and 18 to 20)."""
+
+from __future__ import annotations
+
+from collections import deque
+from typing import Final
+
+from chainsim.checks.base import moment, seconds
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.checks.liveness.pending_work import PendingWork
+from chainsim.checks.liveness.progress_bound import ProgressBound
+from chainsim.checks.liveness.rules import ChangeRules
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Accused, Reached, Record, TimerExpired
+from consensus.types import NodeId, View
+from scenarios.rng import PPM
+
+HOUSEKEEPING_TIMERS: Final = ("status", "batch", "pace", "held", "forward", "transfer")
+"""Timers that never justify a view change. Unknown timers of custom protocols always do."""
+
+
+class ViewChanges(ChangeRules):
+    """Judges the cause of each view change."""
+
+    def __init__(self, cluster: ClusterState, bound: ProgressBound, pending: PendingWork) -> None:
+        super().__init__(cluster, bound, pending)
+        self._left_for: dict[int, dict[NodeId, View]] = {}
+        """For each epoch, the highest view for which each validator has started a change."""
+        self._misbehaviour: set[tuple[NodeId, int, View]] = set()
+        """(witness, epoch, view) of misbehaviour by the primary of that view."""
+        self._proposals: deque[Reached] = deque(maxlen=4 * self._context.parameters.window)
+        """The latest proposals, as their primaries accepted them."""
+
+    def listen(self, recorder: Recorder) -> None:
+        recorder.subscribe(Reached, self._on_accepted, ("pre-prepare-accepted",))
+        recorder.subscribe(Accused, self._on_accusation)
+
+    def _on_accepted(self, record: Reached) -> None:
+        cluster = self._cluster
+        if record.node == cluster.leader(cluster.validators[record.node].epoch, record.view):
+            self._proposals.append(record)
+
+    def _on_accusation(self, record: Accused) -> None:
+        state = self._cluster.validators[record.node]
+        epoch, view = state.epoch, state.view
+        if record.evidence is not None:
+            epoch, (view, _) = record.evidence.first.epoch, record.evidence.first.slot()
+            if self._cluster.leader(epoch, view) != record.culprit:
+                return
+        self._misbehaviour.add((record.node, epoch, view))
+
+    def objection(self, record: Reached, last: Record | None) -> str:
+        node, view, epoch = record.node, record.view, self._cluster.validators[record.node].epoch
+        left_for = self._left_for.setdefault(epoch, {})
+        left_for[node] = max(view, left_for.get(node, 0))
+        if self._may_join(node, epoch, view) or (node, epoch, view - 1) in self._misbehaviour:
+            return ""
+        if isinstance(last, TimerExpired) and not last.key.startswith(HOUSEKEEPING_TIMERS):
+            if last.key not in ("request", "new-view"):
+                return ""
+            return self._stale_timer(last) or self._unfounded_timer(last)
+        if isinstance(last, Accused):
+            return f"it accused {last.culprit} of {last.kind}, which isn't about view {view - 1}"
+        return (
+            "none of its timers had expired, it had seen no misbehaviour of that view's primary, "
+            "and fewer than f+1 others had left (rules 15, 18 to 20)"
+        )
+
+    def _may_join(self, node: NodeId, epoch: int, view: View) -> bool:
+        """Whether f+1 other validators, counting all Byzantine ones, may want ``view`` or above."""
+        committee = self._cluster.epochs.of(epoch)
+        byzantine = sum(id_ not in self._context.honest for id_ in committee.ids)
+        left_for = self._left_for.get(epoch, {})
+        others = sum(other != node and wanted >= view for other, wanted in left_for.items())
+        return others >= max(1, committee.weak_quorum - byzantine)
+
+    def _stale_timer(self, timer: TimerExpired) -> str:
+        """Object to a timer that was started before the validator's current view."""
+        cluster, node, parameters = self._cluster, timer.node, self._context.parameters
+        state, healthy_us = cluster.validators[node], cluster.connectivity.since_us(node)
+        if timer.key == "new-view":
+            start_us, timeout_us = state.view_us, parameters.view_change_timeout_us
+        elif state.entered_us is not None:
+            start_us, timeout_us = state.entered_us, parameters.request_timeout_us
+        elif healthy_us < state.view_us:
+            return f"its request timer is of a view before {state.view} (rule 18)"
+        else:
+            return ""  # after a restart, its disk may hold a NEW-VIEW that the trace lacks
+        earliest_us = start_us - cluster.bounds.record_lag_us(node, start_us - timeout_us)
+        if (
+            timer.at_us < earliest_us + timeout_us
+            and cluster.connectivity.is_healthy(node)
+            and healthy_us <= max(0, earliest_us)
+            and node not in cluster.wrong_clocks
+        ):
+            return (
+                f"its {timer.key} timer of {seconds(timeout_us)} expired "
+                f"{seconds(timer.at_us - start_us)} after view {state.view} began for it: it was "
+                "of an earlier view (rules 18 and 20)"
+            )
+        return ""
+
+    def _unfounded_timer(self, timer: TimerExpired) -> str:
+        """Object to a timer that expired with nothing to wait for, or under a working primary."""
+        cluster, node, now_us = self._cluster, timer.node, timer.at_us
+        state = cluster.validators[node]
+        if state.entered_us is None:
+            return ""
+        arrived_us = now_us
+        if timer.key == "request" and node not in cluster.wrong_clocks:
+            arrived_us -= self._context.parameters.request_timeout_us
+        leader = cluster.leader(state.epoch, state.view)
+        stable_us = self._stable_since(node, arrived_us, now_us)
+        served = stable_us is not None and cluster.validators[leader].height == cluster.top
+        if not self._pending.waits(node, arrived_us, served=served):
+            return (
+                f"its {timer.key} timer expired, but no executable request had waited that long "
+                "(rule 18: a request that is refused or executed has no deadline)"
+            )
+        if stable_us is not None and state.entered_us < stable_us and self._context.lossless:
+            return (
+                f"its primary {leader} is honest and had time to serve it, with no fault or loss "
+                f"since {moment(self._context.clock, stable_us)} (rule 20)"
+            )
+        return ""
+
+    def _stable_since(self, node: NodeId, arrived_us: int, now_us: int) -> int | None:
+        """The start of a recent period in which the node's primary had a working quorum, no loss,
+        and time to serve a request that arrived at ``arrived_us``; None if there was none."""
+        cluster, bounds = self._cluster, self._cluster.bounds
+        quorum = cluster.serving_quorum(node)
+        if quorum is None or self._pending.has_backlog(arrived_us):
+            return None
+        since_us = now_us - cluster.timeout_us(quorum, now_us)
+        since_us = max(0, since_us - bounds.rejoin_us(bounds.conditions(quorum.members, since_us)))
+        conditions = bounds.conditions(quorum.members, since_us)
+        disturbed_us = max(quorum.since_us, cluster.validators[node].installed_us)
+        if disturbed_us > since_us or conditions.delivery_ppm < PPM:
+            return None
+        if bounds.is_timely(quorum.members, since_us, self._bound.blocks_per_turn):
+            return since_us
+        # The worst case is too slow. But there was time if enough blocks for every client were
+        # proposed after the request had been forwarded, and were executed here.
+        state = cluster.validators[node]
+        known_us = arrived_us + 2 * conditions.step_us
+        known_us += bounds.request_queue_us(quorum.members, since_us)
+        blocks = sum(it.at_us > known_us and it.sequence <= state.height for it in self._proposals)
+        room = blocks * self._bound.min_batch
+        return since_us if room >= self._pending.clients else None

@@ -1,0 +1,35 @@
+"""Selects the rules that the safety checks apply to a protocol."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from chainsim.checks.context import CheckContext
+from chainsim.checks.safety.quorums import CommitQuorums, Quorums
+from chainsim.checks.safety.recovery_rules import DurableRounds, DurableState, RecoveryRules
+from chainsim.checks.safety.round_proposals import RoundProposals
+from chainsim.checks.safety.rules import Rules
+
+
+class Profile(NamedTuple):
+    """The parts of the safety checks that differ between protocols."""
+
+    buffered: int
+    """The limit on the messages of one sender that a validator keeps for later views."""
+    quorums: type[Rules] = Rules
+    recovery: type[RecoveryRules] = RecoveryRules
+    proposals: type[Rules] = Rules
+    vets_requests: bool = False
+    """Whether it follows PBFT's rules 3, 8 and 32 on admitting requests and dating blocks."""
+
+
+def profile_of(context: CheckContext) -> Profile:
+    """The profile of the run's protocol: QBFT's, PBFT's, or that of any other."""
+    protocol, parameters = context.protocol, context.parameters
+    if protocol.qbft_rules:
+        buffered = parameters.limits.early_per_sender
+        return Profile(buffered, CommitQuorums, DurableRounds, RoundProposals, vets_requests=True)
+    buffered = protocol.buffered or 6 * parameters.window
+    if protocol.specified:
+        return Profile(buffered, Quorums, DurableState, vets_requests=True)
+    return Profile(buffered)

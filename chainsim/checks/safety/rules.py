@@ -1,0 +1,31 @@
+"""The base class of the protocol rules that a safety check applies besides its own property."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.checks.base import Check
+from chainsim.checks.epochs import Epochs
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed
+from consensus.types import Sequence
+
+
+class Rules:
+    """Follows the trace, and reports violations to ``check``. This class itself has no rule."""
+
+    def __init__(self, check: Check) -> None:
+        self._check: Final = check
+        self._context: Final = check.context
+        self._epochs: Final = Epochs(check.context.committee)
+
+    def listen(self, recorder: Recorder) -> None:
+        """Subscribe to the trace. Call this only if the trace records every step."""
+        recorder.subscribe(Executed, self._on_executed)
+
+    def forget(self, last: Sequence) -> None:
+        """Drop what is known about heights up to ``last``."""
+
+    def _on_executed(self, record: Executed) -> None:
+        if record.block and record.block.system_receipts and record.node in self._context.honest:
+            self._epochs.learn(record.block)

@@ -1,0 +1,176 @@
+"""The bounds of the pools, caches and indexes that PBFT and QBFT share (PBFT rule 32).
+
+Each bound holds between any two events. Besides limiting sizes, the bounds forbid entries for work
+that is done, so a leak shows at its first entry and not only at the cap.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sized
+from typing import Any, NamedTuple, TypeVar
+
+from consensus.common.answers import Answers
+from consensus.common.catch_up import QUESTIONS_PER_FOLLOWER
+from consensus.common.core import REPORTS_KEPT, Core
+from consensus.common.state_transfer import ANSWERS_PER_INTERVAL
+from consensus.parameters import Limits
+from consensus.types import NodeId, Sequence
+
+T = TypeVar("T")
+
+
+class Bound(NamedTuple):
+    """A condition on some containers, which are given by the names that findings show."""
+
+    containers: Mapping[str, Any]
+    text: str
+    holds: Callable[[Any], object]
+    when_pruned: bool = False
+    """Whether it holds only once a checkpoint has become stable since the boot."""
+
+
+class LedgerFacts(NamedTuple):
+    """What the bounds need to know of the validator's ledger."""
+
+    is_party: Callable[[NodeId], object]
+    is_executed: Callable[[NodeId, int], bool]
+
+
+def at_most(name: str, container: Sized, limits: Limits, limit: str) -> Bound:
+    """The container is no larger than ``limit``, a setting of ``[consensus.limits]``."""
+    return Bound({name: container}, f"at most {limit}", lambda t: len(t) <= getattr(limits, limit))
+
+
+def per_peer(name: str, table: Mapping[NodeId, Sized], count: int) -> Bound:
+    """The table has at most ``count`` entries for each peer."""
+    text = f"at most {count} per peer"
+    return Bound({name: table}, text, lambda t: all(len(it) <= count for it in t.values()))
+
+
+def per_party(ledger: LedgerFacts, tables: Mapping[str, Iterable[NodeId]]) -> Bound:
+    """The keys of the tables are parties of the ledger, or empty."""
+    text = "only entries for parties"
+    return Bound(tables, text, lambda t: all(ledger.is_party(key) for key in t if key))
+
+
+def per_node(core: Core, tables: Mapping[str, Iterable[str]]) -> Bound:
+    """The keys of the tables begin with the ids of nodes that the replica knows."""
+    known = {*core.directory, *core.observers, *core.committee.ids, core.id}
+    text = "only entries for known nodes"
+    return Bound(tables, text, lambda t: all(key.split(" ")[0] in known for key in t))
+
+
+def in_window(core: Core, tables: Mapping[str, Iterable[Sequence]]) -> Bound:
+    """The keys of the tables are sequences between the watermarks."""
+    last = max(core.stable + core.parameters.window, core.executed)
+    text = "only the window above the stable checkpoint"
+    return Bound(tables, text, lambda t: all(core.stable < sequence <= last for sequence in t))
+
+
+def inner(tables: Mapping[Any, Mapping[Any, T]]) -> Iterator[T]:
+    """The values of nested tables."""
+    return (entry for table in tables.values() for entry in table.values())
+
+
+def bounds(core: Core) -> Iterator[Bound]:
+    """The bounds of the shared components."""
+    yield from _of_transfer(core)
+    yield per_peer("reported", core._reported, REPORTS_KEPT)
+    signed = {"guard.signed": core.guard._signed}
+    yield Bound(
+        signed,
+        "no vote at or below the stable checkpoint",
+        lambda t: all(key[3] > core.stable for key in t if key[0] in ("commit", "checkpoint")),
+        when_pruned=True,
+    )
+    yield Bound(
+        signed,
+        "the votes of one view",
+        lambda t: len({key[1:3] for key in t if key[0] != "checkpoint"}) <= 1,
+    )
+    requests, interval_us = core.requests, core.parameters.status_interval_us
+    yield at_most("requests.forwarded", requests._forwarded, core.limits, "forwards_kept")
+    yield Bound(
+        {"requests.forwarded": requests._forwarded},
+        "the requests of one status interval",
+        lambda t: not t or max(t.values()) - min(t.values()) < interval_us,
+    )
+    yield at_most("requests.repeated", requests._repeated, core.limits, "pool_total")
+    yield from _of_checkpoints(core)
+    yield from _of_catch_up(core)
+    yield Bound(
+        {"membership.early": core.membership.early},
+        "only messages of the next epoch",
+        lambda t: all(message.epoch == core.committee.epoch + 1 for message in inner(t)),
+    )
+
+
+def _of_transfer(core: Core) -> Iterator[Bound]:
+    transfer, sources = core.transfer, core.transfer.sources
+    yield only_in_transfer(
+        core,
+        {
+            "transfer.later": transfer._later,
+            "transfer.sources.asked": sources.asked,
+            "transfer.sources.open": sources.open,
+            "transfer.sources.refused": sources.refused,
+            "transfer.sources.without": sources.without,
+            "transfer.sources.silent": sources._silent,
+            "transfer.sources.paces": sources._paces,
+        },
+    )
+    yield Bound(
+        {"transfer.sources.open": sources.open},
+        "at most pieces_per_source open requests",
+        lambda t: all(n <= core.limits.pieces_per_source for n in Counter(t.values()).values()),
+    )
+    yield from _answers(core, "transfer.answers", transfer._answers, ANSWERS_PER_INTERVAL)
+
+
+def only_in_transfer(core: Core, containers: Mapping[str, object]) -> Bound:
+    """The containers are empty unless the replica fetches a state or the blocks after it."""
+    is_fetching = core.transferring or core.transfer.backlog
+    return Bound(containers, "nothing outside a state transfer", lambda t: is_fetching or not t)
+
+
+def _answers(core: Core, name: str, answers: Answers, count: int) -> Iterator[Bound]:
+    yield per_node(core, {f"{name}.given": answers._given})
+    yield per_peer(f"{name}.given", answers._given, count)
+
+
+def _of_checkpoints(core: Core) -> Iterator[Bound]:
+    checkpoints = core.checkpoints
+    yield in_window(core, {"checkpoints.own": checkpoints.own})
+    yield in_window(core, {"checkpoints.votes": checkpoints._votes})
+    yield in_window(core, {"checkpoints.states": checkpoints._states})
+    yield Bound(
+        {"checkpoints.ahead": checkpoints._ahead},
+        "only votes above the stable checkpoint",
+        lambda t: all(vote.sequence > core.stable for vote in t.values()),
+    )
+    yield Bound(
+        {"checkpoints.pending": checkpoints._pending},
+        "no proof for an executed block",
+        lambda t: not t or t[0].sequence > core.executed,
+    )
+
+
+def _of_catch_up(core: Core) -> Iterator[Bound]:
+    catch_up, passed = core.catch_up, min(core.executed, core.stable - core.parameters.window)
+    yield Bound(
+        {"catch_up.caught": catch_up._caught},
+        "nothing long executed or beyond batches_ahead",
+        lambda t: all(passed < n <= core.executed + core.limits.batches_ahead for n in t),
+    )
+    yield per_node(core, {"catch_up.previous": catch_up._previous})
+    yield per_node(core, {"catch_up.attempts": catch_up._attempts})
+    yield per_node(core, {"catch_up.attempted": catch_up._attempted})
+    yield Bound(
+        {"catch_up.heard_us": catch_up._heard_us},
+        "the time of each stored STATUS",
+        lambda t: t.keys() == catch_up._previous.keys(),
+    )
+    yield from _answers(core, "catch_up.followers", catch_up._followers, QUESTIONS_PER_FOLLOWER)
+    yield per_node(core, {"catch_up.leases.held": catch_up.leases._held})
+    yield per_node(core, {"catch_up.feed.feeds": catch_up.feed._feeds})

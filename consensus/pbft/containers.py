@@ -1,0 +1,48 @@
+"""The bounds of PBFT's own containers; see ``consensus.common.containers``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from consensus.common.containers import Bound, LedgerFacts, in_window, inner, per_node, per_party
+from consensus.messages import NewView, ViewChange
+from consensus.pbft.core import Core
+
+
+def bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
+    """The bounds of the log, the view change and the timers."""
+    epoch, window, timeouts = core.committee.epoch, core.parameters.window, core.timeouts
+
+    def is_pending(message: ViewChange | NewView) -> bool:
+        is_later = message.view > core.slot_view or (message.view == core.view and not core.active)
+        return is_later and message.epoch == epoch
+
+    yield in_window(core, {"slots": core.slots})
+    yield Bound({"normal.held": core.normal._held}, "at most a window", lambda t: len(t) <= window)
+    yield Bound(
+        {"normal.future.kept": core.normal.future._kept},
+        "only later views and windows",
+        lambda t: (
+            not core.active
+            or all(it.epoch == epoch and it.slot() > (core.view, core.high) for it in inner(t))
+        ),
+    )
+    yield Bound(
+        {"views.received": core.views.received},
+        "no other member's request for a view that was entered",
+        lambda t: all(is_pending(it) for sender, it in t.items() if sender != core.id),
+    )
+    yield Bound(
+        {"entrance.entries": core.entrance.entries},
+        "no view that was entered",
+        lambda t: all(is_pending(entry.new_view) for entry in t.values()),
+    )
+    yield per_node(core, {"entrance.answers.given": core.entrance._answers._given})
+    yield Bound(
+        {"timeouts.deadlines": timeouts._deadlines},
+        "no executed request",
+        lambda t: not any(ledger.is_executed(client, n) for client, (n, _) in t.items()),
+    )
+    yield per_party(ledger, {"timeouts.left_waiting": timeouts._left_waiting})
+    yield per_party(ledger, {"timeouts.served_us": timeouts._served_us})
+    yield per_party(ledger, {"timeouts.extended": timeouts._extended})

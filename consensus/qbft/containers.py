@@ -1,0 +1,25 @@
+"""The bounds of QBFT's own containers; see ``consensus.common.containers``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from consensus.common.containers import Bound, in_window, inner, per_node
+from consensus.qbft.core import Core
+
+
+def bounds(core: Core) -> Iterator[Bound]:
+    """The bounds of the decisions, the early messages, the current height and the gossip."""
+    agreement, current = core.agreement, core.agreement.current
+    yield in_window(core, {"agreement.decisions": agreement.decisions})._replace(when_pruned=True)
+    yield Bound(
+        {"agreement.early.kept.kept": agreement.early.kept._kept},
+        "only this height and heights_ahead later ones",
+        lambda t: all(0 <= m.sequence - core.height <= core.limits.heights_ahead for m in inner(t)),
+    )
+    yield per_node(core, {"agreement.current.changes": current.changes})
+    yield per_node(core, {"agreement.current.repeated": current.repeated})
+    commits = {"agreement.current.commits": current.commits}
+    yield Bound(commits, "at most two rounds", lambda t: len(t) <= 2)
+    yield per_node(core, {"gossip.checkpoints": core.gossip._checkpoints})
+    yield per_node(core, {"gossip.announced": core.gossip._announced})
