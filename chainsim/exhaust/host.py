@@ -40,15 +40,15 @@ class Facts(NamedTuple):
     """The digests of the executed batches, in order."""
 
 
-def clash(one: Facts, other: Facts) -> str:
-    """Describe a safety violation between two honest replicas; empty if there is none."""
+def clash(one: Facts, other: Facts) -> tuple[str, str] | None:
+    """The property that two honest replicas violate together, and how; None if there is none."""
     for height, (here, there) in enumerate(zip(one.executed, other.executed, strict=False), 1):
         if here != there:
-            return f"agreement: different batches are executed at {height}"
+            return "agreement", f"different batches are executed at {height}"
     for (view, sequence), digest in one.prepared.items():
         if other.prepared.get((view, sequence), digest) != digest:
-            return f"one-prepared-digest: two digests are prepared at ({view}, {sequence})"
-    return ""
+            return "one-prepared-digest", f"two digests are prepared at ({view}, {sequence})"
+    return None
 
 
 class Host:

@@ -163,7 +163,7 @@ class _Replay:
             if host.fault:
                 return host.fault
             for other in hosts[:place]:
-                fault = clash(host.facts, other.facts)
-                if fault:
-                    return f"{fault}: {other.name} and {host.name}"
+                if found := clash(host.facts, other.facts):
+                    check, what = found
+                    return f"{check}: {what}: {other.name} and {host.name}"
         return ""

@@ -76,7 +76,7 @@ class Search:
         self._states: Final[list[int]] = []
         """Global states in discovery order, each packed into one integer."""
         self._parents: Final[list[int]] = []
-        self._clashes: Final[dict[tuple[int, int], str]] = {}
+        self._clashes: Final[dict[tuple[int, int], tuple[str, str] | None]] = {}
         self._explored = self._transitions = self._depth = 0
         self._wall_ns = wall_clock.now_ns()
 
@@ -101,9 +101,8 @@ class Search:
         tell: Callable[[Coverage], None] | None,
     ) -> Coverage:
         self._add(self.actors.start, min(_forms(self.actors.start)), -1)
-        fault = self._fault_of(self.actors.start, 0)
-        if fault:
-            return self._coverage(Stop.VIOLATION, self._found("safety", fault, 0))
+        if found := self._violation(self.actors.start, 0, 0):
+            return self._coverage(Stop.VIOLATION, found)
         level_ends = 1
         while self._explored < len(self._states):
             at = self._explored
@@ -141,12 +140,12 @@ class Search:
                     continue
                 reached = (*state[:place], after, *state[place + 1 :])
                 self._add(reached, key, at)
-                fault = self._fault_of(reached, place)
-                if fault:
-                    return self._found("safety", fault, len(self._states) - 1)
+                if found := self._violation(reached, place, len(self._states) - 1):
+                    return found
         facts = self.actors.facts
         if stuck and is_dead(self.bound, [(facts[local.facts], local.timers) for local in state]):
-            return self._found("liveness", "deadlock: work remains, but no step is possible", at)
+            what = "deadlock: work remains, but no step is possible"
+            return Counterexample("deadlock", "liveness", what, self._path_to(at))
         return None
 
     def _arriving(self, state: tuple[Local, ...], place: int) -> int:
@@ -171,33 +170,26 @@ class Search:
 
     # Invariants
 
-    def _fault_of(self, state: tuple[Local, ...], changed: int) -> str:
-        """Describe a safety violation that involves replica ``changed``; empty if there is none."""
+    def _violation(self, state: tuple[Local, ...], changed: int, at: int) -> Counterexample | None:
+        """A safety violation that involves replica ``changed`` in the state with index ``at``."""
         mine = state[changed]
         if mine.fault:
-            return mine.fault
+            return Counterexample("one-replica", "safety", mine.fault, self._path_to(at))
         for other in state:
             if other is not mine:
                 key = (mine.facts, other.facts)
-                fault = self._clashes.get(key)
-                if fault is None:
-                    fault = self._clashes[key] = clash(
-                        *(self.actors.facts[number] for number in key)
-                    )
-                if fault:
-                    return f"{fault}: {self._name(mine)} and {self._name(other)}"
-        return ""
+                if key not in self._clashes:
+                    self._clashes[key] = clash(*(self.actors.facts[number] for number in key))
+                if found := self._clashes[key]:
+                    check, what = found
+                    what += f": {self._name(mine)} and {self._name(other)}"
+                    return Counterexample(check, "safety", what, self._path_to(at))
+        return None
 
     def _name(self, local: Local) -> str:
         return self.bound.honest[local.owner]
 
     # Results
-
-    def _found(self, kind: str, detail: str, at: int) -> Counterexample:
-        check, _, rest = detail.partition(": ")
-        if check not in ("agreement", "one-prepared-digest"):
-            check, rest = ("one-replica" if kind == "safety" else "deadlock"), detail
-        return Counterexample(check, kind, rest, self._path_to(at))
 
     def _path_to(self, at: int) -> tuple[tuple[str, tuple[Event, ...]], ...]:
         path = []

@@ -54,7 +54,7 @@ def journal(
     after = (datetime.date.fromisoformat(last) + datetime.timedelta(days=1)).isoformat()
     lines.append("")
     for key in sorted(names.keys):
-        number, commodity = names.amount(key[1], chain.balances.get(key, 0)).split(" ")
+        number, commodity = names.parts(key[1], chain.balances.get(key, 0))
         tolerance = TOLERANCE if places_of(key[1], decimals) < 3 else "~ 0"
         lines.append(f"{after} balance {names.account(key)}  {number} {tolerance} {commodity}")
     return "\n".join(lines) + "\n"
@@ -103,8 +103,10 @@ class _Names:
 
     def amount(self, asset: str, minor: int) -> str:
         """Formats an amount with its commodity; currencies get their decimals."""
-        number = Decimal(minor).scaleb(-self._places.get(asset, 0))
-        return f"{number:f} {self._commodities[asset]}"
+        return " ".join(self.parts(asset, minor))
+
+    def parts(self, asset: str, minor: int) -> tuple[str, str]:
+        return f"{Decimal(minor).scaleb(-self._places.get(asset, 0)):f}", self._commodities[asset]
 
     def posting(self, key: tuple[str, str, str], delta: int) -> str:
         return f"  {self.account(key)}  {self.amount(key[1], delta)}"

@@ -63,10 +63,10 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
     logs = {n: it for n, it in enumerate(scenario.workload) if isinstance(it, Log)}
     if not logs:
         return
-    sent: dict[str, list[RequestRow]] = {}
+    sent: dict[tuple[int | None, int | None], list[RequestRow]] = {}
     for request_row in tables.requests.planned:
-        if request_row.plan:
-            sent.setdefault(request_row.plan.path, []).append(request_row)
+        if plan := request_row.plan:
+            sent.setdefault((plan.workload, plan.row), []).append(request_row)
     refusals = Refusals(scenario, ())
     receipts: dict[bytes, tuple[int, int, str, str]] = {}
     for block in chain:
@@ -80,7 +80,7 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
     day_us = scenario.calendar.day
     for number, log in logs.items():
         for index, row in enumerate(log.rows):
-            steps = sent.pop(f"workload[{number}].rows[{index}]", [])
+            steps = sent.pop((number, index), [])
             line = _as_written(number, row, row.date or scenario.calendar.start)
             if steps and steps[0].plan:
                 line, start_us = _as_sent(line, steps[0].plan, day_us)

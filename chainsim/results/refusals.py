@@ -9,7 +9,6 @@ or if ``expect.refusals`` is "named".
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
@@ -24,8 +23,6 @@ from scenarios.workload.log import Log
 
 ATTEMPTS: Final = ("script", "log", "transfers", "dvp")
 """Workloads whose requests may legitimately be refused, by a freeze, pause or deadline."""
-
-_LOG_ROW: Final = re.compile(r"workload\[([0-9]+)\]\.rows\[([0-9]+)\]")
 
 
 def refused_steps(
@@ -42,41 +39,35 @@ def refused_steps(
             refused[result.client, result.number] = result
         elif _is_partial(result):
             partial.add((result.client, result.number))
-    planned = [(s, number) for s, number in submissions if s.path.startswith("workload[")]
-    accepted = {(s.party, n): s.task for s, n in planned if s.task and (s.party, n) not in refused}
+    planned = [(s.workload, s, number) for s, number in submissions if s.workload is not None]
+    accepted = {
+        (s.party, n): s.task for _, s, n in planned if s.task and (s.party, n) not in refused
+    }
     begun = set(accepted.values())
     completed = {task for request, task in accepted.items() if request not in partial}
-    found: dict[tuple[str, str, str], list[Receipt]] = {}
-    first: dict[tuple[str, str, str], Submission] = {}
-    for submission, number in planned:
+    found: dict[tuple[int, str, str], tuple[Submission, list[Receipt]]] = {}
+    for index, submission, number in planned:
         receipt = refused.get((submission.party, number))
         if receipt is None or submission.expect_code:
             continue
         if submission.task in (begun if receipt.code == E_DUP else completed):
             continue
         if not _named(expect, receipt):
-            place = submission.path.partition(".")[0]
-            key = (place, receipt.type, receipt.code)
-            found.setdefault(key, []).append(receipt)
-            first.setdefault(key, submission)
-    kinds = {f"workload[{n}]": w.__struct_config__.tag for n, w in enumerate(scenario.workload)}
+            _, refusals = found.setdefault((index, receipt.type, receipt.code), (submission, []))
+            refusals.append(receipt)
     details = Refusals(scenario, (s for s, _ in submissions if found))
-    for (place, type_name, code), refusals in found.items():
-        if kinds.get(place) == "market":  # its near misses are meant to be refused
+    for (index, type_name, _), (first, refusals) in found.items():
+        workload = scenario.workload[index]
+        kind = workload.__struct_config__.tag
+        if kind == "market":  # its near misses are meant to be refused
             continue
-        name = f"{place} {type_name} of {_senders(refusals)}"
-        ok = expect.refusals == "report" and kinds.get(place) in ATTEMPTS
-        submission = first[place, type_name, code]
-        detail = details.readable(refusals[0].detail, submission)
-        got = _reason(refusals, _reference(scenario, submission.path), detail)
+        name = f"workload[{index}] {type_name} of {_senders(refusals)}"
+        ok = expect.refusals == "report" and kind in ATTEMPTS
+        reference = ""
+        if isinstance(workload, Log) and first.row is not None:
+            reference = workload.rows[first.row].reference
+        got = _reason(refusals, reference, details.readable(refusals[0].detail, first))
         yield ExpectationLine(name=name, ok=ok, wanted=IGNORED if ok else OK, got=got)
-
-
-def _reference(scenario: Scenario, path: str) -> str:
-    """The reference of the row of a log at ``path``; empty for other submissions."""
-    found = _LOG_ROW.fullmatch(path)
-    workload = found and scenario.workload[int(found[1])]
-    return workload.rows[int(found[2])].reference if found and isinstance(workload, Log) else ""
 
 
 def _is_partial(receipt: Receipt) -> bool:

@@ -76,9 +76,9 @@ class RequestRow(msgspec.Struct, gc=False):
         return self.final_us is None and self.refused_us is None
 
     @property
-    def source(self) -> str:
-        """The workload or fault that plans the request, such as ``workload[1]``; else empty."""
-        return self.plan.path.partition(".")[0] if self.plan else ""
+    def workload(self) -> int | None:
+        """The index of the workload that plans the request; None if no workload does."""
+        return self.plan.workload if self.plan else None
 
     @property
     def executed_us(self) -> int | None:

@@ -49,20 +49,20 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def of_workload(self) -> Tables:
         """The same tables with only the workload's requests, and not those that faults send."""
-        return self._of({it for it in self.sources if it.startswith("workload[")})
+        return self._of(self.by_workload.keys() - {None})
 
     @lazy
     def of_main_workload(self) -> Tables:
         """The same tables with only the requests of the workload that has the most."""
-        return self._of({it for it, _ in self.of_workload.sources.most_common(1)})
+        return self._of({it for it, _ in self.of_workload.by_workload.most_common(1)})
 
     @lazy
-    def sources(self) -> Counter[str]:
-        """The number of requests by the workload or fault that plans them."""
-        return Counter(row.source for row in self.requests.rows)
+    def by_workload(self) -> Counter[int | None]:
+        """The number of requests by the index of the workload that plans them."""
+        return Counter(row.workload for row in self.requests.rows)
 
-    def _of(self, sources: set[str]) -> Tables:
-        if sources == self.sources.keys():
+    def _of(self, workloads: set[int | None]) -> Tables:
+        if workloads == self.by_workload.keys():
             return self
-        rows = [row for row in self.requests.rows if row.source in sources]
+        rows = [row for row in self.requests.rows if row.workload in workloads]
         return replace(self, requests=replace(self.requests, rows=rows))

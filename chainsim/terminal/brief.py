@@ -149,8 +149,8 @@ def _money(summary: RunSummary, gap: str) -> Iterator[str]:
     if paid := _paid(owed):
         yield f"paid on obligations: {paid}"
     if queues := summary.settlement.queues:
-        rows = queue_rows(queues, gap, owed.decimals)
-        yield from (f"{label}: {text}" for label, text in rows if label != "time queued")
+        rows = queue_rows(queues, gap, owed.decimals, with_times=False)
+        yield from (f"{label}: {text}" for label, text in rows)
 
 
 def _paid(owed: Obligations) -> str:

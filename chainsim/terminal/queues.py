@@ -9,7 +9,9 @@ from chainsim.text.quantities import ppm_percent, seconds
 from scenarios.units import PPM, Amount, Decimals, show_amount
 
 
-def queue_rows(queues: Queues, gap: str, decimals: Decimals) -> Iterator[tuple[str, str]]:
+def queue_rows(
+    queues: Queues, gap: str, decimals: Decimals, *, with_times: bool = True
+) -> Iterator[tuple[str, str]]:
     """Yields summary rows on queued payments and trades: outcomes, waiting time, liquidity used."""
     for label, line in (("queued payments", queues.payments), ("matched trades", queues.trades)):
         if not line.entered:
@@ -17,7 +19,7 @@ def queue_rows(queues: Queues, gap: str, decimals: Decimals) -> Iterator[tuple[s
         counts = {name: getattr(line, name) for name in ("cancelled", "expired", "waiting")}
         others = (f"{count:,} {name}" for name, count in counts.items() if count)
         yield label, gap.join((f"{line.settled:,} of {line.entered:,} settled", *others))
-        if line.queued_max_us is not None:
+        if with_times and line.queued_max_us is not None:
             times = {
                 "mean": line.queued_mean_us,
                 "p50": line.queued_p50_us,

@@ -32,8 +32,9 @@ def committee_view(
     table.add_column(no_wrap=True)
     table.add_column(no_wrap=True, style="dim")
     halt, fork = to_halt(n, fault_model), to_fork(n, fault_model)
-    for what, needed in (("halt: silence of", halt), ("fork: collusion of", fork)):
-        if what.startswith("fork") and fork == halt:
+    for is_fork, needed in ((False, halt), (True, fork)):
+        what = "fork: collusion of" if is_fork else "halt: silence of"
+        if is_fork and fork == halt:
             table.add_row(f"{what} {fork}", "", "the same")
             continue
         label = f"{what} {needed}"

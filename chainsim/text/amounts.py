@@ -31,4 +31,4 @@ def amount(minor: int, asset: str, unit: str = "", decimals: Decimals = NO_DECIM
     places = 3 if unit == OUNCES else places_of(unit or asset, decimals)
     whole, part = divmod(abs(minor), 10**places)
     number = f"{'-' if minor < 0 else ''}{whole:,}" + (f".{part:0{places}d}" if places else "")
-    return f"{number} {unit} of {asset}" if unit else f"{number} {asset}"
+    return f"{number} {unit} of {asset}" if unit and asset else f"{number} {unit or asset}"

@@ -45,7 +45,7 @@ def of_workload(
     for submission in workload.submissions(context):
         path = intern(f"workload[{index}].{submission.path}")
         ordering = usual if submission.ordering == "usual" else submission.ordering
-        yield msgspec.structs.replace(submission, path=path, ordering=ordering)
+        yield msgspec.structs.replace(submission, path=path, ordering=ordering, workload=index)
 
 
 def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0) -> Context:

@@ -43,7 +43,8 @@ def room_problems(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[
     place = "observers"
     for submission in submissions(scenario, genesis, keys):
         if firsts.setdefault(submission.party, submission) is submission:
-            place = submission.path.partition(".")[0] or place
+            index = submission.workload
+            place = submission.path if index is None else f"workload[{index}]"
             if len(firsts) > room:
                 break
     if problem := room_problem(scenario, len(active_parties(scenario, firsts.values()))):

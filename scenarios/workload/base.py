@@ -157,6 +157,10 @@ class Submission(msgspec.Struct, frozen=True):
     revised: Callable[[Iterable[bytes]], bytes] | None = None
     """For a step that depends on earlier ones: rebuilds its operation, given the operations that an
     absent party never got onto the ledger."""
+    workload: int | None = None
+    """The index of the workload that plans the submission; None if a fault does."""
+    row: int | None = None
+    """The index of the log's row that the submission replays; None for other workloads."""
 
     @classmethod
     def of(

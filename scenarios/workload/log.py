@@ -10,6 +10,7 @@ from decimal import Decimal
 from typing import Annotated, Final, Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError
@@ -174,11 +175,11 @@ class _Planner:
         if planned is None:
             return
         at_us, sender, body = planned
-        path = f"rows[{index}]"
-        yield Submission.of(at_us, sender, body, path=path)
+        steps = [Submission.of(at_us, sender, body)]
         if isinstance(body, tx.DvpPropose):
             match = tx.DvpMatch(id=body.id)
-            yield Submission.of(at_us + self._log.step, body.counterparty, match, path=path)
+            steps.append(Submission.of(at_us + self._log.step, body.counterparty, match))
+        yield from (replace(step, path=f"rows[{index}]", row=index) for step in steps)
 
     def transaction(self, index: int) -> tuple[int, str, tx.AnyBody] | None:
         """A row's time, sender and first transaction; None if it is skipped. Raises ``BadRow``."""

@@ -149,7 +149,7 @@ def test_a_run_without_final_transactions_has_only_lower_bounds_as_finality_rati
     nothing = measured(*due, end_us=100).tables
     for tables in (some, nothing):
         for row in tables.requests.rows:
-            row.plan = Submission(row.due_us, "a", "TRANSFER", b"", path="workload[0]")
+            row.plan = Submission(row.due_us, "a", "TRANSFER", b"", workload=0)
     some, nothing = replace(some), replace(nothing)  # without what they have cached
     stopped = Measures(replace(nothing, baseline=some)).figures
     assert stopped["beside_throughput_ppm"].value == 0

@@ -27,6 +27,8 @@ QUOTE_LENGTH: Final = 160
 """Maximum number of characters with which a sentence quotes a fault."""
 MIN_LOSS_PPM: Final = 10_000
 """A smaller loss is not named as a cause."""
+CUT_OFF: Final = "cut off"
+BYZANTINE: Final = "Byzantine"
 ROUND_CAP: Final = "consensus.qbft.max_round_timeout"
 RESOURCES: Final[dict[Queue, tuple[str, str]]] = {
     "cpu": ("CPU", "[cpu]"),
@@ -136,10 +138,10 @@ class Causes:
             if node not in connectivity.running:
                 absent[node] = "not running"
             elif node not in group:
-                absent[node] = "cut off"
+                absent[node] = CUT_OFF
             elif node not in self._context.honest:
                 has_wrong_clock = node in self._cluster.wrong_clocks
-                absent[node] = "too far off the right time" if has_wrong_clock else "Byzantine"
+                absent[node] = "too far off the right time" if has_wrong_clock else BYZANTINE
         return absent
 
     def _no_quorum(self, wait: Wait) -> Cause | None:
@@ -153,8 +155,8 @@ class Causes:
             f"{who}, which left {left} of the {committee.quorum} validators that a quorum needs"
         )
         faults = self._faults(absent, wait.now_us) or self._faults(absent, 0)
-        name = "partition" if "cut off" in groups else "validators-down"
-        name = "byzantine" if "Byzantine" in groups else name
+        name = "partition" if CUT_OFF in groups else "validators-down"
+        name = "byzantine" if BYZANTINE in groups else name
         return Cause(name, clause, "" if faults else "validators", faults)
 
     def _cut_off(self, wait: Wait) -> Cause | None:
@@ -226,7 +228,7 @@ class Causes:
         if not (leader := next((it for it in leaders if it in absent), "")):
             return None
         clause = f"the leader {leader} was {absent[leader]}, and the others had not replaced it"
-        name = "byzantine" if absent[leader] == "Byzantine" else "failed-leader"
+        name = "byzantine" if absent[leader] == BYZANTINE else "failed-leader"
         return Cause(name, clause, self._timeout.setting, self._faults([leader], wait.now_us))
 
     def _lost_turn(self, wait: Wait) -> Cause | None:

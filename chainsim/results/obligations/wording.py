@@ -54,7 +54,7 @@ def amounts(owed: Obligations, item: Obligation | Total) -> list[str]:
     if item.tax and item.net is not None:
         words += [f"tax {shown(item.tax, item.currency)}", f"net {shown(item.net, item.currency)}"]
     if item.unit == OUNCES:
-        words.append(f"for {shown(item.quantity, item.series, OUNCES).partition(' of ')[0]}")
+        words.append(f"for {shown(item.quantity, '', OUNCES)}")
     elif is_exchange(item):
         words.append(f"for {shown(item.quantity, item.unit)}")
     return words
