@@ -1,7 +1,7 @@
 """The history of a run: processes, faults, validator sets, views, leaders and proven misbehaviour.
 
-The figures, the service timeline, the report and the dashboard all read this one account. The
-checks keep a model of their own, so that a mistake here can't hide a violation.
+The figures, the service timeline, the report and the dashboard read this account. The checks
+keep a model of their own, so that a mistake here can't hide a violation.
 """
 
 from __future__ import annotations

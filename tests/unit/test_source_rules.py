@@ -69,15 +69,6 @@ def test_only_the_current_view_module_assigns_the_pbft_view_number() -> None:
     ]
 
 
-def test_checks_select_the_rules_of_pbft_and_qbft_only_in_their_profiles() -> None:
-    readers = [
-        path.name
-        for path in (ROOT / "chainsim" / "checks").rglob("*.py")
-        if re.search(r"\.(specified|qbft_rules)\b", path.read_text("utf-8"))
-    ]
-    assert readers == ["profiles.py", "profiles.py"]
-
-
 def test_every_source_folder_is_a_package_so_that_the_wheel_includes_it() -> None:
     assert [path for path in SOURCES if not path.with_name("__init__.py").exists()] == []
 

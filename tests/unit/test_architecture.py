@@ -1,0 +1,102 @@
+"""The rules of ``docs/internals/architecture.md`` that no import contract or other test covers."""
+
+from __future__ import annotations
+
+import configparser
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from chainsim.checks import CheckSuite
+from chainsim.runs import build
+from consensus.external import Packet
+from consensus.protocol import PROTOCOLS, declaration_of
+from scenarios.loader import load_text
+from tests.unit.test_import_cycles import imported
+from tests.unit.test_source_rules import ROOT
+
+PAGE = (ROOT / "docs" / "internals" / "architecture.md").read_text("utf-8")
+SETUP = configparser.ConfigParser()
+SETUP.read(ROOT / "setup.cfg", "utf-8")
+CRASH = """
+schema = 2
+name = "crash"
+duration = "20s"
+validators = 4
+consensus.signatures = "fast"
+workload = [{ kind = "transfers", rate = "4/s", stop = "2s" }]
+faults = [{ kind = "crash", node = "primary", at = "1s" }]
+"""
+
+
+def layer_rows() -> Iterator[tuple[int, list[str], str]]:
+    """(layer, packages, contents) of each row in the page's table of layers."""
+    layer = 0
+    for number, names, contents in re.findall(r"(?m)^\| ?(\d*) \| (`.*?`) \| (.*) \|$", PAGE):
+        layer = int(number or layer)
+        yield layer, re.findall(r"`(\w+)(?:/|\.py)`", names), contents
+
+
+def test_the_table_of_layers_equals_the_import_contract() -> None:
+    layers = SETUP["importlinter:contract:chainsim-layers"]["layers"]
+    _entry_points, *lines, _shared = layers.strip().splitlines()
+    contract = {name: n for n, line in enumerate(lines[::-1], 1) for name in line.split(" | ")}
+    assert {name: layer for layer, names, _ in layer_rows() for name in names} == contract
+
+
+def test_the_table_of_layers_names_only_existing_parts_of_each_package() -> None:
+    paths = [
+        ROOT / "chainsim" / names[0] / part
+        for _, names, contents in layer_rows()
+        for part in re.findall(r"`(\w+/|\w+\.py)`", contents)
+    ]
+    assert len(paths) > 10
+    assert [path for path in paths if not path.exists()] == []
+
+
+def test_every_contract_that_the_page_names_exists() -> None:
+    named = re.findall(r"\(contracts?\s([^)]*)\)", PAGE)
+    contracts = {f"importlinter:contract:{it}" for it in re.findall("`(.*?)`", " ".join(named))}
+    assert len(contracts) > 5
+    assert contracts <= set(SETUP.sections())
+
+
+def test_checks_select_the_rules_of_pbft_and_qbft_only_in_their_profiles() -> None:
+    readers = [
+        path.name
+        for path in (ROOT / "chainsim" / "checks").rglob("*.py")
+        if re.search(r"\.(specified|qbft_rules)\b", path.read_text("utf-8"))
+    ]
+    assert readers == ["profiles.py", "profiles.py"]
+
+
+def test_only_append_entries_and_external_packets_do_not_wait_for_the_disk() -> None:
+    types = {Packet, *(it for name in PROTOCOLS for it in declaration_of(name).types.values())}
+    assert {it.TYPE for it in types if not it.WAITS_FOR_DISK} == {"append-entries", "packet"}
+
+
+@pytest.mark.parametrize(
+    "driver",
+    [
+        "simulation/outbox.py",
+        "processes/driver.py",
+        "exhaust/host.py",
+        "selftest/bench/replicas.py",
+    ],
+)
+def test_each_driver_orders_effects_with_the_shared_host(driver: str) -> None:
+    source = (ROOT / "chainsim" / driver).read_text("utf-8")
+    assert "nodes.host" in set(imported(source))
+    assert ".apply(" in source
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_the_digest_is_the_same_if_liveness_is_the_only_check(
+    protocol: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    scenario = load_text(CRASH, overrides=[f"consensus.protocol={protocol}"])
+    with_all = build.build(scenario).run()
+    monkeypatch.setattr(build, "CheckSuite", lambda context, _: CheckSuite(context, ["liveness"]))
+    with_one = build.build(scenario).run()
+    assert (len(with_one.checks), with_one.digest) == (1, with_all.digest)
