@@ -32,7 +32,6 @@ Trees = tuple[StateTree, StateTree]
 
 STABLE_KEPT: Final = 2
 """Number of stable snapshots retained for peers to fetch."""
-SNAPSHOTS_KEPT: Final = DEFAULT_LIMITS.snapshots_kept
 HEADER: Final = "header"
 STATE: Final = "state/"
 REPLIES: Final = "replies/"

@@ -33,7 +33,6 @@ from consensus.parameters import DEFAULT_LIMITS
 from consensus.types import NodeId, Sequence
 
 STATUS: Final[TimerKey] = ("status",)
-BLOCKS_PER_RESEND: Final = DEFAULT_LIMITS.blocks_per_resend
 SILENCE: Final = 4
 """Silent status intervals after which a peer's STATUS may show less progress than before, and after
 which a stalled replica sends its own STATUS to the whole directory."""

@@ -23,7 +23,6 @@ from consensus.messages import (
     StateProof,
     Status,
 )
-from consensus.parameters import DEFAULT_LIMITS
 from consensus.types import Committee, Digest, NodeId, ScheduledChange
 
 ACROSS_EPOCHS: Final[tuple[type[Message], ...]] = (
@@ -38,7 +37,6 @@ MESSAGES_PER_SLOT: Final = 3
 """Messages of one sender per slot and view: a proposal and two votes."""
 LATER_EPOCHS: Final = "epochs"
 """The path of a FETCH-STATE that asks for the proof of the committees after its checkpoint."""
-EPOCHS_PER_PROOF: Final = DEFAULT_LIMITS.epochs_per_proof
 
 
 class Membership:
