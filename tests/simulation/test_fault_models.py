@@ -18,7 +18,7 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.service.quorum import taking_part
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
-from consensus.types import max_faulty, quorum_size
+from consensus.types import max_faulty, quorum_size, weak_quorum_size
 from scenarios.loader import ScenarioErrors, load, load_text
 from scenarios.schema import Scenario, seats
 from tests.simulation.raft import Raft
@@ -98,6 +98,7 @@ def test_crash_quorum_is_the_smallest_size_at_which_any_two_sets_overlap(n: int)
     quorum = next(size for size in range(1, n + 1) if overlap(size))
     assert quorum_size(n, "crash") == quorum
     assert (max_faulty(n, "crash"), to_halt(n, "crash")) == (n - quorum, n - quorum + 1)
+    assert weak_quorum_size(n, "crash") == 1  # the replies that a client waits for
 
 
 def test_validators_linked_only_to_a_leader_take_part_under_the_crash_model() -> None:
