@@ -19,7 +19,7 @@ unexport PYTHONOPTIMIZE
 # Without cached bytecode, each process that a test or a sweep starts compiles the packages again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help run live report test test-slow lint check floors wheel bench explore etcd pysyncobj mutants scenarios fuzz acceptance golden-update pictures lock clean
+.PHONY: help run live report test test-slow lint check floors wheel bench explore etcd pysyncobj mutants counterexamples scenarios fuzz acceptance golden-update pictures lock clean
 
 help:
 	@echo 'make run            the flagship scenario: a real auction settled by PBFT, with faults'
@@ -36,6 +36,7 @@ help:
 	@echo 'make etcd           build the adapter for etcd raft (needs Go and its sources) and explore it'
 	@echo 'make pysyncobj      install PySyncObj into build/ and explore it; PYSYNCOBJ=0.3.11 selects a release'
 	@echo 'make mutants        check that exploring finds the mutants (deliberate bugs)'
+	@echo 'make counterexamples replace the saved scenarios that no longer expose their mutants'
 	@echo 'make scenarios      every shipped scenario under 10 seeds (SEEDS=50), as a table; resumable'
 	@echo 'make fuzz           ten minutes of coverage-guided fuzzing (installs atheris)'
 	@echo 'make acceptance     full figures, resumable: AREA=foundation, explore, pbft, qbft, etcd, bugs, ledger, market, outages, harness, overload, scenarios, service, capacity, speed, verdicts, real, operators, tcp or suite'
@@ -87,6 +88,10 @@ wheel:
 mutants:
 	@$(INSTALL) run
 	@$(PY) -m chainsim mutants $(ARGS)
+
+counterexamples:
+	@$(INSTALL) test
+	@$(PY) -m tests.mutants.counterexamples $(ARGS)
 
 explore:
 	@$(INSTALL) run

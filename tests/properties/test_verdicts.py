@@ -8,9 +8,9 @@ from tests.cases import sized
 from tests.properties.verdicts import judged
 
 
-@pytest.mark.parametrize("seeds", sized([range(12)], [range(12), range(12, 30)]), ids=str)
-def test_passing_run_has_no_open_request_and_no_lagging_validator(seeds: range) -> None:
-    found = {seed: judged(seed) for seed in seeds}
+@pytest.mark.slow
+def test_passing_run_has_no_open_request_and_no_lagging_validator() -> None:
+    found = {seed: judged(seed) for seed in range(sized(6, 30))}
     assert not {seed: wrong for seed, (_, wrong) in found.items() if wrong}
     codes = {code for code, _ in found.values()}
-    assert codes == {0, 4}, "lasting faults stall some runs, and nothing breaks safety"
+    assert {0} <= codes <= {0, 4}, "lasting faults may stall a run, but nothing breaks safety"

@@ -11,7 +11,7 @@ from chainsim.explore.sweep.ledger_run import run_on_ledger
 from chainsim.explore.sweep.outcome import judges, run_scenario
 from chainsim.runs.regressions import FOLDER, keep
 from scenarios.loader import load
-from tests.unit.explore.support import quick_base
+from tests.mutants.counterexamples import saved
 
 KEPT = sorted((Path(__file__).parents[2] / FOLDER).glob("*.toml"))
 
@@ -29,18 +29,12 @@ def test_each_regression_scenario_passes_all_checks(path: Path) -> None:
 
 
 def test_a_saved_regression_fails_only_while_its_mutant_is_applied(tmp_path: Path) -> None:
-    from chainsim.explore.generate.model import FaultModel
-    from chainsim.explore.sweep.strategies import STRATEGIES
-
     fork = Planted("tests.mutants", 2)
     with planted(fork):
-        scenarios = (
-            STRATEGIES["twins"].draw(quick_base(), FaultModel(), seed) for seed in range(20)
-        )
-        failing = next(each for each in scenarios if run_scenario(each).found)
+        failing = saved("2")
         check = run_scenario(failing).found[0].check
         path = keep(failing, check, "seed 1 of\nsomething", tmp_path / "new")
         assert keep(failing, check, "again", tmp_path / "new") == path
         assert run_scenario(load(path.as_posix())).found[0].check == check
-    assert path.name.startswith(f"quick-base-{check}-")
+    assert path.name.startswith(f"counterexample-{check}-")
     assert run_scenario(load(path.as_posix())).found == ()

@@ -8,8 +8,7 @@ import pytest
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.environment import draw_environment
 from chainsim.explore.generate.model import FaultModel, cast_of, last_beginning_us, model_of
-from chainsim.explore.mutants import Planted, planted
-from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
+from chainsim.explore.sweep.strategies import STRATEGIES
 from scenarios.faults import FAULTS
 from scenarios.loader import load
 from scenarios.rng import PPM, Stream
@@ -46,16 +45,6 @@ def test_some_seeds_draw_a_latency_as_long_as_the_time_outs() -> None:
         latencies.add(latency.high)
     timeout_us = base.consensus.request_timeout
     assert latencies > {timeout_us // 2, timeout_us}
-
-
-@pytest.mark.parametrize("mutant", [None, 116])
-def test_a_slow_network_livelocks_unless_time_outs_grow(mutant: int | None) -> None:
-    model = FaultModel(slow_network=PPM, byzantine=0, min_faults=0, max_faults=1)
-    what = None if mutant is None else Planted("tests.mutants.further", mutant)
-    with planted(what):
-        found = (run_seed(shipped_base(), "random", model, seed).found for seed in range(3, 6))
-        classes = (each.category for several in found for each in several)
-        assert ("livelock" in classes) if mutant else not list(classes)
 
 
 def test_steady_traffic_is_added_when_a_validator_censors() -> None:

@@ -22,14 +22,12 @@ def test_further_mutant_numbers_do_not_collide_with_the_main_table() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("number", sorted(further.MUTANTS))
-def test_injected_bug_runs_without_crashing_and_removing_it_restores_the_original_result(
-    number: int, clean: Outcome
-) -> None:
+def test_every_further_mutant_applies_and_reverts_cleanly(clean: Outcome) -> None:
     job = a_job()
-    with planted(Planted(MODULE, number)):
-        found = run_seed(job.base, job.strategy, job.model, 1).found
-    assert BROKEN not in {each.check for each in found}, "the patch no longer fits the code"
+    for number in further.MUTANTS:
+        with planted(Planted(MODULE, number)):
+            found = run_seed(job.base, job.strategy, job.model, 1).found
+        assert BROKEN not in {each.check for each in found}, f"{number} no longer fits the code"
     assert run_seed(job.base, job.strategy, job.model, 1) == clean
 
 

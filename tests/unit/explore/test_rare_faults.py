@@ -22,6 +22,7 @@ from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
 from scenarios.validation.rules import problems
 from tests.mutants import further
+from tests.mutants.counterexamples import saved
 
 BASE = load("explore-base")
 DRAWING = ("random", "swarm", "coverage")
@@ -107,14 +108,10 @@ def test_shrinking_removes_the_attacker_once_no_fault_names_it() -> None:
 
 
 @pytest.mark.parametrize("loss", [0, 1])
-@pytest.mark.parametrize(("bug", "seed"), [(320, 382), (321, 1)])
-def test_a_spurious_view_change_for_a_locked_out_client_is_detected(
-    bug: int, seed: int, loss: int
-) -> None:
+@pytest.mark.parametrize("bug", [320, 321])
+def test_a_spurious_view_change_for_a_locked_out_client_is_detected(bug: int, loss: int) -> None:
     """On lossy links, only the replaced key proves that no request is pending."""
-    scenario = drawn("random", seed, FaultModel(kinds=tuple(ATTACKS), faults_before=1_500_000))
-    network = msgspec.structs.replace(scenario.network, loss=loss)
-    scenario = msgspec.structs.replace(scenario, network=network)
+    scenario = saved(str(bug), f"network.loss={loss / 1_000_000:f}")
     with further.MUTANTS[bug].apply():
         assert [each.check for each in run_scenario(scenario).found] == ["no-needless-view-change"]
     assert not run_scenario(scenario).found

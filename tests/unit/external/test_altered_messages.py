@@ -140,5 +140,5 @@ def test_unknown_change_is_refused_with_the_nearest_one(tmp_path: Path) -> None:
 
 def test_byzzfuzz_alters_messages_of_an_external_protocol(tmp_path: Path) -> None:
     base = load("explore-protocol", overrides=[example(tmp_path)])
-    faults = drawn(base, "byzzfuzz", model_of(base), 1).faults
+    faults = [it for n in range(10) for it in drawn(base, "byzzfuzz", model_of(base), n).faults]
     assert {"alter-messages", "stage"} <= {getattr(it, "behaviour", it.kind) for it in faults}

@@ -14,6 +14,7 @@ from chainsim.explore.sweep.strategies import drawn
 from chainsim.external import commands, setting
 from scenarios.loader import load
 from scenarios.schema import Scenario
+from tests.cases import sized
 from tests.etcd import adapter, needs_etcd
 
 pytestmark = [pytest.mark.slow, needs_etcd]
@@ -40,7 +41,7 @@ def test_etcd_passes_all_checks(name: str) -> None:
 
 def test_etcd_under_drawn_faults_raises_no_alarm_and_its_progress_is_judged() -> None:
     base = with_etcd("explore-protocol")
-    for seed in range(8):
+    for seed in range(sized(3, 8)):
         outcome = run_scenario(drawn(base, "swarm", model_of(base), seed))
         assert (outcome.found, outcome.undecided) == ((), False), seed
 

@@ -17,10 +17,8 @@ from hypothesis import strategies as st
 
 from chainsim.cli import main
 from chainsim.dashboard.app import App
-from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.pools import Workers
-from chainsim.explore.sweep.strategies import drawn
 from chainsim.external import child, commands, setting, wire
 from chainsim.external.session import Session
 from chainsim.runs.build import build
@@ -107,18 +105,9 @@ def test_crash_keeps_a_prefix_of_unsynced_writes_only_if_the_disk_tears(
     assert bool(kept) == is_torn
 
 
-def test_sweep_finds_that_a_lost_leader_is_never_replaced() -> None:
-    base, model = (
-        scenario(),
-        FaultModel(kinds=("crash",), min_faults=0, max_faults=0, faults_before=500_000),
-    )
-    runs = (drawn(base, "random", model, seed) for seed in range(50))
-    lost = next(
-        run
-        for run in runs
-        if [(*it.selectors(), it.for_) for it in run.faults] == [("primary", None)]
-    )
-    assert checks(run_scenario(lost)) == {"liveness"}
+def test_lost_leader_that_is_never_replaced_violates_liveness() -> None:
+    crash = 'faults = [{ kind = "crash", node = "primary", at = "300ms" }]'
+    assert checks(run_scenario(scenario(more=crash))) == {"liveness"}
 
 
 def test_token_that_was_never_submitted_violates_validity() -> None:

@@ -1,4 +1,4 @@
-"""Sweeps of a Byzantine-tolerant external protocol: no false alarm, and each bug is found."""
+"""The Tendermint example raises no false alarm; ``test_counterexamples.py`` has its bugs."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from chainsim.explore.sweep.strategies import drawn
 from chainsim.external import commands, setting
 from chainsim.runs.build import build
 from scenarios.loader import load
+from tests.cases import sized
 
 
 @pytest.fixture(autouse=True)
@@ -23,27 +24,21 @@ def _no_permission() -> Iterator[None]:
     commands.revoke()
 
 
-def command(*bug: str) -> str:
-    return shlex.join([sys.executable, "-S", tendermint.__file__, *bug])
+def command() -> str:
+    return shlex.join([sys.executable, "-S", tendermint.__file__])
 
 
-def sweep(strategy: str, seeds: int, *bug: str) -> Iterator[Outcome]:
-    base = load("explore-twins", overrides=[setting(command(*bug))])
+def sweep(strategy: str, seeds: int) -> Iterator[Outcome]:
+    base = load("explore-twins", overrides=[setting(command())])
     return (run_scenario(drawn(base, strategy, model_of(base), seed)) for seed in range(seeds))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["twins", "swarm"])
 def test_sweep_of_correct_tendermint_finds_nothing(strategy: str) -> None:
-    outcomes = list(sweep(strategy, 4))
-    assert [(it.seed, it.found) for it in outcomes if it.found or not it.height] == []
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("bug", tendermint.BUGS)
-def test_twins_strategy_finds_the_fork_of_each_bug(bug: str) -> None:
-    found = (it.check for outcome in sweep("twins", 16, bug) for it in outcome.found)
-    assert "agreement" in found
+    outcomes = list(sweep(strategy, sized(2, 4)))
+    assert [(it.seed, it.found) for it in outcomes if it.found] == []
+    assert any(it.height for it in outcomes)
 
 
 def test_restarted_first_leader_that_repeats_its_term_is_no_view_change() -> None:

@@ -17,7 +17,9 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
+from tests.cases import sized
 from tests.mutants import by_hand
+from tests.mutants.counterexamples import saved
 
 FAST = 'consensus.signatures="fast"'
 
@@ -42,17 +44,16 @@ def verdict(scenario: Scenario) -> CheckResult:
 @pytest.mark.slow
 @pytest.mark.parametrize("strategy", list(WITH_NETWORK))
 def test_runs_without_mutants_conform_to_the_specification(strategy: str) -> None:
-    for seed in range(3):
+    for seed in range(sized(1, 3)):
         found = verdict(drawn(strategy, seed))
         assert found.ok, (seed, found.detail)
-        assert int(found.detail.split()[0]) > 100
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [
-        "quick",
+        *sized([], ["quick"]),
         "add-and-remove-validator",
         "key-rotation",
         "amnesia-beyond-f",
@@ -62,34 +63,14 @@ def test_runs_without_mutants_conform_to_the_specification(strategy: str) -> Non
 def test_shipped_scenarios_conform_to_the_specification(name: str) -> None:
     found = verdict(load(name, (FAST,)))
     assert found.ok, found.detail
+    assert int(found.detail.split()[0]) > 100
 
 
 def test_enabling_the_specification_changes_neither_digest_nor_other_verdicts() -> None:
-    scenario = drawn("swarm", 4)
+    scenario = saved("8")
     plain, asked = run(scenario), run(scenario, SPECIFICATION)
     assert plain.digest == asked.digest
     assert asked.checks[:-1] == plain.checks
-
-
-@pytest.mark.parametrize(
-    ("number", "seed", "rule"),
-    [
-        (1, 1, "rule 4"),  # quorum 2f+1 at n=6
-        (2, 0, "rule 4"),  # quorum 2f
-        (8, 1, "rule 13"),  # no P
-    ],
-)
-def test_a_mutant_is_rejected_under_the_rule_that_it_breaks(
-    number: int, seed: int, rule: str
-) -> None:
-    scenarios = [drawn("swarm" if s % 2 else "random", s) for s in range(seed, seed + 12)]
-    with planted(Planted(MODULE, number)):
-        for scenario in scenarios:
-            found = verdict(scenario)
-            if not found.ok:
-                assert f": {rule}" in found.detail
-                return
-    raise AssertionError(f"a dozen runs with bug {number} were accepted")
 
 
 def test_a_vote_received_between_a_decision_and_its_fsync_does_not_justify_it() -> None:

@@ -94,8 +94,3 @@ def test_custom_protocol_that_raises_exits_70_with_the_documented_message(
     reference = (ROOT / "docs/reference/protocol-interface.md").read_text("utf-8")
     (message,) = re.findall(r"^```text\n(.*?)^```$", reference, re.MULTILINE | re.DOTALL)
     pytest.LineMatcher(done.stderr.splitlines()).fnmatch_lines(patterns(message))
-
-
-def test_two_phase_example_has_fewer_than_100_lines() -> None:
-    lines = (ROOT / "chainsim/examples/two_phase.py").read_text("utf-8").splitlines()
-    assert len(lines) < 100

@@ -1,0 +1,25 @@
+"""Each saved counterexample fails with its bug, and passes without it."""
+
+from __future__ import annotations
+
+import pytest
+
+from chainsim.external import commands
+from tests.cases import slow_if
+from tests.mutants.counterexamples import COUNTEREXAMPLES, FOLDER
+
+ROWS = {row.name: row for row in COUNTEREXAMPLES}
+REMEDY = "if the checks are right, make counterexamples finds another scenario"
+
+
+def test_every_saved_scenario_has_a_row() -> None:
+    assert sorted(path.stem for path in FOLDER.glob("*.toml")) == sorted(ROWS)
+
+
+@pytest.mark.parametrize("name", slow_if(lambda name: ROWS[name].base == "explore-money", ROWS))
+def test_a_counterexample_fails_only_with_its_bug(name: str) -> None:
+    row = ROWS[name]
+    with commands.temporary_permissions():
+        broken, correct = row.run_saved(has_bug=True), row.run_saved(has_bug=False)
+    assert correct.found == ()
+    assert row.violation_in(broken), f"{broken.found}; {REMEDY}"
