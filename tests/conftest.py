@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 from hypothesis import settings
 
+from tests.cases import sized
+
 # The kit's fixtures, and pytest's own for tests of a plugin. An installed chainsim registers the
 # kit by itself, under the same name.
 pytest_plugins = ["chainsim.pytest_plugin", "pytester", "tests.strictness"]
@@ -58,8 +60,15 @@ def pytest_collection() -> Generator[None, object, object]:
         gc.enable()
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Long files first, so that all workers end at about the same time."""
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Deselects the tests that are marked ``acceptance``, except at full size or for an update.
+
+    Long files come first, so that all workers end at about the same time.
+    """
+    if not sized(config.getoption("--golden-update"), True):
+        left_out = {item for item in items if item.get_closest_marker("acceptance")}
+        config.hook.pytest_deselected(items=list(left_out))
+        items[:] = [item for item in items if item not in left_out]
     items.sort(key=lambda item: not item.nodeid.removeprefix("tests/").startswith(LONG))
 
 

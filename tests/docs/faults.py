@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
 from msgspec import inspect
 
-from nodes.byzantine import BEHAVIOURS
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
 from scenarios.faults import FAULTS, Fault, NodeFault
@@ -134,12 +132,6 @@ def examples() -> str:
     return "```toml\n" + "\n".join(parts) + "```\n"
 
 
-FOLDERS: Final = (
-    "tests/simulation",
-    "tests/unit/simulation",
-    "tests/unit/nodes",
-    "tests/unit/external",
-)
 SHOWN: Final = 3
 """Maximum number of scenarios listed per fault."""
 
@@ -167,16 +159,3 @@ def _names(scenario: Scenario) -> Iterator[str]:
     for fault in scenario.faults:
         tag: Any = type(fault).__struct_config__.tag
         yield fault.behaviour if isinstance(fault, ByzantineFault) else tag
-
-
-def tested_in(name: str) -> list[str]:
-    """Returns the test files that inject the fault kind or behaviour ``name``."""
-    made = rf'"(?:{re.escape(name)})(?:/[\w-]+)?"'
-    pattern = rf"(?:kind|behaviour) = {made}|^ *{made}: |\w+\({made}|parametrize\(.*{made}"
-    if name in FAULTS:
-        pattern += rf"|\b{FAULTS[name].__name__}\("
-    elif name in BEHAVIOURS:
-        pattern += rf"|\b{BEHAVIOURS[name].__name__}\b"
-    found = re.compile(pattern, re.MULTILINE)
-    files = [file for folder in FOLDERS for file in sorted((ROOT / folder).glob("test_*.py"))]
-    return [str(f.relative_to(ROOT)) for f in files if found.search(f.read_text("utf-8"))]

@@ -41,7 +41,9 @@ UPDATE = "make golden-update regenerates the page; then review the diff"
 
 SLOW = {
     "README.md",
+    "docs/guides/data-files.md",
     "docs/guides/evidence.md",
+    "docs/guides/logs.md",
     "docs/guides/planning.md",
     "docs/guides/results.md",
     "docs/guides/scenarios.md",
@@ -51,7 +53,7 @@ SLOW = {
     "docs/reference/settings.md",
 }
 """Pages whose transcripts or tables need long simulations."""
-LONG_COMMANDS = sized(("--limit", "workload[0].count=1,21", "3/s,1000/s", "validators=10"), ())
+LONG_COMMANDS = sized(("--vary", 'for="6h"', "halt_alone_never", "coupon-day-partition"), ())
 LONG_TABLES = sized(("protocols", "settings-measured"), ())
 """Measurements that only ``make golden-update`` and acceptance repeat. A change of the simulation
 also changes the digests on other pages, so it calls for that update."""

@@ -38,7 +38,7 @@ def expect_table(page: Path, measured: str, request: pytest.FixtureRequest) -> N
         assert today == text, "make golden-update regenerates the page"
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_table_of_three_protocols_matches_the_output_of_its_command(
     tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:

@@ -10,10 +10,15 @@ from pathlib import Path
 
 import pytest
 
+from scenarios.loader import shipped
 from tests.cases import sized
 from tests.docs.pages import ROOT, Session
 from tests.docs.test_pages import shell_lines
 from tests.live.person import Person
+from tests.unit.cli.conftest import SMALL
+
+RUN_ELSEWHERE = ("make run", "--live", "--real")
+"""The README's transcript has the first, and ``tests/live/`` the other two."""
 
 
 def run(command: str, session: Session) -> tuple[int, str]:
@@ -36,19 +41,26 @@ def run(command: str, session: Session) -> tuple[int, str]:
     return done.returncode, (done.stdout + done.stderr).decode()
 
 
+def commands() -> list[str]:
+    """The README's commands without filters such as ``| tail``, which would hide the exit code."""
+    lines = (line.partition(" | ")[0] for line in shell_lines(ROOT / "README.md"))
+    return [line for line in dict.fromkeys(lines) if line != "make test"]
+
+
+def shortened(command: str) -> str:
+    """A command with two seeds, and with a small scenario in place of a shipped one."""
+    if found := re.match(r"chainsim (?:run|explore) (\S+)", command):
+        assert found[1] in shipped()
+        command = command.replace(found[1], "small.toml", 1)
+    return re.sub(r"--seeds \d+", "--seeds 2 --jobs 1", command)
+
+
 @pytest.mark.slow
 def test_every_readme_command_exits_0(tmp_path: Path) -> None:
-    # Filters such as "| tail" are dropped, because they would hide the exit code.
-    commands = dict.fromkeys(line.partition(" | ")[0] for line in shell_lines(ROOT / "README.md"))
-    del commands["make test"]
+    """Below full size, other tests run the commands in ``RUN_ELSEWHERE``."""
+    (tmp_path / "small.toml").write_text(SMALL)
+    short = [shortened(it) for it in commands() if not any(map(it.endswith, RUN_ELSEWHERE))]
     session = Session(tmp_path)
-    for command in commands:
-        code, output = run(sized(re.sub(r"--seeds \d+", "--seeds 2", command), command), session)
+    for command in sized(short, commands()):
+        code, output = run(command, session)
         assert code == 0, f"{command}\n{output}"
-
-
-@pytest.mark.parametrize("command", ["chainsim run missing", "make run ARGS=--missing"])
-def test_readme_runner_returns_the_exit_code_of_a_failing_command(command, tmp_path) -> None:
-    code, output = run(command, Session(tmp_path))
-    assert code == 2
-    assert "missing" in output

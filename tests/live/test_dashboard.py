@@ -19,6 +19,7 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.live import Watcher
 from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS
 from chainsim.dashboard.terminal import Terminal
+from tests.cases import sized
 from tests.live.person import Person
 from tests.unit.cli.conftest import Chainsim, chainsim
 from tests.unit.dashboard.support import TEXT, baseline, live
@@ -58,7 +59,7 @@ def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Pa
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
+@pytest.mark.parametrize("number", [signal.SIGTERM, *sized([], [signal.SIGINT, signal.SIGHUP])])
 def test_a_signal_restores_the_terminal_and_keeps_the_run(
     tmp_path: Path, number: signal.Signals
 ) -> None:

@@ -34,7 +34,7 @@ def test_a_shipped_scenario_round_trips(name: str) -> None:
     assert_round_trip(load(name))
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", range(sized(20, 40)))
 def test_a_generated_scenario_round_trips(seed: int) -> None:
     assert_round_trip(generate(seed))
 
@@ -74,7 +74,9 @@ def test_only_format_seed_rules_and_first_day_are_written_beyond_what_was_set() 
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("source", ["quick", "explore-money", "explore-twins", *range(sized(2, 6))])
+@pytest.mark.parametrize(
+    "source", ["explore-money", "explore-twins", *sized([1], ["quick", *range(6)])]
+)
 def test_the_written_scenario_gives_the_same_digest(source: str | int) -> None:
     scenario = load(source) if isinstance(source, str) else generate(source)
     assert build(load_text(brief_toml(scenario))).run().digest == build(scenario).run().digest

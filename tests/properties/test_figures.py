@@ -23,7 +23,8 @@ QUICK = {
 
 
 @pytest.mark.parametrize(
-    "seed", slow_if(lambda seed: seed not in QUICK, sized(sorted({*range(16), *QUICK}), range(46)))
+    "seed",
+    slow_if(lambda seed: seed not in QUICK, sized(sorted({*range(1, 10), *QUICK}), range(46))),
 )
 def test_figures_of_a_generated_scenario_equal_the_recount(seed):
     outcome = compare(seed)

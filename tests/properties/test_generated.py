@@ -24,22 +24,26 @@ def baseline(seed: int) -> Run:
 
 
 @pytest.mark.parametrize(
-    "seed", slow_if(lambda seed: seed > 4, [*range(sized(5, 11)), 21, 32, 64, 121, 534, 585])
+    "seed",
+    slow_if(
+        lambda seed: seed > 2,
+        [1, 2, 3, 4, 21, 64, 121, 534, *sized([], [0, *range(5, 11), 32, 585])],
+    ),
 )
 def test_generated_scenario_gets_the_verdict_that_its_faults_imply(seed: int) -> None:
     assert alarms(generate(seed), baseline(seed)) == []
     assert baseline(seed).not_judged == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("relation", RELATIONS)
-@pytest.mark.parametrize(
-    "seed", slow_if(lambda seed: seed > 1, sized([1, 2, 30], [1, 2, 7, 8, 30]))
-)
+@pytest.mark.parametrize("seed", sized([1], [1, 2, 7, 8, 30]))
 def test_verdict_is_unchanged_under_a_metamorphic_relation(seed: int, relation: str) -> None:
     is_comparable = relation != "unskipped" or seed not in (7, 8)  # they skip no time
     assert violation(relation, generate(seed), baseline(seed)) == ("" if is_comparable else None)
 
 
+@pytest.mark.slow
 def test_timeout_mutant_raises_an_alarm_in_a_scenario_that_correct_code_passes() -> None:
     scenario = generate(SLOW_NETWORK)
     assert alarms(scenario, baseline(SLOW_NETWORK)) == []
@@ -47,13 +51,14 @@ def test_timeout_mutant_raises_an_alarm_in_a_scenario_that_correct_code_passes()
         assert alarms(scenario, run(scenario))
 
 
+@pytest.mark.acceptance
 def test_timeout_mutant_gets_the_same_verdict_with_negligible_loss() -> None:
     scenario = generate(SLOW_NETWORK)
     with MUTANTS[308].apply():
         assert violation("loss", scenario, run(scenario)) == ""
 
 
-@pytest.mark.parametrize("seed", [2, 12, 19])
+@pytest.mark.parametrize("seed", sized([12, 19], [2, 12, 19]))
 def test_scaling_time_by_ten_multiplies_finality_by_ten(seed: int) -> None:
     scenario = generate(seed)
     # The timers and the window of connections are no settings, so they don't scale.

@@ -39,6 +39,7 @@ def test_ledger_matches_the_model_on_coupon_claims_of_trades_and_auctions() -> N
     assert claimed == {"DVP_SETTLE", "AUCTION_SETTLE"}
 
 
+@pytest.mark.slow
 def test_ledger_matches_the_model_on_trades_pending_at_redemption() -> None:
     both = walk(5, 500)
     sold = {value for r in both.desk.receipts for name, value in r.data if name == "transformed"}
@@ -60,6 +61,7 @@ def frozen_now() -> Patch:
     return swapped((entitlement.Income, "frozen", frozen))
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("broken", [no_claims, claims_forgotten, late_issues_lose, frozen_now])
 def test_random_walks_detect_coupon_entitlement_mutants(broken: Callable[[], Patch]) -> None:
     with broken(), pytest.raises(AssertionError):

@@ -126,7 +126,7 @@ def check(text: str, overrides: tuple[str, ...] = ()) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=sized(100, 300))
+@settings(max_examples=sized(50, 300))
 @given(st.lists(SCALARS, min_size=4, max_size=8), st.text(max_size=4))
 def test_random_document_round_trips_or_raises_scenario_errors(
     scalars: list[Any], odd_key: str

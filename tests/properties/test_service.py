@@ -2,9 +2,11 @@
 
 import pytest
 
+from tests.cases import sized
 from tests.properties.service import fault_free, littles_law, quorum_loss
 
 
+@pytest.mark.slow
 def test_periods_without_a_quorum_are_those_that_follow_from_the_faults():
     found = [quorum_loss(seed) for seed in range(12)]
     assert [measured for measured, _ in found] == [expected for _, expected in found]
@@ -18,7 +20,7 @@ def test_fault_free_runs_below_capacity_are_fully_available():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", [3, 4])
+@pytest.mark.parametrize("seed", sized([1], [1, 3, 4]))
 def test_open_requests_equal_throughput_times_mean_finality(seed):
     sampled, reported = littles_law(seed, count=80)
     assert reported == pytest.approx(sampled, rel=0.05)

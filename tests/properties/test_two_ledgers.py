@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, rule
@@ -38,6 +39,7 @@ def walk(seed: int, count: int) -> TwoLedgers:
     return both
 
 
+@pytest.mark.slow
 def test_random_walks_cover_most_transaction_types_and_receipt_codes() -> None:
     codes: dict[tuple[str, str], int] = {}
     for seed in range(8):

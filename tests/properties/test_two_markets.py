@@ -39,6 +39,7 @@ def walk(seed: int, count: int) -> TwoMarkets:
     return both
 
 
+@pytest.mark.slow
 def test_random_walks_cover_issuance_transactions_and_their_error_codes() -> None:
     seen: set[tuple[str, str]] = set()
     for seed in range(6):
@@ -52,7 +53,7 @@ def test_random_walks_cover_issuance_transactions_and_their_error_codes() -> Non
     }  # fmt: skip
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     "broken",
     [

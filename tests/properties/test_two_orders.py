@@ -25,6 +25,7 @@ def walk(seed: int, count: int = 250) -> TwoOrders:
     return both
 
 
+@pytest.mark.slow
 def test_random_walks_cover_frozen_transfers_and_trades_cancelled_by_orders() -> None:
     cancelled = 0
     codes: set[tuple[str, str]] = set()
@@ -64,7 +65,7 @@ def _any_trade(act: TxContext, account: str, asset: str, wanted: int) -> None:
         raise settlement.Refused("E_AMOUNT")
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     "broken",
     [

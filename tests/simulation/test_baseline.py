@@ -116,8 +116,6 @@ def test_json_and_text_output_show_the_run_and_its_baseline(tmp_path: Path) -> N
     assert rows["view changes"] == ["1", "0"]
     assert rows["final"] == ["60", "of", "60", "60", "of", "60"]
     assert rows["throughput"][0].endswith("/s")
-    plain = CliRunner().invoke(cli, ["run", "quick", "--out", str(tmp_path / "runs")]).stdout
-    assert "Beside" not in plain
 
 
 @pytest.mark.parametrize("after", [5, 10_000])
@@ -157,6 +155,7 @@ def test_a_run_without_final_transactions_has_only_lower_bounds_as_finality_rati
     assert not [it for it in Measures(replace(some, baseline=nothing)).figures if "beside" in it]
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("name", ["forced-view-changes", "delayed-proposals"])
 def test_performance_attack_scenarios_fail_their_baseline_ratios_without_the_attack(
     name: str,

@@ -13,6 +13,7 @@ from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
 from consensus.qbft.schedule import Schedule
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
+from tests.cases import sized
 
 SECOND = 1_000_000
 BASE = """
@@ -104,7 +105,7 @@ def test_full_blocks_wait_for_the_block_period():
     assert block_gaps(result) == [about(5)] * 19  # 200 transfers at 2 a second
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_a_block_holds_all_transfers_of_its_period():
     result = run(
         "consensus.besu={blockperiodseconds=2, requesttimeoutseconds=10}",
@@ -134,7 +135,8 @@ def test_validators_linked_only_through_a_hub_decide_past_checkpoints_with_gossi
     run(HUB, "consensus.qbft.gossip=false", "duration=20s", exit_code=4)
 
 
-@pytest.mark.parametrize(("timeout", "outage"), [(1, 1 + 2 + 4), (2, 2 + 4 + 8)])
+@pytest.mark.slow
+@pytest.mark.parametrize(("timeout", "outage"), [(2, 2 + 4 + 8), *sized([], [(1, 1 + 2 + 4)])])
 def test_three_failed_neighbours_cost_three_doubling_timeouts(timeout, outage):
     result = run(
         "validators=10",
@@ -146,6 +148,7 @@ def test_three_failed_neighbours_cost_three_doubling_timeouts(timeout, outage):
     assert result.service.periods[1].length_us == about(outage)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("faults", [BOTH_RETURN, ONE_RETURNS])
 def test_returning_validators_climb_to_the_first_round_longer_than_the_outage(faults):
     # Round 9 is the first to last over 300 s, and rounds 0 to 8 take 511 s.
@@ -157,11 +160,13 @@ def test_early_round_change_resumes_within_three_status_intervals():
     assert last_outage(run(f"faults=[{BOTH_RETURN}]", EARLY, RESEND)).length_us < 3 * SECOND
 
 
+@pytest.mark.slow
 def test_early_round_change_without_resending_waits_for_the_end_of_the_round():
     outage = last_outage(run(f"faults=[{BOTH_RETURN}]", EARLY))
     assert (outage.cause, outage.until_us) == (NEXT_ROUND, about(6 + 511))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("transport", [[], ["network.transport=tcp"]])
 def test_partition_without_a_quorum_lasts_until_the_next_round(transport):
     settings = (
@@ -186,6 +191,7 @@ def test_one_forgetful_validator_is_within_f():
     assert not notes(run('faults=[{kind="restart", node="v1", when={event="prepared"}}]'))
 
 
+@pytest.mark.slow
 def test_cap_bounds_the_round_of_a_dead_proposer_and_needs_the_early_round_change():
     capped = (f"faults=[{ONE_RETURNS}]", "consensus.besu.maxrequesttimeoutseconds=8")
     assert last_outage(run(*capped, EARLY, RESEND)).length_us < (3 + 8) * SECOND

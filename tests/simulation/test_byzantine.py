@@ -12,7 +12,7 @@ import pytest
 from chainsim.exit_codes import ExitCode
 from nodes.byzantine import BEHAVIOURS, COALITION
 from scenarios.faults.byzantine import ALTER, NAMES
-from tests.cases import sized, slow_if
+from tests.cases import sized
 from tests.mutants import client_and_disk, log, recovery, votes
 from tests.mutants.single_checks import without
 from tests.mutants.views import patient_backups, selection_believed
@@ -88,14 +88,14 @@ RIGHT = [
     for behaviour, backup in zip(NAMES, cycle((("v2", 4, 2), ("v1", 5, 3), ("v1", 7, 4))))
     if behaviour not in (COALITION, ALTER)
     for node, n, seed in (("v0", 4, 1), backup)
+    if sized((node == "v0") == (behaviour == "twins" or BEHAVIOURS[behaviour].AS_PRIMARY), True)
 ]
-"""Each behaviour as the primary and as a backup."""
+"""Each behaviour as the primary if it needs that role, or else as a backup; at full size, both."""
 CRASH = '\n[[faults]]\nkind = "crash"\nnode = "{node}"\nat = "1s"\nfor = "2s"\n'
 
 
-@pytest.mark.parametrize(
-    ("behaviour", "node", "n", "seed"), slow_if(lambda _, node, *rest: node != "v0", RIGHT)
-)
+@pytest.mark.slow
+@pytest.mark.parametrize(("behaviour", "node", "n", "seed"), RIGHT)
 def test_the_correct_protocol_survives_each_behaviour_combined_with_a_crash(
     behaviour: str, node: str, n: int, seed: int
 ) -> None:
@@ -349,9 +349,9 @@ def test_each_behaviour_breaks_the_protocol_without_its_defence(behaviour: str) 
     assert damage.breaks in harm(run), harm(run)
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.parametrize("behaviour", DAMAGE)
-@pytest.mark.parametrize("weak", sized([False], [True, False]))
+@pytest.mark.parametrize("weak", [True, False])
 def test_neither_a_removed_defence_nor_a_behaviour_does_damage_alone(
     behaviour: str, weak: bool
 ) -> None:

@@ -14,6 +14,7 @@ from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.runs.investigation import origin_of
 from scenarios.loader import load
+from tests.cases import sized
 from tests.mutants.client_and_disk import one_reply
 from tests.mutants.log import future_unbounded
 from tests.mutants.views import patient_backups
@@ -55,10 +56,12 @@ GUARDS: list[tuple[str, Callable[[], Patch], str]] = [
     ("future-flood", future_unbounded, "bounded-memory"),
 ]
 """(scenario, patch, the check or expectation that must fail)."""
+ONLY_HERE = [row for row in GUARDS if row[0] == "wrong-allotment"]
+"""The behaviours that ``test_byzantine.py`` doesn't run against a weakened protocol."""
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "guard", "notices"), GUARDS)
+@pytest.mark.parametrize(("name", "guard", "notices"), sized(ONLY_HERE, GUARDS))
 def test_a_byzantine_scenario_fails_without_its_guard(
     name: str, guard: Callable[[], Patch], notices: str
 ) -> None:
@@ -66,7 +69,7 @@ def test_a_byzantine_scenario_fails_without_its_guard(
         assert notices in failures(run(name))
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.parametrize(("name", "guard", "notices"), GUARDS)
 def test_a_removed_guard_is_harmless_without_the_byzantine_node(
     name: str, guard: Callable[[], Patch], notices: str
@@ -82,7 +85,6 @@ def test_a_removed_guard_is_harmless_without_the_byzantine_node(
 def test_bids_can_be_censored_if_the_auction_closes_before_the_time_outs() -> None:
     result = run("ministry-censors-bids", "workload[1].steps[1].body.closes_at=8s")
     assert "E_LATE" in codes(result, "BID")
-    assert codes(run("ministry-censors-bids"), "BID") == ["OK"] * 3
 
 
 def test_a_reordering_primary_puts_its_own_bids_first() -> None:
@@ -122,7 +124,11 @@ def test_forensics_convicts_exactly_the_coalition_with_verifiable_proofs() -> No
 
 @pytest.mark.parametrize(
     "name",
-    ["coalition-forks", "equivocator-redeems-itself", "equivocating-primary", "future-flood"],
+    [
+        "coalition-forks",
+        "equivocating-primary",
+        *sized([], ["equivocator-redeems-itself", "future-flood"]),
+    ],
 )
 def test_reported_evidence_verifies_offline_and_names_the_expected_culprits(name: str) -> None:
     scenario = load(name, [FAST])

@@ -124,7 +124,7 @@ def test_long_run_extends_concurrent_loads_and_outlasts_the_faults() -> None:
     assert [workload.stop // SECOND_US for workload in longer.workload] == [121, 121, 2]
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_backlog_that_settles_slowly_is_no_overload(monkeypatch: pytest.MonkeyPatch) -> None:
     """With large blocks at 84 % load, each block is longer than the last, for many seconds."""
     monkeypatch.setattr("chainsim.planning.steady_load.MIN_REQUESTS", 100)

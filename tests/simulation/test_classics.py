@@ -19,10 +19,11 @@ from consensus.types import Digest, NodeId
 from nodes.client import Client
 from nodes.mempool import Mempool
 from scenarios.loader import load
+from tests.cases import sized
 
 SLOT = 25
 """The slot that goes wrong, in the two files that name one."""
-SEEDS = (1, 2)
+SEEDS = sized([1], [1, 2])
 
 
 class TracedRun:
@@ -97,6 +98,7 @@ def test_rule_13_a_batch_that_only_the_primary_decided_survives_the_view_change(
     assert {r.view for r in later} == {1}
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("number", [8, 10])
 def test_a_view_change_without_certificates_loses_the_decided_batch(number: int) -> None:
     """Mutant 10 keeps the last view's certificates, so it must survive a single view change."""
@@ -123,14 +125,12 @@ def test_rule_14_an_unreported_prepared_batch_is_replaced_by_a_null_batch(seed: 
     # Later slots were decided in view 0 already, and keep their batches behind the null one.
     waited = [r for r in run.reached("committed") if r.sequence > SLOT and r.at_us < changed]
     assert {r.node for r in waited} >= {"v0", "v1", "v2"}
-
-
-def test_rule_18_requests_of_a_discarded_batch_execute_once_in_a_later_slot() -> None:
-    run = TracedRun("lone-prepared-is-discarded")
+    # Rule 18: the requests of the discarded batch execute once, in a later slot.
     done = [(r.client, r.number) for block in run.result.chain for r in block.receipts]
     assert len(done) == len(set(done)) == 190
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     "broken",
     [
@@ -174,6 +174,7 @@ def test_rule_16_a_validator_that_missed_two_view_changes_joins_the_current_view
     assert {r.view for r in with_v3} == {2}
 
 
+@pytest.mark.acceptance
 def test_missed_two_view_changes_fails_without_retransmission() -> None:
     assert _exit_code("missed-two-view-changes", _mutant(20)) in (1, 4)
 
@@ -181,6 +182,7 @@ def test_missed_two_view_changes_fails_without_retransmission() -> None:
 # -- chaotic-start -----------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_requests_sent_before_any_validator_starts_are_executed(seed: int) -> None:
     run = TracedRun("chaotic-start", seed)
@@ -200,7 +202,7 @@ def test_requests_sent_before_any_validator_starts_are_executed(seed: int) -> No
     assert not [r for r in run.reached("prepared") if r.view == 0]
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     "broken",
     [
@@ -215,7 +217,7 @@ def test_chaotic_start_fails_without_backup_timers_or_client_retries(broken: obj
     assert _exit_code("chaotic-start", broken()) in (1, 4)  # type: ignore[operator]
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_chaotic_start_stalls_if_blocks_are_not_resent() -> None:
     silent = swapped((CatchUp, "_resend_blocks", lambda self, before, now: None))
     assert _exit_code("chaotic-start", silent) == 4

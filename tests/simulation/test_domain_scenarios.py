@@ -8,9 +8,11 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
+from chainsim.checks import CHECKS
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load
+from tests.cases import sized
 from tests.simulation.broken_guards import GUARDS, SLOW, Patch, forgetful_pages
 from tools.acceptance.ledger import SCENARIOS
 
@@ -28,12 +30,14 @@ def test_ten_thousand_holders_are_paid_through_a_crash() -> None:
     assert result.exit_code == 0, failures(result)
 
 
+@pytest.mark.acceptance
 def test_coupon_day_partition_pays_no_late_coupon_without_the_partition() -> None:
     scenario = replace(load("coupon-day-partition", [FAST]), faults=())
     failing = [name for name, *_ in failures(build(scenario).run())]
     assert failing == ["sometimes", "sometimes", "metric late_coupon_days"]
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     ("name", "setting", "fails"),
     [
@@ -74,17 +78,19 @@ def test_every_market_scenario_has_a_rule_breaking_patch() -> None:
         (name, *entry)
         for name, entries in GUARDS.items()
         for entry in entries
-        if entry[0] not in SLOW
+        if entry[0] not in SLOW and sized(entry[1] in CHECKS, True)
     ],
 )
 def test_a_market_scenario_fails_when_its_ledger_rule_is_disabled(
     name: str, guard: Callable[[], Patch], notices: str
 ) -> None:
+    """Only acceptance runs the rules that an expectation notices, and no check."""
     with guard():
         result = build(load(name, [FAST]), memoise=True).run()
     assert notices in [what for what, *_ in failures(result)], failures(result)
 
 
+@pytest.mark.slow
 def test_the_coupon_check_detects_pages_that_pay_holders_again() -> None:
     settings = [FAST, "workload[1].page=3", "workload[1].pages=3"]
     with forgetful_pages():

@@ -13,7 +13,7 @@ from chainsim.runs.investigation import Investigation
 from chainsim.runs.recorded import run_recorded
 from consensus.types import max_faulty, quorum_size
 from scenarios.loader import load, load_text
-from tests.cases import sized, slow_if
+from tests.cases import sized
 from tests.simulation.runs import BASE, Run
 
 EXPECT = '\n[expect]\nsafety = "violated"\nliveness = "ignore"\n'
@@ -106,7 +106,7 @@ def investigated(n: int, seed: int, faults: str, protocol: str = "pbft") -> Inve
     return investigate_scenario(scenario)[0]
 
 
-@pytest.mark.parametrize(("n", "seed"), slow_if(lambda n, _: n > 4, sized(RUNS[::3], RUNS)))
+@pytest.mark.parametrize(("n", "seed"), sized(RUNS[:1], RUNS))
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(
     ("attack", "kind", "one_view"),
@@ -137,7 +137,7 @@ def test_rule_34_a_fork_convicts_more_than_f_validators_and_no_honest_one(
         assert judge(content, found.origin.scheme).holds
 
 
-@pytest.mark.parametrize("n", SIZES)
+@pytest.mark.parametrize("n", sized([5], SIZES))
 def test_one_colluder_fewer_than_the_quorum_overlap_causes_no_fork(n: int) -> None:
     culprits, faults = colluders(n)
     without = faults.replace(f"nodes = {names(culprits[1:])}", f"nodes = {names(culprits[1:-1])}")
@@ -148,7 +148,7 @@ def test_one_colluder_fewer_than_the_quorum_overlap_causes_no_fork(n: int) -> No
     assert found.findings.culprits == ()
 
 
-@pytest.mark.parametrize("n", [7, 8, 10])
+@pytest.mark.parametrize("n", sized([7], [7, 8, 10]))
 def test_a_coalition_of_f_validators_causes_no_fork(n: int) -> None:
     members = names(ids(range(max_faulty(n))))
     fault = f'\n[[faults]]\nkind = "byzantine"\nnodes = {members}\nbehaviour = "collude"\n'
@@ -158,7 +158,7 @@ def test_a_coalition_of_f_validators_causes_no_fork(n: int) -> None:
     assert set(run.proven()) <= set(ids(range(max_faulty(n))))
 
 
-@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.parametrize("seed", sized([1], [1, 2]))
 def test_single_byzantine_accomplice_violates_no_property(seed: int) -> None:
     fault = '\n[[faults]]\nkind = "byzantine"\nnode = "v2"\nbehaviour = "accomplice"\n'
     run = Run(fault, seed=seed)

@@ -19,6 +19,7 @@ from nodes.ledger.records import Party
 from nodes.ledger.replies import ReplyScope
 from nodes.mempool import Mempool
 from nodes.validator import Validator
+from tests.cases import sized
 from tests.simulation import weakened
 from tests.simulation.runs import MALLORY, Run
 
@@ -42,7 +43,7 @@ def assert_honest_clients_unaffected(run: Run) -> None:
     assert run.proven() == {}
 
 
-RATES = {"flood": "1000/s", "malformed": "200/s"}
+RATES = {"flood": sized("400/s", "1000/s"), "malformed": "200/s"}
 
 
 @pytest.mark.slow
@@ -146,18 +147,21 @@ def nothing_is_passed_on() -> AbstractContextManager[None]:
     return swapped((Requests, "forward", lambda self, request: None))
 
 
+@pytest.mark.slow
 def test_without_request_numbers_the_same_number_is_paid_twice() -> None:
     with weakened.no_filter_of_repeats():
         assert "exactly-once" in attacked("double-spend", 'rate = "50/s"').broken()
         assert "exactly-once" in attacked("replay", 'rate = "50/s"').broken()
 
 
+@pytest.mark.acceptance
 def test_without_fair_selection_a_flood_delays_honest_clients() -> None:
     with first_come_first_served():
         run = attacked("flood", 'rate = "1000/s"', FEW, seed=3)
     assert run.result.metrics["finality_max"] > 800_000
 
 
+@pytest.mark.slow
 def test_without_limits_one_request_keeps_validators_busy() -> None:
     with size_does_not_matter():
         run = attacked("malformed", 'rate = "200/s"', seed=3)

@@ -10,6 +10,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Record
 from consensus.common.back_off import BackOff
 from scenarios.loader import load_text
+from tests.cases import sized
 
 SCENARIO = """
 schema = 1
@@ -87,7 +88,7 @@ def catch_up_us(protocol: str, faults: tuple[str, ...], end_ms: int) -> int:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("protocol", ["pbft", pytest.param("qbft", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("protocol", sized(["pbft"], ["pbft", "qbft"]))
 @pytest.mark.parametrize("case", CASES)
 def test_back_off_does_not_slow_catching_up(protocol: str, case: str) -> None:
     end_s, faults = CASES[case]

@@ -2,28 +2,58 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from scenarios import loader
-from tests.cases import slow_if
+from tests.cases import sized, slow_if
 from tools.acceptance.scenarios import FAST, play
 
 SEED = 4
 LONG = ("crash-while-paying-10000", "lossy-100-validators")
 """Ten seconds of CPU and more: the first has tests of its own, ``make scenarios`` runs both."""
 NAMES = [name for name in loader.shipped() if name not in LONG]
-SLOW = (
-    "checkpoint-lag-state-transfer",
-    "delayed-proposals",
-    "failing-disks",
-    "flooding-client",
-    "forced-view-changes",
-    "state-transfer-source-lies",
+RUN_ELSEWHERE = {
+    "add-and-remove-validator": "test_membership.py",
+    "chaotic-start": "test_classics.py",
+    "checkpoint-lag-state-transfer": "test_state_transfer.py",
+    "colluders-fork": "test_forensics.py",
+    "key-rotation": "test_membership.py",
+    "lone-prepared-is-discarded": "test_classics.py",
+    "missed-two-view-changes": "test_classics.py",
+    "observer-follows": "test_light_observers.py",
+    "only-the-primary-committed": "test_classics.py",
+    "proactive-recovery": "test_membership.py",
+    "sovereign-day": "../docs/pages.py",
+    "state-transfer-source-lies": "test_state_transfer.py",
+}
+"""Scenarios that another file runs unchanged, and requires to pass."""
+CASES = sized(
+    [name for name in NAMES if name not in (*RUN_ELSEWHERE, "forced-view-changes")], NAMES
 )
-"""About a second of CPU and more. The flagship scenario is as long, but stays in ``make test``."""
+QUICK = (
+    "all-restart",
+    "coupon-day-partition",
+    "court-order",
+    "dollar-bill-and-floater",
+    "equivocating-primary",
+    "gridlock",
+    "partition-heal",
+    "primary-crash",
+    "quick",
+    "sealed-sukuk-auction",
+    "upgrade-and-new-holiday",
+)
+"""The scenarios of ``make test``."""
 
 
-@pytest.mark.parametrize("name", slow_if(lambda name: name in SLOW, NAMES))
+@pytest.mark.parametrize(("name", "file"), RUN_ELSEWHERE.items())
+def test_a_scenario_that_is_left_out_here_is_named_by_its_file(name: str, file: str) -> None:
+    assert name in (Path(__file__).parent / file).read_text("utf-8")
+
+
+@pytest.mark.parametrize("name", slow_if(lambda name: name not in QUICK, CASES))
 def test_every_shipped_scenario_meets_its_expectations(name: str) -> None:
     outcome = play(name, SEED, FAST)
     assert outcome["exit_code"] == 0, outcome["why"]

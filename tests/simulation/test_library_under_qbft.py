@@ -8,26 +8,30 @@ from chainsim.runs.build import build
 from scenarios import loader
 from tests.cases import sized, slow_if
 from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
-from tests.simulation.test_library import NAMES, SLOW
+from tests.simulation.test_library import NAMES
 from tools.acceptance.scenarios import FAST
 
-SAMPLE = (
-    "quick",
-    "primary-crash",
-    "partition-heal",
-    "all-restart",
-    "equivocating-primary",
-    "add-and-remove-validator",
-    "late-joiner",
-    "coupon-day-partition",
-)
+QUICK = ("primary-crash", "equivocating-primary", "add-and-remove-validator")
 """The scenarios that ``make test`` runs under QBFT."""
-LONG = sized((*SLOW, "sovereign-day", "overseas-retail-bond"), ())
-"""The scenarios that only acceptance runs under QBFT."""
-CASES = [name for name in NAMES if name not in LONG]
+SAMPLE = (
+    *QUICK,
+    "all-restart",
+    "amnesia-beyond-f",
+    "clocks-apart",
+    "coalition-forks",
+    "coupon-day-partition",
+    "future-flood",
+    "key-rotation",
+    "late-joiner",
+    "mangled-messages",
+    "ministry-censors-bids",
+    "observer-follows",
+    "twins",
+)
+"""One scenario for each kind of fault. The rules of the market don't depend on the protocol."""
 
 
-@pytest.mark.parametrize("name", slow_if(lambda name: name not in SAMPLE, CASES))
+@pytest.mark.parametrize("name", slow_if(lambda name: name not in QUICK, sized(SAMPLE, NAMES)))
 def test_shipped_scenarios_miss_only_the_listed_expectations_under_qbft(name: str) -> None:
     scenario = loader.load(name, FAST)
     if scenario.consensus.protocol != "qbft":  # the preset besu is QBFT already

@@ -24,10 +24,12 @@ from scenarios import loader
 from scenarios.expect_spec import MILESTONES
 
 
-def run(seed: int = 1, *overrides: str) -> tuple[Simulation, RunResult, list[Record]]:
+def run(
+    seed: int = 1, *overrides: str, kinds: tuple[type, ...] = ()
+) -> tuple[Simulation, RunResult, list[Record]]:
     records: list[Record] = []
     recorder = Recorder()
-    for kind in (Proven, Reached, Executed):
+    for kind in (Proven, Reached, Executed, *kinds):
         recorder.subscribe(kind, records.append)
     simulation = build(loader.load("observer-follows", overrides, seed), recorder, memoise=True)
     return simulation, simulation.run(), records
@@ -36,7 +38,7 @@ def run(seed: int = 1, *overrides: str) -> tuple[Simulation, RunResult, list[Rec
 @cache
 def as_shipped() -> tuple[Simulation, RunResult, list[Record]]:
     """The run without overrides, shared by tests that only read it."""
-    return run()
+    return run(kinds=(MessageMoved,))
 
 
 def failures(result: RunResult) -> list[Any]:
@@ -81,6 +83,7 @@ def test_rule_29_the_summary_counts_proven_receipts_and_balances() -> None:
     assert line.balances > 20
 
 
+@pytest.mark.slow
 def test_rule_29_an_observer_that_crashes_starts_again_from_genesis() -> None:
     crash = 'faults[4].node="auditor"'
     _, result, records = run(1, crash)
@@ -95,6 +98,7 @@ def test_rule_29_an_observer_that_crashes_starts_again_from_genesis() -> None:
     assert line.committee_changes == 3
 
 
+@pytest.mark.slow
 def test_rule_29_an_observer_accepts_nothing_while_down_and_catches_up_later() -> None:
     cut = [
         'faults[4].kind="crash"',
@@ -132,7 +136,7 @@ def test_rule_29_an_observer_that_skips_balance_proofs_fails_the_safety_check(
     assert "accepted that dealer-" in broken[0].detail
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_rule_29_an_observer_that_skips_reconciliation_misses_withheld_receipts(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -151,9 +155,6 @@ def _left_out(self: false_proofs.FalseProofs, answer: ReceiptProof) -> Message:
 
 
 def test_rule_29_an_observer_receives_only_headers_and_proofs() -> None:
-    moved: list[MessageMoved] = []
-    recorder = Recorder()
-    recorder.subscribe(MessageMoved, moved.append)
-    build(loader.load("observer-follows"), recorder).run()
+    moved = [record for record in as_shipped()[2] if isinstance(record, MessageMoved)]
     kinds = {m.type for m in moved if m.node == "auditor" and m.what == "delivered"}
     assert kinds == {"state-proof", "headers", "receipt-proof", "balance-proof"}

@@ -13,7 +13,7 @@ from chainsim.results.verdict import verdict
 from chainsim.runs import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
-from tests.cases import slow_if
+from tests.cases import sized, slow_if
 from tests.mutants.further import MUTANTS
 
 ONE_LEADER = "chainsim.examples.one_leader:OneLeader"
@@ -68,7 +68,7 @@ OUTAGE = {
 }
 
 
-@pytest.mark.parametrize("duration", ["10s", "21m", "2h"])
+@pytest.mark.parametrize("duration", sized(["10s"], ["10s", "21m", "2h"]))
 def test_recovery_delayed_by_doubled_round_timers_passes_and_is_explained_at_any_run_length(
     duration,
 ):
@@ -78,11 +78,13 @@ def test_recovery_delayed_by_doubled_round_timers_passes_and_is_explained_at_any
     assert "service resumed 68 min after the repair because round timers had doubled" in line
 
 
+@pytest.mark.slow
 def test_recovery_delayed_by_doubled_round_timers_fails_an_expect_within_deadline():
     code, _, categories = run('expect.within = "1m"', duration="21m", **OUTAGE)
     assert (code, categories) == (4, {"late"})
 
 
+@pytest.mark.slow
 def test_liveness_is_not_judged_if_the_message_limit_ends_the_run_before_recovery(monkeypatch):
     monkeypatch.setattr(build, "SETTLING_MESSAGES", 0)
     monkeypatch.setattr(build, "OVERTIME", 0)
@@ -92,6 +94,7 @@ def test_liveness_is_not_judged_if_the_message_limit_ends_the_run_before_recover
     assert "everything holds" not in line
 
 
+@pytest.mark.slow
 def test_a_sweep_saves_the_runs_without_a_liveness_verdict_and_ends_by_saying_so(
     monkeypatch, tmp_path
 ):

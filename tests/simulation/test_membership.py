@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from functools import cache
 
 import msgspec
 import pytest
@@ -20,6 +21,7 @@ from tests.unit.pbft.bench import Bench
 VOTES = {"pre-prepare", "prepare", "commit", "checkpoint", "view-change", "new-view"}
 
 
+@cache
 def run(name: str, seed: int = 1, *overrides: str) -> tuple[Simulation, list[Record]]:
     records: list[Record] = []
     recorder = Recorder()
@@ -40,7 +42,7 @@ def epochs(records: list[Record], node: str) -> list[str]:
 
 
 def test_rule_27_added_and_removed_validators_vote_only_in_their_epochs() -> None:
-    simulation, records = run("add-and-remove-validator", 1)
+    simulation, records = run("add-and-remove-validator")
     for node in ("v0", "v1", "v2", "v3", "exchange-b"):
         assert epochs(records, node) == [
             "epoch 1: v0, v1, v2, v3, exchange-b",
@@ -87,6 +89,7 @@ def test_rule_25_a_validator_with_a_lost_disk_votes_again_under_a_new_key() -> N
     assert node.replica.core.votes  # type: ignore[attr-defined]
 
 
+@pytest.mark.slow
 def test_rule_25_a_validator_with_a_lost_disk_never_votes_without_a_new_key() -> None:
     _, records = run("key-rotation", 1, 'faults[4].node="v0"')
     after = [
@@ -96,7 +99,7 @@ def test_rule_25_a_validator_with_a_lost_disk_never_votes_without_a_new_key() ->
 
 
 def test_rule_26_proactive_recovery_rotates_all_keys_within_the_fault_budget() -> None:
-    simulation, records = run("proactive-recovery", 1)
+    simulation, records = run("proactive-recovery")
     assert len(epochs(records, "v0")) == 5
     node = simulation.world.node("v1")
     assert isinstance(node, Validator)
@@ -163,6 +166,7 @@ for = "30s"
 """Two key rotations, of which the first is refused because a reconfiguration is pending."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("later", ["1500ms", "700ms"])
 def test_rule_27_a_validator_keeps_voting_after_a_refused_key_rotation(later: str) -> None:
     run = Run(REFUSED.replace("1500ms", later) + LATER)
@@ -178,6 +182,7 @@ def test_rule_27_a_validator_keeps_voting_after_a_refused_key_rotation(later: st
     assert [r for r in run.signed("v1") if r.type == "commit" and r.at_us > LATER_US]
 
 
+@pytest.mark.slow
 def test_rule_22_a_validator_isolated_for_two_epochs_fetches_the_state_and_votes() -> None:
     simulation, records = run(
         "add-and-remove-validator",

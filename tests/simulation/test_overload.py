@@ -25,9 +25,10 @@ def test_twice_the_capacity_keeps_goodput_and_the_leader(protocol) -> None:
         assert (load.views_left, load.failed) == ([], []), name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "fault", "seconds"),
-    [("link", "failover", 22), pytest.param("link", "partition", 75, marks=pytest.mark.slow)],
+    [("link", "failover", 22), *sized([], [("link", "partition", 75)])],
 )
 def test_the_backlog_of_a_fault_drains_at_70_percent_load(protocol, name, fault, seconds) -> None:
     factor, load = drain_factor(protocol, name, fault, 4, seconds)
@@ -35,6 +36,7 @@ def test_the_backlog_of_a_fault_drains_at_70_percent_load(protocol, name, fault,
     assert load.failed == []
 
 
+@pytest.mark.slow
 def test_a_rate_close_to_the_capacity_leaves_no_backlog(protocol) -> None:
     setting, _, rate = BOTTLENECKS["link"]
     load = Load(protocol, setting, rate, 8)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from tests.cases import sized
 from tools.acceptance import published
 from tools.acceptance.command import ROOT
 
@@ -17,7 +16,7 @@ def test_bft_smart_latencies_on_aws_are_predicted_within_three_percent() -> None
         assert f"| {published.BFT_SMART_MS[name]} ms | {ms:.1f} ms |" in page
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("n", sized([4], list(published.THEMIS)))
+@pytest.mark.acceptance
+@pytest.mark.parametrize("n", published.THEMIS)
 def test_themis_throughput_is_predicted_within_ten_percent(n: int) -> None:
     assert published.themis(n) == pytest.approx(published.THEMIS[n][0], rel=0.1)

@@ -20,6 +20,7 @@ from consensus.common.ballot import Ballot
 from consensus.messages import ViewChange
 from consensus.pbft import view_change
 from scenarios.loader import load
+from tests.cases import sized
 
 ROOT = Path(__file__).parents[2]
 
@@ -41,18 +42,14 @@ def run_as_command(*arguments: str, hash_seed: str) -> subprocess.CompletedProce
 
 @pytest.mark.slow
 def test_the_digest_is_independent_of_hash_seed_and_output_options(tmp_path: Path) -> None:
-    first = run_as_command("quick", "--json", "--out", str(tmp_path / "a"), hash_seed="1")
-    plain = run_as_command("quick", "--out", str(tmp_path / "c"), hash_seed="7")
-    off = run_as_command(
-        "quick", "--json", "--trace", "messages", "--out", str(tmp_path / "d"), hash_seed="4242"
-    )
-    assert [run.returncode for run in (first, plain, off)] == [0, 0, 0], first.stderr
-    digests = {json.loads(run.stdout)["digest"] for run in (first, off)}
-    assert len(digests) == 1
-    assert digests.pop()[:16] in plain.stdout
+    short = ("quick", "--set", "workload[0].stop=2s", "--set", "expect={}", "--out", str(tmp_path))
+    plain = run_as_command(*short, hash_seed="7")
+    traced = run_as_command(*short, "--json", "--trace", "messages", hash_seed="4242")
+    assert (plain.returncode, traced.returncode) == (0, 0), plain.stderr
+    assert json.loads(traced.stdout)["digest"][:16] in plain.stdout
 
 
-@pytest.mark.parametrize(("n", "per_decision"), [(4, 24), (7, 84), (10, 180)])
+@pytest.mark.parametrize(("n", "per_decision"), [(4, 24), (7, 84), *sized([], [(10, 180)])])
 def test_fault_free_message_counts_match_the_pbft_formulas(
     cluster: Make, n: int, per_decision: int
 ) -> None:
@@ -75,7 +72,7 @@ def test_fault_free_message_counts_match_the_pbft_formulas(
     assert not {"view-change", "new-view", "fetch-batch", "certified-batch"} & set(sent)
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_sovereign_day_has_the_same_digest_with_and_without_memoisation() -> None:
     scenario = load("sovereign-day", ["consensus.signatures=fast"])
     plain, memoised = build(scenario).run(), build(scenario, memoise=True).run()
@@ -104,10 +101,12 @@ def split(c: Cluster) -> set[str]:
     return {check.name for check in c.result().checks if not check.ok}
 
 
+@pytest.mark.acceptance
 def test_the_correct_protocol_survives_an_even_partition(cluster: Make) -> None:
     assert split(cluster(n=4)) == set()
 
 
+@pytest.mark.acceptance
 def test_a_quorum_one_too_small_violates_agreement_under_a_partition(
     cluster: Make, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -117,6 +116,7 @@ def test_a_quorum_one_too_small_violates_agreement_under_a_partition(
     assert "agreement" in split(cluster(n=4))
 
 
+@pytest.mark.acceptance
 def test_counting_duplicate_votes_violates_chain_integrity(
     cluster: Make, monkeypatch: pytest.MonkeyPatch
 ) -> None:

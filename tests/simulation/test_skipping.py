@@ -23,6 +23,7 @@ from scenarios.faults.process import Crash
 from scenarios.genesis import rules_version
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
+from tests.cases import sized
 
 SECOND = 1_000_000
 NEVER_NS = 1 << 62
@@ -86,12 +87,11 @@ def outcome(of: Scenario):
 
 
 def cases():
-    """All combinations; those that add little are slow."""
+    """Every case under PBFT, two also under QBFT over TCP; at full size, all combinations."""
     for case, protocol, transport in product(SKIPPED, ("pbft", "qbft"), ("datagram", "tcp")):
-        if (protocol, transport) == ("pbft", "datagram") or case in ("quiet", "split"):
+        is_second = (protocol, transport) == ("qbft", "tcp") and case in ("quiet", "split")
+        if sized((protocol, transport) == ("pbft", "datagram") or is_second, True):
             yield case, protocol, transport
-        elif (protocol, transport) == ("qbft", "tcp"):
-            yield pytest.param(case, protocol, transport, marks=pytest.mark.slow)
 
 
 @pytest.mark.parametrize(("case", "protocol", "transport"), list(cases()))

@@ -25,6 +25,7 @@ def play(name: str) -> tuple[RunResult, list[Record]]:
     return build(scenario, recorder, memoise=True).run(), records
 
 
+@pytest.mark.slow
 def test_rule_22_a_lagging_validator_installs_a_state_instead_of_pruned_blocks() -> None:
     result, records = play(LAG)
     assert result.exit_code == 0
@@ -36,6 +37,7 @@ def test_rule_22_a_lagging_validator_installs_a_state_instead_of_pruned_blocks()
     assert all(r.state_root == at[r.sequence] for r in jumped)
 
 
+@pytest.mark.slow
 def test_rule_22_forged_state_pieces_are_refused_and_the_transfer_completes() -> None:
     result, records = play(FORGED)
     assert result.exit_code == 0
@@ -43,7 +45,7 @@ def test_rule_22_forged_state_pieces_are_refused_and_the_transfer_completes() ->
     assert {(r.node, r.cause.split()[0]) for r in refused} == {("v3", "v2")}
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.parametrize(("number", "name"), [(24, LAG), (27, FORGED)])
 def test_rule_22_state_transfer_mutants_violate_safety(number: int, name: str) -> None:
     """Several seeds are tried, because the seed decides which piece the Byzantine node serves."""
@@ -58,6 +60,7 @@ def test_rule_22_state_transfer_mutants_violate_safety(number: int, name: str) -
     assert broken & {"agreement", "equal-state-roots", "chain-integrity"}
 
 
+@pytest.mark.slow
 def test_rule_22_a_transfer_longer_than_the_rejoin_bound_ends_under_load_without_an_alarm() -> None:
     point = Point("qbft", "validator", accounts=300, rate=5, round_trip_ms=100, load_s=9, away_s=11)
     narrow = "consensus.limits.pieces_per_source=1", "consensus.limits.piece_bytes=1"

@@ -1,4 +1,4 @@
-"""The test suite at full size: every seed, case and example that ``tests.cases.sized`` leaves out
+"""The test suite at full size: all that ``tests.cases.sized`` and the mark ``acceptance`` leave out
 of ``make test`` and CI. Each test file that is affected is one measurement."""
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from tools.journal import Journal, Step
 def files(scale: Scale) -> list[str]:
     """The test files that have a larger size."""
     paths = sorted((ROOT / "tests").rglob("test_*.py"))
-    found = [it for it in paths if re.search(r"\bsized\(", it.read_text("utf-8"))]
+    found = [it for it in paths if re.search(r"\bsized\(|mark\.acceptance", it.read_text("utf-8"))]
     return [str(it.relative_to(ROOT)) for it in found[: scale.of(len(found))]]
 
 
