@@ -90,13 +90,13 @@ def recover(paths: Sequence[Path], out: Path) -> Definition:
     if twice := sorted({id_ for id_ in ids if ids.count(id_) > 1}):
         raise Unusable(f"--recover names {', '.join(twice)} twice")
     if (out / SUCCESSOR).exists():
-        raise Unusable(f"{out / SUCCESSOR} exists. Delete it only if nobody has applied it")
+        raise Unusable(f"{out / SUCCESSOR} exists. Delete it only if no member has applied it")
     with ExitStack() as stack:
         for folder in folders:
             stack.enter_context(stopped(folder))
         salvage = Salvage(first.spec, {it.id: image_of(it) for it in folders})
         if not salvage.has_disk:
-            raise Unusable("none of these folders has a validator's data/: nothing can be proven")
+            raise Unusable("none of these folders has a validator's data/ to recover from")
         peers, seated = _peers(salvage, folders, members)
         party_keys = {it.id: it.party_key for it in members}
         definition = define(
@@ -127,7 +127,7 @@ def _peers(
             keys[folder.id] = folder.peers[folder.id]
     for member in members:
         if member.id not in seated and salvage.ledger.get(PARTY, member.id) is None:
-            raise Unusable(f"{member.id} is no party of this network, and has no --hosts")
+            raise Unusable(f"{member.id} is not a party of this network, and has no --hosts")
         if salvage.ledger.get(PARTY, member.id):
             salvage.notes.append(f"The accounts of {member.id} pass to its new party key.")
     if absent := [id_ for id_ in committee if id_ not in seated]:
@@ -168,7 +168,7 @@ def define(
     seats = tuple(Seat(id=it.id, public_key=peers[it.id].key, role=it.role) for it in validators)
     genesis = successor_of(salvage.ledger.genesis, salvage.predecessor, seats, party_keys)
     if problems := genesis.problems():
-        raise Unusable(f"the successor is invalid: {'; '.join(problems)}")
+        raise Unusable(f"the successor network is invalid: {'; '.join(problems)}")
     return Definition(
         chain=genesis.hash.hex(),
         checkpoint=salvage.checkpoint,
