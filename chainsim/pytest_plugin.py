@@ -1,6 +1,6 @@
 """The pytest plugin of the test kit.
 
-- The fixture ``cluster`` is ``chainsim.testing.cluster`` with the test's seed.
+- The fixture ``cluster`` is ``chainsim.testing.cluster`` with the test's seed, if it has one.
 - ``@pytest.mark.seeds(50)`` runs a test for each of 50 seeds; ``--chainsim-seeds N`` (or ``N:M``)
   overrides the range.
 - A failed test's clusters are saved in ``runs/``, and the report shows how to replay them. If the
@@ -85,8 +85,11 @@ def cluster(request: pytest.FixtureRequest, chainsim_seed: int) -> Callable[...,
     _set_current_test(request.config, request.node.nodeid)
     made: list[Cluster] = request.node.stash.setdefault(_CLUSTERS, [])
 
+    # A scenario keeps its own seed, unless the test is marked or overrides ``chainsim_seed``.
+    has_seed = request.node.get_closest_marker("seeds") is not None or chainsim_seed != 1
+
     def make(n: int = 4, **options: Any) -> Cluster:
-        options.setdefault("seed", chainsim_seed)
+        options.setdefault("seed", chainsim_seed if has_seed else None)
         made.append(testing.cluster(n, **options))
         return made[-1]
 

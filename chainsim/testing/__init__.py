@@ -45,7 +45,7 @@ __all__ = [
 def cluster(
     n: int = 4,
     *,
-    seed: int = 1,
+    seed: int | None = None,
     protocol: str | ProtocolFactory | None = None,
     scenario: str | Scenario | None = None,
     settings: Iterable[str] = (),
@@ -56,7 +56,8 @@ def cluster(
     ``protocol`` is a name of ``consensus.protocol.PROTOCOLS``, or a class (or function) that
     makes a replica of an ``Environment``, or ``"exec:COMMAND"`` for an external protocol.
     ``scenario`` takes the place of the network of ``n``:
-    a shipped name, a file, TOML text, or a ``Scenario``, which brings its own seed.
+    a shipped name, a file, TOML text, or a ``Scenario``, which always keeps its own seed.
+    Without ``seed``, so do the others, and the network of ``n`` has the seed 1.
     ``settings`` are ``PATH=VALUE`` as for ``--set``. ``messages`` records each message for
     ``transcript``. Raises ``WrongUse``.
 

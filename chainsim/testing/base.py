@@ -48,7 +48,7 @@ include = "cash"
 
 def make_scenario(
     n: int,
-    seed: int,
+    seed: int | None,
     scenario: str | Scenario | None,
     settings: Iterable[str],
     protocol: str | ProtocolFactory | None,

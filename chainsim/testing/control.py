@@ -75,7 +75,7 @@ class Cluster(Readings):
     def __init__(self, scenario: Scenario, *, messages: bool = False) -> None:
         self._recording: Final = Recording(scenario)
         self._messages: Final = messages
-        self._over = False
+        self.has_ended = False
         """Whether ``run`` has run the scenario to its end."""
         self.cut_short = False
         """Whether a test time-out or Ctrl-C interrupted an operation."""
@@ -131,11 +131,12 @@ class Cluster(Readings):
         return self.fault("partition", groups=groups, **fields)
 
     def crash(self, *nodes: str, **fields: Any) -> Injected:
-        """Kill the processes of ``nodes``; ``mode="amnesia"`` also erases their disks."""
+        """Crash ``nodes``, which lose unsynced writes; ``mode="amnesia"`` erases their disks."""
         return self.fault("crash", nodes=nodes, **fields)
 
     def restart(self, *nodes: str, **fields: Any) -> Injected:
-        """Restart ``nodes``: at once if they are down, otherwise after ``downtime``."""
+        """Restart ``nodes``: at once if they are down, otherwise after ``downtime``. Unlike
+        ``crash``, this keeps unsynced writes."""
         return self.fault("restart", nodes=nodes, **fields)
 
     def drop(self, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:
@@ -245,7 +246,7 @@ class Cluster(Readings):
     def run(self) -> RunResult:
         """Runs to the end of the scenario, as the command line would."""
         self._run(self._recording.base.duration, stop=self._simulation.settled)
-        self._over = True
+        self.has_ended = True
         return self._simulation.conclude()
 
     def _run(self, until_us: int, stop: Callable[[], bool] | None = None) -> None:
@@ -300,7 +301,7 @@ class Cluster(Readings):
         again = Cluster(self.scenario)
         if self._now_us >= 0:  # else nothing has run here either
             again._run(self.now_us)
-        if self._over:
+        if self.has_ended:
             again._simulation.world.close()
         return again.digest == self.digest
 

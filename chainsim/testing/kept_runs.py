@@ -19,12 +19,16 @@ if TYPE_CHECKING:
 
 LONGEST_S: Final = 60.0
 """The wall-clock limit for re-running a failed test's cluster; a longer run is saved in part."""
+SETTLING_US: Final = 10_000_000
+"""The virtual time after a test's end in which its saved run may settle. Under a fault that the
+test never healed, a verdict on liveness could take hours."""
 
 
 class Savable(Protocol):
     """The members of ``Cluster`` that saving its run needs."""
 
     cut_short: bool
+    has_ended: bool
 
     @property
     def scenario(self) -> Scenario: ...
@@ -54,10 +58,11 @@ def cut_short(scenario: Scenario, code: str) -> str:
 def _recorded(cluster: Savable, code: str) -> str:
     from chainsim.runs.recorded import RunFailed, run_recorded
 
-    start_ns = wall_clock.now_ns()
+    start_ns, end_us = wall_clock.now_ns(), cluster.scenario.duration
 
-    def enforce_limit(_progress: Progress) -> None:
-        if wall_clock.seconds_since(start_ns) > LONGEST_S:
+    def enforce_limit(progress: Progress) -> None:
+        is_past_test = not cluster.has_ended and progress.now_us > end_us + SETTLING_US
+        if is_past_test or wall_clock.seconds_since(start_ns) > LONGEST_S:
             raise Interrupted
 
     try:
@@ -78,7 +83,8 @@ def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
 def _verdict(summary: RunSummary) -> str:
     head = f"Seed {summary.seed}, {summary.virtual_time_us} us, digest {summary.digest[:16]}: "
     broken = [check.name for check in summary.checks if not check.ok]
-    return head + (f"breaks {', '.join(broken)}." if broken else "no property is broken.")
+    found = f"breaks {', '.join(broken)}." if broken else "no property is broken."
+    return head + found + (" It was stopped with work left." * (summary.ended == "interrupted"))
 
 
 def _divergence_warning(cluster: Savable, summary: RunSummary) -> str:

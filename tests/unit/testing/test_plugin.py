@@ -258,6 +258,20 @@ def test_cluster_fixture_uses_the_seed_of_the_marker(cluster, chainsim_seed: int
     assert cluster(n=4).scenario.seed == chainsim_seed
 
 
+OWN_SEED = 'schema = 2\nname = "own-seed"\nseed = 77\nduration = "1s"\nvalidators = 4\n'
+
+
+def test_scenario_keeps_its_seed_unless_the_test_gives_one(cluster) -> None:  # type: ignore[no-untyped-def]
+    assert cluster(scenario=OWN_SEED).scenario.seed == 77
+    assert cluster(scenario=OWN_SEED, seed=1).scenario.seed == 1
+    assert cluster(n=4).scenario.seed == 1
+
+
+@pytest.mark.seeds(2)
+def test_marker_overrides_the_seed_of_a_scenario(cluster, chainsim_seed: int) -> None:  # type: ignore[no-untyped-def]
+    assert cluster(scenario=OWN_SEED).scenario.seed == chainsim_seed
+
+
 def test_importing_the_plugin_loads_only_the_import_aliases() -> None:
     code = """if True:
         import sys, chainsim.pytest_plugin

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from chainsim.runs.build import build
 from chainsim.runs.recorded import play
 from chainsim.runs.replay import Comparison
-from chainsim.testing import cluster
+from chainsim.testing import cluster, kept_runs
 from chainsim.trace.recorder import Recorder
 
 STEPS = 80
@@ -43,3 +45,15 @@ def test_trace_interrupted_during_an_fsync_is_a_prefix_of_the_complete_trace(
         comparison.listen_to(complete)
         play(build(kit.scenario, complete), None, None)
         assert comparison.finish() is None
+
+
+def test_saved_run_of_a_test_with_an_unhealed_fault_stops_soon_after_the_test(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(kept_runs, "SETTLING_US", 0)
+    kit = cluster(n=3, protocol="raft")
+    kit.drop("append-reply")
+    kit.submit("a")
+    kit.run_for("1s")
+    assert kept_runs.kept(kit).endswith("no property is broken. It was stopped with work left.")
