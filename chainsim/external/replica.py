@@ -128,8 +128,11 @@ class ExternalReplica:
         if "leader" not in greeting.features:
             self._submitter.follow(env.id)
         self._instance, seed = self._session.new_instance(env.id)
-        if env.id in self._session.hostile:
+        is_hostile = env.id in self._session.hostile
+        if is_hostile:
             self._submitter.offset_us = self._instance
+        if "mempool" in greeting.features:  # twins must have different tokens
+            self._submitter.undecided = {} if is_hostile else self._session.undecided
         self.executed = self._decided = event.blocks[-1].sequence if event.blocks else 0
         boot = wire.Boot(
             instance=self._instance,

@@ -13,7 +13,7 @@ from consensus.effects import Effect
 from consensus.encoding import digest_of
 from consensus.external import Packet, packet_type, token_of
 from consensus.messages import Batch
-from consensus.types import NodeId, Sequence, View
+from consensus.types import Digest, NodeId, Sequence, View
 
 TRANSCRIPT_BYTES: Final = 1 << 25
 """The determinism check covers this much of the start of a run's lines."""
@@ -51,6 +51,8 @@ class Session:
         """The batch of each submitted token."""
         self.sizes: Final[dict[str, int]] = {}
         """The size in bytes of each token's requests."""
+        self.undecided: Final[dict[Digest, Batch]] = {}
+        """With the feature ``mempool``: the honest nodes' batch for each waiting request."""
         self.log: Final[dict[Sequence, Batch]] = {}
         """The first decision at each index, for nodes that catch up by snapshot."""
         self.exchanges: list[Exchange] | None = None

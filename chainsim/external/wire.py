@@ -38,7 +38,7 @@ class Greeting(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     version: int
     fault_model: Literal["crash", "byzantine"]
     links: Literal["ordered", "datagram"]
-    features: tuple[Literal["leader", "reset"], ...] = ()
+    features: tuple[Literal["leader", "reset", "mempool"], ...] = ()
     progress_us: Micros = 0
 
 

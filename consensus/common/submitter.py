@@ -3,6 +3,7 @@
 The leader submits at once; if an external protocol names no leader, every node does. The protocol
 may lose a batch, so any node submits again when its oldest request has waited for a request
 time-out, and then less and less often: a protocol that keeps all batches must order each copy.
+One that declares this (``undecided``) gets the same batch again instead of a copy.
 A request that is ordered twice is executed once, as the ledger ignores the repetition.
 """
 
@@ -34,6 +35,9 @@ class Submitter:
         self.offset_us = 0
         """Added to block times, so that twins make different tokens of the same requests."""
         self.max_retry_gap = MAX_RETRY_GAP
+        self.undecided: dict[Digest, Batch] | None = None
+        """The one batch that each waiting request is in, by the request's digest; validators may
+        share it. None if every submission makes a new batch."""
         self._overdue = 0
         """The number of time-outs in a row after which a client's oldest request still waited."""
         self._leader: NodeId | None = None
@@ -67,6 +71,9 @@ class Submitter:
     def executed(self, batch: Batch) -> None:
         """Forget the requests of an executed batch."""
         self._pool.remove(batch.requests)
+        if self.undecided:
+            for request in batch.requests:
+                self.undecided.pop(request.digest_bytes, None)
         if batch.digest in self._in_flight or not self._pool.oldest():
             self._window = self._parameters.window
         self._in_flight.discard(batch.digest)
@@ -116,11 +123,26 @@ class Submitter:
 
     def _next_batch(self, now_us: int) -> list[Effect]:
         requests = self._pool.select(self._parameters.block_max_txs)
-        if not requests:
-            return []
-        batch = Batch(max(0, now_us) + self.offset_us, requests, self._env.id)
-        self._in_flight.add(batch.digest)
-        return self._submit(now_us, batch)
+        effects: list[Effect] = []
+        for batch in self._batches_of(now_us, requests):
+            self._in_flight.add(batch.digest)
+            effects += self._submit(now_us, batch)
+        return effects
+
+    def _batches_of(self, now_us: int, requests: tuple[Request, ...]) -> list[Batch]:
+        """The undecided batches that contain some of the requests, and a new one of the rest."""
+        undecided, batches = self.undecided, []
+        if undecided:
+            earlier = filter(None, (undecided.get(it.digest_bytes) for it in requests))
+            batches = list({batch.digest: batch for batch in earlier}.values())
+            requests = tuple(it for it in requests if it.digest_bytes not in undecided)
+        for batch in batches:
+            self._pool.mark_selected(batch.requests)
+        if requests:
+            batches.append(Batch(max(0, now_us) + self.offset_us, requests, self._env.id))
+            if undecided is not None:
+                undecided.update((it.digest_bytes, batches[-1]) for it in requests)
+        return batches
 
     def _watch(self) -> list[Effect]:
         if self._watched or not self._pool.oldest():

@@ -16,6 +16,7 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.text.names import names, shown_node
 from chainsim.text.quantities import long_duration, percent, seconds
 from chainsim.trace.records import Queue
+from consensus.external import Packet
 from consensus.leader_timeout import LeaderTimeout, leader_timeout
 from consensus.types import NodeId
 from scenarios.faults import traits_of
@@ -94,8 +95,8 @@ class Causes:
             rules = [self._restarts, self._overload, self._loss, self._fault, self._large_state]
         else:
             rules = [self._no_quorum, self._cut_off, self._needs_laggard, self._grown_timer]
-            rules += [self._short_timeout, self._leader, self._overload, self._full_blocks]
-            rules += [self._fault, self._loss, self._lost_turn]
+            rules += [self._short_timeout, self._leader, self._overload, self._copies]
+            rules += [self._full_blocks, self._fault, self._loss, self._lost_turn]
         found = (rule(wait) for rule in (*rules, self._slow_pace, self._recovery))
         cause = next(filter(None, found), UNKNOWN)
         if wait.is_overdue and cause.name in ("failed-leader", "fault", "byzantine", "overload"):
@@ -252,6 +253,14 @@ class Causes:
         clause += f", and delayed work by up to {seconds(delay_us)}"
         faults = self._faults([node], wait.now_us) or self._impairments()
         return Cause("overload", clause, setting, faults)
+
+    def _copies(self, wait: Wait) -> Cause | None:
+        """An external protocol goes on deciding, but mostly the copies of resubmitted requests."""
+        cluster, is_external = self._cluster, Packet in self._context.protocol.others
+        if is_external and cluster.requests.excess_copies > 0 and cluster.filled_us > wait.since_us:
+            clause = "the protocol kept every token, so most blocks held copies of earlier requests"
+            return Cause("copies", clause, 'the feature "mempool" of the answer to hello')
+        return None
 
     def _full_blocks(self, wait: Wait) -> Cause | None:
         context, last = self._context, self._cluster.last_batch

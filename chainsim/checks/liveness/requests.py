@@ -28,6 +28,8 @@ class OpenRequests:
         self.changed_us = 0
         """When a client last began to wait, or a request was last executed or answered."""
         self.finals = 0
+        self.excess_copies = 0
+        """The requests in blocks that no client was waiting to have ordered, less the others."""
 
     def offered(self, record: Offered) -> None:
         if record.node in self._parties:
@@ -48,6 +50,7 @@ class OpenRequests:
         for request in batch.requests:
             self._served_us[request.sender] = at_us
             known = self._unordered.get((request.sender, request.number))
+            self.excess_copies += 1 if known is None else -1
             if known is not None and known.digest == request.digest:  # not a forgery
                 del self._unordered[request.sender, request.number]
                 self.ordered_us = self.changed_us = at_us
