@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import gzip
 import textwrap
 from pathlib import Path
-
-import msgspec
+from typing import Final
 
 from chainsim.checks.base import seconds
 from chainsim.cli import output, own_protocol
@@ -19,10 +17,13 @@ from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import RunSummary, from_json
 from chainsim.runs.replay import UNREADABLE, replay
 from chainsim.text.foreign import harmless
-from chainsim.timeline import selection, view
+from chainsim.timeline import selection, stored, view
 from chainsim.timeline.collector import Collector
-from chainsim.timeline.steps import Timeline
+from chainsim.timeline.steps import Step, Timeline
 from scenarios.units import UnitError
+
+LINES: Final = 56
+"""The lines that the default timeline aims at below its heading, which takes about four."""
 
 
 def show_timeline(
@@ -47,12 +48,18 @@ def show_timeline(
     wanted = selection.Filter(nodes, index, since_us, until_us, everything)
     ends = selection.conflict(timeline, summary)
     first = summary.first_violation if summary else None
-    shown, what = selection.select(steps, ends, first, wanted)
-    notes = []
     if summary is not None:
         labels = {it.index: it.label for it in summary.faults if it.groups or it.behaviour}
-        for fault in (step.event for step in shown if not step.lane):
+        for fault in (step.event for step in steps if not step.lane):
             fault.text = labels.get(fault.index, fault.text)
+    width = output.console().width
+    if (first or ends) and wanted == selection.Filter():
+        shown, what, body = _brief(steps, ends, summary, width)
+    else:
+        shown, what = selection.select(steps, ends, first, wanted)
+        length = view.COMPLETE if everything else view.FILTERED
+        body = [*view.View(steps, ends, width, length).lines(shown)]
+    notes = []
     if first is not None:
         where = f"{seconds(first.at_us)}, {first.node}".removesuffix(", ")
         notes.append(f"✗ {first.check} at {where}: {first.meaning}")
@@ -60,14 +67,28 @@ def show_timeline(
         span = f"{seconds(steps[0].at_us)} to {seconds(steps[-1].at_us)}"
         notes.append(f"The timeline is cut to {span}. A replay with --until keeps another part.")
     notes.append(
-        f"{len(shown):,} of {len(steps):,} events: {what}. Times are in seconds; ⋮ marks a gap. "
-        "See others with --node, --index, --since, --until and --all."
+        f"{len(shown):,} of {len(steps):,} events: {what}. Times are in seconds; ⋮ marks a gap, "
+        "… a cut. See more with --node, --index, --since and --until, or everything with --all."
     )
-    width = output.console().width
     head = [line for note in notes for line in textwrap.wrap(harmless(note), width)]
-    body = view.lines(steps, shown, ends, width, is_complete=everything)
     output.write("".join(f"{line}\n" for line in (*head, "", *body)))
     return code
+
+
+def _brief(
+    steps: list[Step], ends: list[Step], summary: RunSummary | None, width: int
+) -> tuple[list[Step], str, list[str]]:
+    """The steps of the default timeline, a description of them, and its lines."""
+    first = summary.first_violation if summary else None
+    key = first.claims[0].key if first and first.claims else ""
+    lines = view.View(steps, ends, width, view.BRIEF, key).lines
+    footer = []
+    if summary and first and not ends:
+        honest = selection.honest_steps(steps, summary.faults) or steps
+        footer = ["", *view.waiting(selection.until_stall(honest, first), width)]
+    room = LINES - min(len(footer), LINES // 3)
+    shown, what = selection.brief(steps, ends, summary, lambda it: len([*lines(it)]) <= room)
+    return shown, what, [*lines(shown), *footer]
 
 
 def _obtain(folder: Path, until_us: int | None) -> tuple[Timeline, RunSummary | None, int]:
@@ -78,7 +99,7 @@ def _obtain(folder: Path, until_us: int | None) -> tuple[Timeline, RunSummary | 
         summary = from_json(path.read_bytes()) if path.exists() else None
         path = folder / run_folder.TIMELINE
         if path.exists() and own_protocol.COMMAND.get() is None:
-            saved = msgspec.json.decode(gzip.decompress(path.read_bytes()), type=Timeline)
+            saved = stored.load(path)
             if saved.steps:
                 return saved, summary, ExitCode.OK
     except UNREADABLE as error:

@@ -228,6 +228,15 @@ class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
         return ", ".join(words)
 
 
+class ClaimLine(msgspec.Struct, frozen=True):
+    """One of two claims that contradict each other; ``value`` is JSON text."""
+
+    node: str
+    at_us: int
+    key: str
+    value: str
+
+
 class FirstViolation(msgspec.Struct, frozen=True, kw_only=True):
     """The earliest violation of a run; ``meaning`` explains it in plain words."""
 
@@ -237,6 +246,7 @@ class FirstViolation(msgspec.Struct, frozen=True, kw_only=True):
     height: int
     meaning: str
     stall: Stall | None = None
+    claims: tuple[ClaimLine, ...] = ()
 
 
 class FaultLine(msgspec.Struct, frozen=True, kw_only=True):

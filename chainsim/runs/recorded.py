@@ -23,6 +23,7 @@ from chainsim.results.settlement import settlement
 from chainsim.results.stored_tables import obligation_rows, request_rows, service_rows
 from chainsim.results.summary import (
     CheckLine,
+    ClaimLine,
     FindingLine,
     FirstViolation,
     Messages,
@@ -37,6 +38,7 @@ from chainsim.runs.stored_forks import store_forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
 from chainsim.timeline.collector import Collector
+from chainsim.timeline.steps import claimed_value
 from chainsim.trace.recorder import Level, Recorder
 from consensus.external import command_of
 from scenarios.genesis import rules_version
@@ -304,6 +306,10 @@ def _first_violation(result: RunResult) -> FirstViolation | None:
             height=finding.height,
             meaning=finding.what,
             stall=finding.stall,
+            claims=tuple(
+                ClaimLine(it.node, it.at_us, it.claim.key, claimed_value(it.claim))
+                for it in finding.claims
+            ),
         )
         for check in result.checks
         if not check.ok

@@ -13,12 +13,21 @@ from pathlib import Path
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim.external import wire
 from chainsim.timeline import steps
-from chainsim.timeline.steps import Item, Step, Timeline
+from chainsim.timeline.steps import UNSENT, Item, Step, Timeline
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import FaultChanged, Handled, MessageMoved, NodeChanged, Persisted
+from chainsim.trace.records import (
+    Executed,
+    FaultChanged,
+    Handled,
+    Installed,
+    MessageMoved,
+    NodeChanged,
+    Persisted,
+)
 from consensus.effects import Broadcast, Send
 from consensus.events import Receive
 from consensus.external import Packet
@@ -29,7 +38,6 @@ MAX_SIZE: Final = 1 << 24
 ITEM_SIZE: Final = 64
 WAITING: Final = 4096
 """The number of messages that are remembered on one link, before and after the network."""
-UNSENT: Final = "not sent"
 
 Sending = tuple[Step, Item]
 Waiting = deque[tuple[Message, Sending]]
@@ -39,7 +47,7 @@ class Collector:
     """Collects steps. At its size limit it forgets the older half, or stops if it has enough."""
 
     def __init__(self) -> None:
-        self.timeline: Final = Timeline()
+        self.timeline: Final = Timeline(format=2)
         self.has_enough: Callable[[int], bool] = lambda _at_us: False
         """Whether the steps up to a time include those that are wanted."""
         self._size = 0
@@ -56,6 +64,8 @@ class Collector:
         recorder.after_seal = self.listen
         recorder.subscribe(Handled, self._on_handled)
         recorder.subscribe(MessageMoved, self._on_moved)
+        recorder.subscribe(Executed, self._on_block)
+        recorder.subscribe(Installed, self._on_block)
         for kind in (FaultChanged, NodeChanged, Persisted):
             recorder.subscribe(kind, self._on_change)
 
@@ -78,6 +88,10 @@ class Collector:
             kept.append(step)
             self._size += _size(step)
         return step
+
+    def _on_block(self, record: Executed | Installed) -> None:
+        if record.node in self._last and not self.timeline.is_cut:
+            self._last[record.node].height = record.sequence
 
     def _on_change(self, record: FaultChanged | NodeChanged | Persisted) -> None:
         if isinstance(record, FaultChanged):
@@ -144,8 +158,8 @@ class Collector:
                 is_local = arrival is None and event.sender == node and awaited
                 origin = awaited.popleft() if is_local else arrival
                 if origin is not None:
-                    step.cause, sent = origin[0].number, origin[1]
-                    step.event = Item("receive", sent.text, sent.kind, origin[0].lane, sent.index)
+                    step.cause, sender = origin[0].number, origin[0].lane
+                    step.event = replace(origin[1], what="receive", peer=sender, fate="")
             for effect, item in zip(answer, items, strict=True):
                 packet = _take(sends, effect) if isinstance(effect, wire.Send) else None
                 if isinstance(effect, wire.Sync) or (item.peer == node and packet is None):

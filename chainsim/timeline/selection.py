@@ -1,37 +1,24 @@
-"""Picks the steps of a timeline that explain a violation.
-
-The conflicting steps' causal past is the answer, if it is short once repetition is folded.
-Otherwise it is narrowed to one log position. The unit of that is the cascade: a timer, boot or
-submission with everything that follows from it through messages and syncs, such as one election.
-"""
+"""Picks the steps of a timeline that explain a violation, or that the user asks for."""
 
 from __future__ import annotations
 
-import re
 from collections import Counter, defaultdict
+from collections.abc import Callable, Sequence
 from typing import Final
 
 import msgspec
 
-from chainsim.results.summary import FirstViolation, RunSummary
-from chainsim.timeline.steps import Step, Timeline
+from chainsim.results.summary import ClaimLine, FaultLine, FirstViolation, RunSummary
+from chainsim.timeline import causes
+from chainsim.timeline.steps import CHANGES, LEADERSHIP, OUTAGES, Item, Step, Timeline
 
-SHORT: Final = 100
-"""The number of steps that are not narrowed any further."""
 MAX_SHOWN: Final = 400
 """The limit on the steps that are shown, unless all are asked for."""
-LAST_STEPS: Final = 6
-"""The steps of a node before its conflicting step that are shown whatever they concern."""
+MAX_FAULTS: Final = 4
+"""The number of faults whose beginning and end the short timeline shows."""
 REPEATS: Final = 2
 """Maximum number of similar steps, such as heartbeats, that a timeline shows for one node between
-two changes of its state. Steps are similar if their texts differ only in numbers."""
-
-OUTAGES: Final = ("begins", "ends", "boot", "down", "paused", "resumed", "panic")
-LEADERSHIP: Final = ("elected", "view-change-started", "new-view-entered")
-CHANGES: Final = (*OUTAGES, *LEADERSHIP, "write", "replace", "decide", "snapshot", "synced")
-
-_NUMBER: Final = re.compile(r"\b[0-9a-f]*[0-9][0-9a-f]*\b")
-_TOKEN: Final = re.compile(r"\b[0-9a-f]{8}(?:[0-9a-f]{8})?\b")
+two changes of its state."""
 
 
 class Filter(msgspec.Struct, frozen=True):
@@ -50,23 +37,96 @@ class Filter(msgspec.Struct, frozen=True):
         return (is_at_node or not step.lane) and step.at_us >= (self.since_us or 0) and not is_late
 
 
+def brief(
+    steps: list[Step],
+    ends: list[Step],
+    summary: RunSummary | None,
+    fits: Callable[[list[Step]], bool],
+) -> tuple[list[Step], str]:
+    """The steps that best explain the first violation, as many as ``fits`` accepts, and a
+    description of them. ``ends`` is the result of ``conflict``."""
+    violation = summary.first_violation if summary else None
+    faults = summary.faults if summary else ()
+    honest = honest_steps(steps, faults) or steps
+    if ends or violation is None:
+        groups = causes.behind(honest, ends, violation.height if violation else 0)
+        what = "✗ with its votes and nearest causes"
+    else:
+        stall, index = _stall(honest, violation)
+        groups = causes.during_stall(stall, index, violation.node)
+        what = "the last decision, and the latest event of each kind since then"
+    chosen: dict[int, Step] = {}
+    shown: list[Step] = []
+    for group in groups:
+        chosen |= {step.number: step for step in group}
+        period = [chosen[number] for number in sorted(chosen)]
+        more = sorted(period + _faults(steps, period, faults), key=lambda step: step.number)
+        if shown and not fits(more) and all(end in shown for end in ends):
+            break
+        shown = more
+    return shown, what
+
+
+def _faults(steps: list[Step], shown: list[Step], faults: Sequence[FaultLine]) -> list[Step]:
+    """The steps that begin and end the last faults under which a shown step took place."""
+    lanes = {step.lane for step in steps}
+    active = [
+        (not fault.hostile, -fault.from_us, fault.index)
+        for fault in faults
+        if any(fault.from_us <= it.at_us <= (fault.until_us or it.at_us) for it in shown)
+        and not (fault.nothing or (fault.nodes and lanes.isdisjoint(fault.nodes)))
+    ]
+    indexes = {index for *_, index in sorted(active)[:MAX_FAULTS]}
+    changes = {
+        (step.event.index, step.event.what): step
+        for step in steps
+        if not step.lane and step.event.index in indexes and step.at_us <= shown[-1].at_us
+    }
+    return [*changes.values()]
+
+
+def honest_steps(steps: list[Step], faults: Sequence[FaultLine]) -> list[Step]:
+    """The steps of the validators that are never Byzantine."""
+    hostile = {"", *(node for fault in faults if fault.hostile for node in fault.nodes)}
+    return [step for step in steps if step.lane.rstrip("'") not in hostile]
+
+
+def until_stall(steps: list[Step], violation: FirstViolation) -> list[Step]:
+    """The steps up to the moment that the finding about a stall describes."""
+    until_us = max(violation.at_us, violation.stall.seen_us if violation.stall else 0)
+    return [step for step in steps if step.at_us <= until_us] or steps[:1]
+
+
+def _stall(steps: list[Step], violation: FirstViolation) -> tuple[list[Step], int]:
+    """The steps from the last decision to the violation, and the next index to decide.
+
+    If the violation names a validator, only its decisions count: the others may be going on.
+    """
+    before = until_stall(steps, violation)
+    own = [step for step in before if step.lane == violation.node] or before
+    index = max(step.height for step in own)
+    reached = (
+        step
+        for step in own
+        if step.height == index
+        or any(it.what == "decide" and it.index == index for it in step.effects)
+    )
+    start = next(reached)
+    return before[before.index(start) :], index + 1
+
+
 def select(
     steps: list[Step], ends: list[Step], violation: FirstViolation | None, wanted: Filter
 ) -> tuple[list[Step], str]:
-    """The steps to show, and a description of them. ``ends`` is the result of ``conflict``."""
+    """The steps that the user asks for, and a description of them."""
     shown, what = steps, "all events"
     is_default = wanted == Filter(wanted.nodes)
     if wanted.index is not None:
-        shown, what = concerning(steps, wanted.index, []), f"index {wanted.index} and elections"
+        shown, what = concerning(steps, wanted.index), f"index {wanted.index} and elections"
     elif is_default and ends:
-        shown, what = causal_past(steps, ends), "the causal past of ✗"
-        if len(folded([*filter(wanted.admits, shown)])) > SHORT:
-            index = violation.height if violation else 0
-            shown = concerning(shown, index, ends)
-            what = f"{f'index {index}, ' if index else ''}elections and faults in {what}"
+        shown, what = [it for it in steps if it.number <= ends[-1].number], "all events up to ✗"
     elif is_default and violation is not None:
-        decisions = [it.number for it in steps if it.at_us <= violation.at_us and it.has("decide")]
-        start = max(decisions, default=0)
+        start = _stall(steps, violation)[0][0].number
         shown = [it for it in steps if it.number >= start or it.has(*OUTAGES, *LEADERSHIP)]
         what = "faults, elections, and all since the last decision before the violation"
     shown = [*filter(wanted.admits, shown)]
@@ -101,53 +161,51 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[Step]:
         return []
     if timeline.is_cut and steps[-1].at_us < violation.at_us:
         return []
-    hostile = {"", *(node for fault in summary.faults if fault.hostile for node in fault.nodes)}
-    before = [
-        it for it in steps if it.at_us <= violation.at_us and it.lane.rstrip("'") not in hostile
-    ]
+    before = [it for it in honest_steps(steps, summary.faults) if it.at_us <= violation.at_us]
+    if claimed := [step for claim in violation.claims for step in _claiming(before, claim)]:
+        return claimed
     own = [it for it in before if it.lane == violation.node]
     what = "elected" if violation.check == "one-leader-per-term" else "decide"
-    claims = [
+    outcomes = [
         (step, item)
         for step in before
         for item in step.effects
         if item.what == what and (what == "elected" or item.index == violation.height)
     ]
-    for step, item in reversed(claims):
+    for step, item in reversed(outcomes):
         if step.lane != violation.node:
             continue
         if what == "elected":
-            rivals = [s for s, it in claims if it == item and s.lane != step.lane]
+            rivals = [s for s, it in outcomes if it.term == item.term and s.lane != step.lane]
         else:
-            rivals = [s for s, it in claims if _contradict(it.text, item.text)]
+            rivals = [s for s, it in outcomes if _contradict(it, item)]
         return [it for it in rivals[:1] if it is not step] + [step]
-    return own[-1:] or [step for step, _ in claims[:1]] or before[-1:]
+    return own[-1:] or [step for step, _ in outcomes[:1]] or before[-1:]
 
 
-def _contradict(one: str, other: str) -> bool:
+def _claiming(steps: list[Step], claim: ClaimLine) -> list[Step]:
+    """The step that made a claim, unless it was cut off. A claim may wait for the disk, so a later
+    step may have claimed another value for its key before it took effect."""
+    found = [
+        (item.text.replace(" ", "") == claim.value.replace(" ", ""), step.at_us, step)
+        for step in steps
+        if step.lane == claim.node and step.at_us <= claim.at_us
+        for item in step.effects
+        if item.what == "claim" and item.name == claim.key
+    ]
+    return [max(found, key=lambda it: it[:2])[2]] if found else []
+
+
+def _contradict(one: Item, other: Item) -> bool:
     """Whether two decisions differ in their token, or in digests that both have."""
-    return any(a != b for a, b in zip(one.split(" ", 1), other.split(" ", 1), strict=False))
-
-
-def causal_past(steps: list[Step], ends: list[Step]) -> list[Step]:
-    """The steps that happened before ``ends`` in Lamport's sense, and the faults until then."""
-    causes = {step.number for step in ends}
-    lanes: set[str] = set()
-    past: list[Step] = []
-    for step in reversed(steps):
-        if step.number in causes or step.lane in lanes:
-            past.append(step)
-            lanes.add(step.lane)
-            causes.add(step.cause)
-        elif past and step.has(*OUTAGES):
-            past.append(step)
-    return past[::-1]
+    digests = {one.digest, other.digest} - {""}
+    return one.tokens != other.tokens or len(digests) > 1
 
 
 def folded(steps: list[Step]) -> list[Step]:
     """The steps without those that change nothing and repeat earlier ones, such as heartbeats."""
-    seen: dict[str, set[str]] = defaultdict(set)
-    shapes: dict[str, Counter[str]] = {}
+    seen: dict[str, set[object]] = defaultdict(set)
+    shapes: dict[str, Counter[object]] = {}
     kept = []
     for step in steps:
         if step.has(*CHANGES):
@@ -156,31 +214,34 @@ def folded(steps: list[Step]) -> list[Step]:
                 seen.pop(step.lane, None)
             kept.append(step)
             continue
-        items = [it for it in step.items if it is step.event or it.what not in ("timer", "cancel")]
-        text = " ".join(f"{it.what} {it.kind} _{it.peer}_ {it.text} {it.fate}" for it in items)
-        counts, shape = shapes.setdefault(step.lane, Counter()), _NUMBER.sub("", text)
+        items = (step.event, *step.actions)
+        content = tuple((it.shape, it.peer, it.fate, it.subject, it.text) for it in items)
+        shape = tuple((it.shape, it.peer, it.fate) for it in items)
+        counts = shapes.setdefault(step.lane, Counter())
         counts[shape] += 1
-        if text not in seen[step.lane] and counts[shape] <= REPEATS:
-            seen[step.lane].add(text)
+        if content not in seen[step.lane] and counts[shape] <= REPEATS:
+            seen[step.lane].add(content)
             kept.append(step)
     return kept
 
 
-def concerning(steps: list[Step], index: int, ends: list[Step]) -> list[Step]:
-    """The steps about one log position (0: none), and of the elections around it.
+def concerning(steps: list[Step], index: int) -> list[Step]:
+    """The steps about one log position, and of the elections around it.
 
     A step is about a position if it has that label, or mentions a token that was decided there.
+    It is shown with its cascade: the timer, boot or submission that it follows from through
+    messages and syncs, and all else that follows from that.
     """
     decided = [item for step in steps for item in step.effects if item.what == "decide"]
-    own = {token for it in decided if it.index == index for token in _TOKEN.findall(it.text)}
-    others = {token for it in decided for token in _TOKEN.findall(it.text)} - own
+    own = {token for it in decided if it.index == index for token in it.tokens}
+    others = {token for it in decided for token in it.tokens} - own
     roots: dict[int, int] = {}
     about, elsewhere = set[int](), set[int]()
     for step in steps:
         roots[step.number] = roots.get(step.cause, step.number)
-        tokens = {token for item in step.items for token in _TOKEN.findall(item.text)}
+        tokens = {token for item in step.items for token in item.tokens}
         labels = {item.index for item in step.items if item.index and step.lane}
-        if step in ends or tokens & own or index in labels:
+        if tokens & own or index in labels:
             about.add(step.number)
         elif tokens & others or labels:
             elsewhere.add(step.number)
@@ -193,9 +254,4 @@ def concerning(steps: list[Step], index: int, ends: list[Step]) -> list[Step]:
     unrelated = {roots[number] for number in elsewhere}
     written = {roots[it.number] for it in steps if it.number >= start and it.has("write")}
     cascades |= written - unrelated
-    chosen = {number for number, root in roots.items() if root in cascades}
-    distinct = folded(steps)
-    for end in ends:
-        earlier = [it.number for it in distinct if it.lane == end.lane and it.number < end.number]
-        chosen.update(earlier[-LAST_STEPS:])
-    return [it for it in steps if it.number in chosen or it.has(*OUTAGES, *LEADERSHIP)]
+    return [it for it in steps if roots[it.number] in cascades or it.has(*OUTAGES, *LEADERSHIP)]

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Iterator
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 import msgspec
 from msgspec import Raw, Struct
@@ -15,8 +17,15 @@ from consensus.declaration import LEADER_ELECTED
 from consensus.external import Packet
 from consensus.messages import Batch, Message, Request
 
+UNSENT: Final = "not sent"
+NO_OP: Final = "no-op"
+OUTAGES: Final = ("begins", "ends", "boot", "down", "paused", "resumed", "panic")
+LEADERSHIP: Final = ("elected", "view-change-started", "new-view-entered")
+CHANGES: Final = (*OUTAGES, *LEADERSHIP, "write", "replace", "decide", "snapshot", "synced")
 MAX_TEXT: Final = 4_000
 """The number of characters that are kept of one message or record."""
+_NUMBER: Final = re.compile(r"\b[0-9a-f]*[0-9][0-9a-f]*\b")
+_TOKEN: Final = re.compile(r"\b[0-9a-f]{8}(?:[0-9a-f]{8})?\b")
 _IMPLIED: Final = frozenset(
     (
         "instance",
@@ -39,12 +48,31 @@ class Item(Struct, omit_defaults=True):
 
     what: str
     text: str = ""
+    """The protocol's own data for a message or record; otherwise the other fields, for display."""
     kind: str = ""
     peer: str = ""
     index: int = 0
     """The log position that it concerns; 0 if unknown."""
     fate: str = ""
     """Why a message didn't arrive as the protocol sent it."""
+    term: int | None = None
+    tokens: tuple[str, ...] = ()
+    """The tokens, or the digests of batches, that it contains or decides."""
+    digest: str = ""
+    """An external protocol's own digest of a decision."""
+    name: str = ""
+    """The name of a timer, or the key of a claim."""
+    after_us: int = 0
+
+    @property
+    def shape(self) -> tuple[str, str]:
+        """What similar items share: the type and kind, or else the data without its numbers."""
+        return self.what, self.kind or self.name or _NUMBER.sub("", self.text)
+
+    @property
+    def subject(self) -> object:
+        """What the votes on one matter share: the labels, or else the data."""
+        return self.text if self.term is None and not self.index else (self.term, self.index)
 
 
 class Step(Struct, omit_defaults=True):
@@ -57,10 +85,22 @@ class Step(Struct, omit_defaults=True):
     effects: list[Item] = []
     cause: int = 0
     """The step that sent the message or began the sync; 0 if none."""
+    height: int = 0
+    """The last block that the node executed or installed before its next step; 0 if none."""
 
     @property
     def items(self) -> tuple[Item, ...]:
         return self.event, *self.effects
+
+    @property
+    def actions(self) -> list[Item]:
+        """The effects other than claims and changes of timers."""
+        return [item for item in self.effects if item.what not in ("timer", "cancel", "claim")]
+
+    @property
+    def pattern(self) -> frozenset[tuple[str, str]]:
+        """What similar steps share, at any node."""
+        return frozenset(item.shape for item in (self.event, *self.actions))
 
     def has(self, *whats: str) -> bool:
         """Whether the event or an effect is of one of these types."""
@@ -73,22 +113,37 @@ class Timeline(Struct):
     steps: list[Step] = []
     is_cut: bool = False
     """Whether the run went on after the last step."""
+    format: Literal[1, 2] = 1
 
 
 def of_line(line: wire.Line, node: str) -> Item:
     """An event or effect of the pipe protocol."""
     match line:
-        case wire.Send():
-            return Item("send", _fields(line), (line.kind or "").strip(), line.to, line.index)
+        case wire.Send(to, data, term, index, tokens, kind):
+            text = shortened(_text(data))
+            tokens = tokens or tokens_in(text)
+            return Item("send", text, (kind or "").strip(), to, index, term=term, tokens=tokens)
         case wire.Receive(sender=sender, data=data):
             return Item("receive", shortened(_text(data)), peer=sender)
+        case wire.Write(data):
+            text = shortened(_text(data))
+            return Item("write", text, tokens=tokens_in(text))
+        case wire.Submit(token=token):
+            return Item("submit", _fields(line), tokens=(token,))
+        case wire.Timer(name=name) | wire.Cancel(name):
+            return Item(str(line.__struct_config__.tag), _fields(line), name=name)
+        case wire.SetTimer(name, after_us):
+            return Item("timer", _fields(line), name=name, after_us=after_us)
         case wire.Decide(index, token, digest):
-            text = (token or "no-op") + (f" digest={digest}" if digest else "")
-            return Item("decide", text, index=index)
+            text = (token or NO_OP) + (f" digest={digest}" if digest else "")
+            tokens = (token,) if token else ()
+            return Item("decide", text, index=index, tokens=tokens, digest=digest or "")
+        case wire.Claim(key, value, rule):
+            return Item("claim", shortened(_text(value)), rule, name=key)
         case wire.Snapshot(index):
             return Item("snapshot", index=index)
         case wire.Leader(term, leader) if leader == node:
-            return Item("elected", f"term={term}")
+            return Item("elected", f"term={term}", term=term)
         case wire.Note(text) | wire.Panic(text):
             return Item(str(line.__struct_config__.tag), shortened(text))
     return Item(str(line.__struct_config__.tag), _fields(line))
@@ -98,8 +153,9 @@ def of_message(what: str, peer: str, message: Message) -> Item:
     """The sending or receipt of a message."""
     text = _text(Raw(message.data)) if isinstance(message, Packet) else _fields(message, "sender")
     kind = message.KIND if isinstance(message, Packet) else message.TYPE
-    index = 0 if isinstance(message, Request) else message.slot()[1]
-    return Item(what, shortened(text), kind, peer, index)
+    view, index = (0, 0) if isinstance(message, Request) else message.slot()
+    text = shortened(text)
+    return Item(what, text, kind, peer, index, term=view or None, tokens=tokens_in(text))
 
 
 def of_event(event: events.Event) -> Item:
@@ -108,7 +164,7 @@ def of_event(event: events.Event) -> Item:
         case events.Receive(message=message):
             return of_message("receive", message.sender, message)
         case events.TimerFired(key=key):
-            return Item("timer", ":".join(key))
+            return Item("timer", ":".join(key), name=":".join(key))
         case events.Boot(log=log, blocks=blocks):
             return Item("boot", shortened(f"blocks={len(blocks)} disk={_text(log)}"))
     return Item("link", _fields(event))
@@ -118,19 +174,33 @@ def of_effect(effect: do.Effect) -> Iterator[Item]:
     """An effect of a protocol in chainsim's own process, other than sending."""
     match effect:
         case do.Persist("log", record):
-            yield Item("write", _fields(record), type(record).__name__)
+            text = _fields(record)
+            yield Item("write", text, type(record).__name__, tokens=tokens_in(text))
         case do.Compact(records, "log"):
             yield Item("replace", shortened(_text(records)))
         case do.SetTimer(key, delay_us):
-            yield Item("timer", f"{':'.join(key)} after_us={delay_us}")
+            name = ":".join(key)
+            yield Item("timer", f"{name} after_us={delay_us}", name=name, after_us=delay_us)
         case do.CancelTimer(key):
-            yield Item("cancel", ":".join(key))
+            yield Item("cancel", ":".join(key), name=":".join(key))
+        case do.Claim(key, _, rule):
+            yield Item("claim", claimed_value(effect), rule, name=key)
         case do.Milestone("committed", _, sequence, digest):
-            yield Item("decide", _text(digest), index=sequence)
+            yield Item("decide", _text(digest), index=sequence, tokens=(_text(digest),))
         case do.Milestone(event, view, sequence) if event == LEADER_ELECTED:
-            yield Item("elected", f"term={view}", index=sequence)
+            yield Item("elected", f"term={view}", index=sequence, term=view)
         case do.Milestone(event, _, sequence):
             yield Item(event, _fields(effect, "event", "sequence"), index=sequence)
+
+
+def claimed_value(claim: do.Claim) -> str:
+    """The value of a claim as JSON."""
+    return shortened(json.dumps(claim.value, default=bytes.hex))
+
+
+def tokens_in(data: str) -> tuple[str, ...]:
+    """The tokens and digests in a protocol's data, whose structure chainsim doesn't know."""
+    return tuple(dict.fromkeys(_TOKEN.findall(data)))
 
 
 def shortened(text: str, length: int = MAX_TEXT) -> str:

@@ -4,65 +4,170 @@ from __future__ import annotations
 
 import re
 import textwrap
+from collections import defaultdict
 from collections.abc import Iterator
 from itertools import groupby
 from typing import Final
 
 from chainsim.text.foreign import harmless
-from chainsim.timeline.steps import MAX_TEXT, Item, Step, shortened
+from chainsim.text.quantities import seconds
+from chainsim.timeline.steps import MAX_TEXT, UNSENT, Item, Step, shortened
 
-BRIEF: Final = 400
-"""The number of characters of a message or record that are shown by default."""
+BRIEF: Final = 110
+FILTERED: Final = 400
+COMPLETE: Final = 2 * MAX_TEXT
+"""The characters of a message or record that are shown by default, with a filter, and with all."""
+MARGIN: Final = 12
+"""A text is not cut to save this many characters, or this soon after a token."""
+MAX_EFFECTS: Final = 4
+"""The number of different effects of one step that are shown by default."""
 MAX_LANES: Final = 10
 """With more nodes, only their names show whose step it is."""
 OLD_US: Final = 50_000
 """A message that is older than this at its receipt is shown with the time of its sending."""
 
 _KEY: Final = re.compile(r'(?<=[{,]) ?"(\w+)": ?')
+_OWN_KIND: Final = re.compile(r'(?:kind|type):"([^"]*)", ')
 
 
-def lines(
-    every: list[Step], shown: list[Step], marked: list[Step], width: int, *, is_complete: bool
-) -> Iterator[str]:
-    """The lines of the ``shown`` steps. ``is_complete`` adds timers and shortens no text."""
-    lanes = sorted({step.lane for step in every} - {""})
-    times_us = {step.number: step.at_us for step in every}
-    name_width, time_width = max(map(len, lanes), default=0), len(_time(every[-1].at_us))
-    before = 0
-    for step in shown:
-        mark = "✗" if step in marked else "●"
-        dots = "".join(mark if it == step.lane else "·" if step.lane else "━" for it in lanes)
-        gutter = dots if len(lanes) <= MAX_LANES else mark
-        gap = "⋮" if step.number > before + 1 else " "
-        head = f"{_time(step.at_us):>{time_width}}{gap}{gutter} {step.lane:<{name_width}} "
-        before, sent_us = step.number, times_us.get(step.cause, step.at_us)
-        event = _words([step.event], is_complete=is_complete)
-        if step.event.what == "receive" and step.at_us - sent_us > OLD_US:
-            event += f" (sent at {_time(sent_us)})"
-        yield from _wrapped(event, head, width)
-        effects = [it for it in step.effects if is_complete or it.what not in ("timer", "cancel")]
-        for _, same in groupby(effects, lambda it: (it.what, it.kind, it.index, it.text)):
-            words = _words(list(same), is_complete=is_complete)
-            yield from _wrapped(words, " " * len(head) + "→ ", width)
+class View:
+    """Formats steps of one timeline, with ``length`` characters of each message or record.
+
+    The shortest form shows only the claims about ``key``.
+    """
+
+    def __init__(
+        self, every: list[Step], marked: list[Step], width: int, length: int, key: str = ""
+    ) -> None:
+        self._lanes = sorted({step.lane for step in every} - {""})
+        self._times_us = {step.number: step.at_us for step in every}
+        self._time_width = len(_time(every[-1].at_us))
+        decisions = [
+            next((it for it in step.effects if it.what == "decide"), None) for step in marked
+        ]
+        self._tokens = {token for it in decisions if it for token in it.tokens}
+        self._marked, self._width, self._length, self._key = marked, width, length, key
+
+    def lines(self, shown: list[Step]) -> Iterator[str]:
+        """The lines of the ``shown`` steps."""
+        name_width = max(map(len, self._lanes), default=0)
+        indexes = {step.event.index for step in shown if step.lane}
+        before = 0
+        for step in shown:
+            gap = "⋮" if step.number > before + 1 else " "
+            head = f"{_time(step.at_us):>{self._time_width}}{gap}{self._gutter(step)} "
+            head += f"{step.lane:<{name_width}} "
+            before, sent_us = step.number, self._times_us.get(step.cause, step.at_us)
+            event = _words([step.event], self._length, self._tokens)
+            if step.event.what == "receive" and step.at_us - sent_us > OLD_US:
+                event += f" (sent at {_time(sent_us)})"
+            yield from _wrapped(event, head, self._width)
+            for words in self._effects(step, indexes):
+                yield from _wrapped(words, " " * len(head) + "→ ", self._width)
+
+    def _gutter(self, step: Step) -> str:
+        mark = "✗" if step in self._marked else "●"
+        if len(self._lanes) > MAX_LANES:
+            return mark
+        return "".join(mark if it == step.lane else "·" if step.lane else "━" for it in self._lanes)
+
+    def _is_shown(self, effect: Item) -> bool:
+        if effect.what == "claim":
+            return self._length != BRIEF or effect.name == self._key
+        return self._length == COMPLETE or effect.what not in ("timer", "cancel")
+
+    def _effects(self, step: Step, indexes: set[int]) -> list[str]:
+        """Describe a step's effects. Of too many, keep those about the ``indexes`` on display."""
+        effects = filter(self._is_shown, step.effects)
+        groups = groupby(
+            effects, lambda it: (it.what, it.kind, it.index, it.term, it.name, it.text)
+        )
+        every = [[*same] for _, same in groups]
+        kept = every
+        if self._length == BRIEF and len(every) > MAX_EFFECTS + 1:
+            best = sorted(every, key=lambda same: _rank(same[0], indexes))[:MAX_EFFECTS]
+            kept = [same for same in every if any(same is it for it in best)]
+        words: list[str] = []
+        for same in kept:
+            is_joined = self._length == BRIEF and same[0].what == "sync" and words
+            start = f"{words.pop()}; " if is_joined else ""
+            words.append(start + _words(same, self._length, self._tokens))
+        return words + [f"and {len(every) - len(kept)} more effects"] * (kept is not every)
 
 
-def _words(same: list[Item], *, is_complete: bool) -> str:
+def _rank(item: Item, indexes: set[int]) -> tuple[bool, ...]:
+    """Sorts claims first, then effects about ``indexes``; writes and unsent messages come late."""
+    return (
+        item.what != "claim",
+        item.index not in {0, *indexes},
+        item.fate == UNSENT,
+        item.what == "write",
+    )
+
+
+def waiting(steps: list[Step], width: int) -> Iterator[str]:
+    """A paragraph for each node: its state, height and running timers after ``steps``."""
+    yield f"The honest nodes and their timers at {_time(steps[-1].at_us)}:"
+    lanes = defaultdict(list)
+    for step in steps:
+        lanes[step.lane].append(step)
+    for lane, own in sorted(lanes.items())[:MAX_LANES]:
+        state = own[-1].event.what if own[-1].has("down", "paused") else "up"
+        timers = ", ".join(_pending(own)) or "no timer"
+        text = f"is {state}, reached index {max(step.height for step in own)}, waits for {timers}"
+        yield from _wrapped(text, f"{lane} ", width)
+    if len(lanes) > MAX_LANES:
+        yield f"{len(lanes) - MAX_LANES} more nodes are left out."
+
+
+def _pending(steps: list[Step]) -> list[str]:
+    """Describe the timers that are running after the steps of one node."""
+    timers: dict[str, str] = {}
+    for step in steps:
+        if step.has("boot", "down"):
+            timers.clear()
+        timers.pop(step.event.name, None)
+        for it in step.effects:
+            if it.what == "timer":
+                timers[it.name] = f"{it.name} ({seconds(it.after_us)} from {_time(step.at_us)})"
+            elif it.what == "cancel":
+                timers.pop(it.name, None)
+    return [*timers.values()]
+
+
+def _cut(text: str, length: int, tokens: set[str]) -> str:
+    """A text without its middle, or else without its end if that keeps one of ``tokens``."""
+    if len(text) <= length + MARGIN:
+        return text
+    end = max((text.find(it) + len(it) + MARGIN for it in tokens if it in text), default=0)
+    if not length // 2 < end < len(text):
+        return shortened(text, length)
+    return shortened(text[: max(end, length)], length) + "…"
+
+
+def _words(same: list[Item], length: int, tokens: set[str]) -> str:
     """Describe an item, or a message to several peers."""
     item = same[0]
-    text = shortened(
-        _KEY.sub(r" \1:", item.text).replace("{ ", "{"), 2 * MAX_TEXT if is_complete else BRIEF
-    )
-    if item.what == "send":
+    text = _KEY.sub(r" \1:", item.text).replace("{ ", "{")
+    if length == BRIEF:
+        text = _OWN_KIND.sub(lambda found: "" if found[1] == item.kind else found[0], text)
+    text = _cut(text, length // 2 if length == BRIEF and item.what == "write" else length, tokens)
+    if item.what in ("send", "receive"):
+        labels = {"term": item.term, "index": item.index or None}
+        for name, value in labels.items():
+            if value is not None and (length == COMPLETE or not re.search(rf"[:=]{value}\b", text)):
+                text += f" {name}={value}"
         peers = ", ".join(f"{it.peer} ({it.fate})" if it.fate else it.peer for it in same)
-        return f"send {item.kind} to {peers}: {text}"
-    if item.what == "receive":
-        return f"receive {item.kind} from {item.peer}: {text}"
+        return f"{item.what} {item.kind} {'to' if item.what == 'send' else 'from'} {peers}: {text}"
+    times = f" ({len(same)} times)" if same[1:] else ""
     if item.what in ("stderr", "note", "panic"):
-        return f"{item.what}: {item.text}" + (f" ({len(same)} times)" if same[1:] else "")
+        return f"{item.what}: {text if length == BRIEF else item.text}{times}"
+    if item.what == "claim":
+        return f"claim {item.name} = {text} ({item.kind})"
     if item.what in ("begins", "ends"):
         return f"fault {item.what}: {text}"
     index = f"index={item.index}" if item.index else ""
-    return f"{item.what} {item.kind} {index} {text}" + (f" ({len(same)} times)" if same[1:] else "")
+    return f"{item.what} {item.kind} {index} {text}{times}"
 
 
 def _wrapped(text: str, head: str, width: int) -> list[str]:

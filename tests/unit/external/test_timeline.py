@@ -20,7 +20,7 @@ from chainsim.report.backdrop import lanes_of
 from chainsim.report.observed import observe
 from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded
-from chainsim.timeline import collector, selection
+from chainsim.timeline import collector
 from chainsim.timeline.selection import Filter, select
 from chainsim.timeline.steps import Item, Step
 from chainsim.trace.recorder import Recorder
@@ -77,7 +77,6 @@ def test_saved_fork_shows_its_index_with_harmless_stderr_and_needs_no_command(
     fork: str, width: int, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("COLUMNS", str(width))
-    monkeypatch.setattr(selection, "SHORT", 20)
     text = timeline(capsys, fork)
     assert max(map(len, text.splitlines())) <= width
     assert "\x1b" not in text

@@ -1,0 +1,117 @@
+"""Ranks the steps that explain a violation, for the short timeline that is shown by default.
+
+Both rankings yield groups of steps, the most telling first. A group is shown whole or not at all,
+so that a reader who counts the votes of a quorum sees all of them.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from itertools import zip_longest
+from typing import Final
+
+from chainsim.timeline.steps import LEADERSHIP, OUTAGES, Step
+
+NEAR: Final = 1
+RELATED: Final = 2
+FAR: Final = 6
+"""The distances from a step to those that explain it; see ``_reasons``."""
+MAX_COPIES: Final = 2
+"""The number of messages from one peer that are shown among the votes for a step."""
+
+
+def behind(steps: list[Step], ends: list[Step], index: int) -> Iterator[list[Step]]:
+    """Each of ``ends`` with its votes, and then what led to them, in order of distance.
+
+    ``index`` is the log position at which they decide, or 0.
+    """
+    numbered = {step.number: step for step in steps}
+    voters = [{it.event.peer for it in (*_votes(steps, end), end)} for end in ends]
+    suspects = set.intersection(*voters) if ends[1:] else set()
+    queue = [(0, -end.number) for end in ends]
+    queue += [(NEAR, -_proposal(steps, end, index)) for end in ends]
+    heapq.heapify(queue)
+    while queue and queue[0][0] <= FAR + NEAR:
+        distance, key = heapq.heappop(queue)
+        if (step := numbered.pop(-key, None)) is not None:
+            votes = [*_votes(steps, step), step] if step.effects else [step]
+            yield votes
+            for more, number in _reasons(_earlier(steps, step), votes, suspects, index):
+                heapq.heappush(queue, (distance + more, -number))
+
+
+def _earlier(steps: list[Step], step: Step) -> list[Step]:
+    return [it for it in steps if it.lane == step.lane and it.number < step.number]
+
+
+def _proposal(steps: list[Step], end: Step, index: int) -> int:
+    """The number of the first step that sent what ``end`` decides at ``index``, or 0."""
+    tokens = {it.tokens for it in end.effects if it.what == "decide" and it.index == index}
+    for step in steps:
+        for it in step.effects:
+            if it.what == "send" and it.index == index and it.tokens[:1] in tokens - {()}:
+                return step.number
+    return 0
+
+
+def _reasons(
+    earlier: list[Step], votes: list[Step], suspects: set[str], index: int
+) -> Iterator[tuple[int, int]]:
+    """The distance and number of each step that explains ``votes``, after their node's ``earlier``
+    steps. The senders of a quorum are far, except the ``suspects``, who voted for both sides."""
+    for vote in votes:
+        yield NEAR if len(votes) == 1 or vote.event.peer in suspects else FAR, vote.cause
+    about = [it for it in earlier if not index or any(item.index == index for item in it.items)]
+    for distance, whats, candidates in (
+        (NEAR, LEADERSHIP, earlier),
+        (RELATED, ("boot",), earlier[1:]),
+        (RELATED, ("write", "replace"), about),
+    ):
+        if last := next((it for it in reversed(candidates) if it.has(*whats)), None):
+            yield distance, last.number
+
+
+def _votes(steps: list[Step], step: Step) -> list[Step]:
+    """The earlier messages that a node may have counted together with the one of ``step``.
+
+    They have its labels and, unless it decides, its kind. If a decision has no majority of them,
+    each other peer's last one of that kind and term is added: Raft's replies are cumulative.
+    """
+    event, decides = step.event, step.has("decide")
+    if event.what != "receive":
+        return []
+    exact, covering = defaultdict(list), {}
+    for it in _earlier(steps, step):
+        other = it.event
+        is_alike = other.shape == event.shape
+        is_counted = is_alike or (decides and other.what == "receive" and other.peer != it.lane)
+        if is_counted and other.subject == event.subject:
+            exact[other.peer, other.kind].append(it)
+        elif is_alike and other.term == event.term:
+            covering[other.peer] = it
+    votes = [vote for copies in exact.values() for vote in copies[-MAX_COPIES:]]
+    voters = {step.lane, event.peer, *(peer for peer, _ in exact)}
+    if decides and 2 * len(voters) <= len({it.lane for it in steps}):
+        votes += [vote for peer, vote in covering.items() if peer not in voters]
+    return votes
+
+
+def during_stall(steps: list[Step], index: int, node: str) -> Iterator[list[Step]]:
+    """The first and last step of a stall, and then the latest step of each pattern. These topics
+    take turns: the stuck ``node``, the undecided ``index``, lost messages, outages and elections,
+    and everything."""
+    yield [steps[0], steps[-1]]
+    topics: tuple[Callable[[Step], bool], ...] = (
+        lambda step: step.lane == node,
+        lambda step: any(item.index == index for item in step.items),
+        lambda step: any(item.fate for item in step.effects),
+        lambda step: step.has(*OUTAGES, *LEADERSHIP),
+        lambda step: True,
+    )
+    latest = [{it.pattern: it for it in steps if concerns(it)}.values() for concerns in topics]
+    for row in zip_longest(*(sorted(it, key=lambda step: -step.number) for it in latest)):
+        for step in filter(None, row):
+            votes = _votes(steps, step) if step.event.index == index else []
+            yield [*{vote.event.peer: vote for vote in (*votes, step)}.values()]

@@ -1,0 +1,135 @@
+"""The default timeline: what it shows of a fork, a stall and contradicting claims."""
+
+from __future__ import annotations
+
+import re
+import shlex
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from chainsim.external import commands, setting
+from chainsim.runs.recorded import run_recorded
+from chainsim.timeline import causes, stored, view
+from chainsim.timeline.steps import Item, Step
+from scenarios.loader import load_text
+from tests.stored.releases import STORED
+from tests.unit.external import test_claims
+from tests.unit.external.test_runs import cli
+
+PAXOS = STORED / "835668c/explore-protocol-0-b79b9ab4"
+"""A fork in format 1. The second leader ignores the accepted values in its promises."""
+STALL = """
+schema = 2
+name = "stall"
+duration = "3s"
+validators = 4
+consensus = { protocol = "%s", signatures = "fast" }
+workload = [{ kind = "requests", rate = "4/s", start = "500ms", stop = "2s" }]
+faults = [
+  { kind = "isolate", node = "v2", at = "400ms", for = "500ms" },
+  { kind = "crash", nodes = ["v0", "v1"], at = "1500ms" },
+]
+"""
+
+Shown = Callable[[object], str]
+
+
+@pytest.fixture
+def shown(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> Iterator[Shown]:
+    monkeypatch.setenv("COLUMNS", "120")
+
+    def shown(folder: object) -> str:
+        assert cli("replay", str(folder), "--timeline") == 0
+        text = capsys.readouterr().out
+        assert len(text.splitlines()) <= 64
+        return " ".join(text.split())
+
+    yield shown
+    commands.revoke()
+
+
+def receipt(number: int, peer: str, index: int, *effects: Item) -> Step:
+    return Step(number, number, "a", Item("receive", "", "ack", peer, index, term=1), [*effects])
+
+
+def test_fork_shows_both_quorums_and_the_promises_that_the_second_leader_ignored(
+    shown: Shown,
+) -> None:
+    text = shown(PAXOS)
+    votes = re.findall(r"(n\d) receive accepted from (n\d): \{ballot:(\d), slot:1\}", text)
+    assert sorted(votes) == [
+        *(("n2", peer, "9") for peer in ("n1", "n2", "n3")),
+        *(("n4", peer, "7") for peer in ("n2", "n3", "n4")),
+    ]
+    promises = re.findall(r"n2 receive promise from (n\d): [^●]*b40bb63d02dd9a08", text)
+    assert sorted(promises) == ["n1", "n2", "n3"]
+    assert "send accept to n1, n2, n3, n4: {ballot:9, slot:1, token:null}" in text
+
+
+def test_format_1_gets_its_typed_fields_when_it_is_read() -> None:
+    steps = stored.load(PAXOS / "timeline.json.gz").steps
+    assert (steps[0].effects[0].name, steps[0].effects[0].after_us) == ("election", 287_800)
+    prepare = steps[11].effects[0]
+    assert (prepare.text, prepare.term) == ('{"kind":"prepare","ballot":5,"first":1}', 5)
+    effects = [item for step in steps for item in step.effects]
+    decided = {it.tokens for it in effects if it.what == "decide" and it.index == 1}
+    assert decided == {("b40bb63d02dd9a08",), ()}
+    assert next(it.term for it in effects if it.what == "elected") == 7
+    assert next(step.height for step in steps if step.height) == 2
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
+def test_stall_shows_the_last_decision_and_each_nodes_height_and_timers(
+    protocol: str, shown: Shown, tmp_path: Path
+) -> None:
+    """``v2`` reaches the others' height by catching up, without a decision of its own."""
+    summary = run_recorded(load_text(STALL % protocol), tmp_path, "off")
+    text = shown(summary.run_dir)
+    height = max(node.height for node in summary.nodes)
+    decided = [int(it) for it in re.findall(r"decide index=(\d+)", text)]
+    assert decided[0] == height
+    assert re.search(r"v0 is down, reached index [1-9], waits for no timer", text)
+    assert re.search(rf"v2 is up, reached index {height}, waits for \S+ \(\S+ m?s from", text)
+
+
+def test_contradicting_claims_are_both_marked_with_the_crash_between_them(
+    shown: Shown, tmp_path: Path
+) -> None:
+    child = tmp_path / "child.py"
+    child.write_text(test_claims.CHILD, "utf-8")
+    command = shlex.join([sys.executable, "-S", str(child), "timer", "{}"])
+    loaded = load_text(test_claims.SCENARIO, overrides=[setting(command)])
+    text = shown(run_recorded(loaded, tmp_path, "off").run_dir)
+    assert "✗·· v0 timer name=promise → write 1; sync → claim promised = 1 (grows)" in text
+    assert re.search(
+        r"crash: v0 .* ✗·· v0 boot .* disk=\[\] → claim promised = 0 \(at-least\)$", text
+    )
+
+
+def test_only_timers_that_still_run_are_listed() -> None:
+    def timer(name: str) -> Item:
+        return Item("timer", name=name, after_us=5_000)
+
+    steps = [
+        Step(1, 0, "a", Item("boot"), [timer("lost")]),
+        Step(2, 1, "a", Item("boot"), [timer("fired"), timer("cancelled"), timer("kept")]),
+        Step(3, 2, "a", timer("fired"), [Item("cancel", name="cancelled")]),
+    ]
+    _, line = view.waiting(steps, 200)
+    assert line == "a is up, reached index 0, waits for kept (5 ms from 0.000001)"
+
+
+def test_votes_include_a_duplicate_but_none_for_another_index() -> None:
+    end = receipt(4, "b", 2, Item("decide", index=2))
+    steps = [receipt(1, "c", 1), receipt(2, "b", 2), receipt(3, "c", 3), end]
+    assert [step.number for step in next(causes.behind(steps, [end], 2))] == [2, 4]
+
+
+def test_decision_without_a_majority_of_equal_votes_shows_each_peers_last_reply() -> None:
+    others = [Step(0, 0, lane, Item("boot")) for lane in "bcde"]
+    end = receipt(3, "b", 2, Item("decide", index=2))
+    steps = [*others, receipt(1, "c", 1), receipt(2, "c", 3), end]
+    assert [step.number for step in next(causes.behind(steps, [end], 2))] == [2, 3]
