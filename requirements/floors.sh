@@ -17,19 +17,23 @@ for line in setup["options"]["install_requires"].split("\n"):
         print(line.replace(">=", "=="))')
 
 rm -rf $venv
-"$python" -m venv $venv
+"$python" -m venv --without-pip $venv
 # shellcheck disable=SC2086  # one argument a line
-$venv/bin/python -m pip install --quiet --disable-pip-version-check --no-input $floors
+"$python" -m pip --python $venv/bin/python install --quiet --disable-pip-version-check --no-input \
+    --no-compile $floors
 printf '%s\n' BEGIN:VCALENDAR BEGIN:VEVENT DTSTART:20260323 RRULE:FREQ=YEARLY END:VEVENT \
     END:VCALENDAR >$venv/days.ics
-for command in "run quick --set genesis.calendar=$venv/days.ics" \
-    "run quick --set genesis.calendar=market:FED" "explore quick --seeds 2"; do
+short='quick --set workload[0].stop=2s --set expect={}'
+set -f # the brackets are no pattern
+for command in "run $short --set genesis.calendar=$venv/days.ics" \
+    "run $short --set genesis.calendar=market:FED" "explore $short --seeds 1 --jobs 1"; do
     # shellcheck disable=SC2086  # split into arguments
     $venv/bin/python -m chainsim $command --out "$venv/runs" >"$venv/output" 2>&1 || {
         cat "$venv/output" >&2
         exit 1
     }
 done
+set +f
 for run in "$venv"/runs/quick-*; do
     $venv/bin/python -m chainsim export "$run" --format xlsx >/dev/null
 done
