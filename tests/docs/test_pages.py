@@ -53,7 +53,18 @@ SLOW = {
     "docs/reference/settings.md",
 }
 """Pages whose transcripts or tables need long simulations."""
-LONG_COMMANDS = sized(("--vary", 'for="6h"', "halt_alone_never", "coupon-day-partition"), ())
+LONG_COMMANDS = sized(
+    (
+        "--limit",
+        "--vary consensus.",
+        "--vary 'workload",
+        "city=warsaw,krakow",
+        "coupon-day-partition",
+        "halt_alone_never",
+        'for="6h"',
+    ),
+    (),
+)
 LONG_TABLES = sized(("protocols", "settings-measured"), ())
 """Measurements that only ``make golden-update`` and acceptance repeat. A change of the simulation
 also changes the digests on other pages, so it calls for that update."""

@@ -53,6 +53,7 @@ def test_frame_of_a_finished_run_matches_golden_file(golden: Golden) -> None:
     golden("dashboard-over-120.txt", frame(app, 120, 40))
 
 
+@pytest.mark.slow
 def test_three_column_frame_matches_golden_file(golden: Golden) -> None:
     app = App(live(load("sovereign-day")), 1_000)
     until(app.run, 52_000_000)
@@ -97,6 +98,7 @@ def test_too_small_terminal_shows_a_size_notice() -> None:
     assert "too small: 39x9" in screen(App(live(), 1_000), 39, 9)
 
 
+@pytest.mark.slow
 def test_long_validator_list_scrolls_to_the_selection() -> None:
     text = resolved_toml(small()).partition("[[validators]]")[0]
     scenario = load_text(f"validators = 40\n{text}")

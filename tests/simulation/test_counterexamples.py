@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from chainsim.external import commands
-from tests.cases import slow_if
 from tests.mutants.counterexamples import COUNTEREXAMPLES, FOLDER
 
 ROWS = {row.name: row for row in COUNTEREXAMPLES}
@@ -16,7 +15,8 @@ def test_every_saved_scenario_has_a_row() -> None:
     assert sorted(path.stem for path in FOLDER.glob("*.toml")) == sorted(ROWS)
 
 
-@pytest.mark.parametrize("name", slow_if(lambda name: ROWS[name].base == "explore-money", ROWS))
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ROWS)
 def test_a_counterexample_fails_only_with_its_bug(name: str) -> None:
     row = ROWS[name]
     with commands.temporary_permissions():

@@ -250,6 +250,7 @@ def test_a_coupon_that_first_lacked_funds_is_delayed_from_that_attempt():
     assert (first.planned_us, first.delay_us) == (34 * 60 * MINUTE, about(30 * MINUTE))
 
 
+@pytest.mark.slow
 def test_each_page_of_an_offer_has_its_own_planned_time():
     result = build(load("overseas-retail-bond", ["consensus.signatures=fast"])).run()
     pages = [row.plan for row in result.measures.tables.requests.planned if row.succeeded]

@@ -20,6 +20,7 @@ def test_the_regressions_folder_is_not_empty() -> None:
     assert KEPT
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", KEPT, ids=lambda path: path.stem)
 def test_each_regression_scenario_passes_all_checks(path: Path) -> None:
     scenario = load(path.as_posix())

@@ -89,7 +89,7 @@ def outcome(of: Scenario):
 def cases():
     """Every case under PBFT, two also under QBFT over TCP; at full size, all combinations."""
     for case, protocol, transport in product(SKIPPED, ("pbft", "qbft"), ("datagram", "tcp")):
-        is_second = (protocol, transport) == ("qbft", "tcp") and case in ("quiet", "split")
+        is_second = (protocol, transport) == ("qbft", "tcp") and case in ("quiet", "isolation")
         if sized((protocol, transport) == ("pbft", "datagram") or is_second, True):
             yield case, protocol, transport
 

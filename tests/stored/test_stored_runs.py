@@ -22,7 +22,7 @@ import pytest
 from chainsim.cli.scenario_argument import load_recorded
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
-from tests.cases import slow_if
+from tests.cases import sized, slow_if
 from tests.stored.releases import RULES_VERSIONS
 from tests.stored.runs import (
     BESU,
@@ -47,6 +47,9 @@ from tests.unit.cli.conftest import Chainsim
 DIVERGING = (FORK, COUPON)
 """Runs whose replay diverges from the recording in every later release."""
 FORKED = (FORK, BESU, LATER_BESU, *EXTERNALS)
+
+LONG = sized((COUPON, OVERSEAS, RETAIL), ())
+"""Runs that only ``report`` and ``replay`` simulate again, below full size."""
 
 
 @pytest.fixture(params=slow_if(lambda name: name in (RETAIL, TRADES, OVERSEAS), RUNS))
@@ -97,6 +100,7 @@ def test_the_report_of_a_stored_run_shows_its_recorded_summary(
         assert "balances at the end" in page
 
 
+@pytest.mark.slow
 def test_charts_of_a_diverging_stored_run_come_from_its_recording(tmp_path: Path) -> None:
     from chainsim.report.observed import observe
     from scenarios.loader import load
@@ -172,7 +176,7 @@ def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name in RUNS if name not in (*FORKED, RAFT)])
+@pytest.mark.parametrize("name", [name for name in RUNS if name not in (*FORKED, RAFT, *LONG)])
 def test_forensics_reports_no_fork_for_a_stored_run_without_one(
     chainsim: Chainsim, tmp_path: Path, name: str
 ) -> None:
@@ -225,12 +229,15 @@ def test_compare_accepts_stored_runs_and_finds_each_equal_to_itself(
     assert "values differ" in done.stdout
 
 
+@pytest.mark.slow
 def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
     chainsim: Chainsim, run: str
 ) -> None:
     for command in ("show", "validate"):
         done = chainsim(command, f"runs/{run}/scenario.toml")
         assert done.returncode == 0, done.stderr
+    if run in LONG:
+        return
     code = chainsim("run", f"runs/{run}/scenario.toml", "--trace", "off").returncode
     assert code == (2 if run in EXTERNALS else summary_of(run)["exit_code"])  # it needs --exec
 
@@ -274,6 +281,7 @@ def test_a_run_folder_of_a_later_format_is_refused(
     )
 
 
+@pytest.mark.slow
 def test_without_a_trace_the_page_says_what_is_missing(chainsim: Chainsim, tmp_path: Path) -> None:
     folder = damaged(tmp_path)
     (folder / "trace.jsonl.gz").unlink()
@@ -287,6 +295,7 @@ def test_without_a_trace_the_page_says_what_is_missing(chainsim: Chainsim, tmp_p
     assert "another version recorded the run" in done.stderr
 
 
+@pytest.mark.slow
 def test_report_reads_a_truncated_trace_up_to_the_damage(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -140,7 +140,7 @@ def assert_agrees(value: float, rows: list[Counter[str]], column: str) -> None:
     [
         (7, 3, 2, (200, 900), 150),
         (16, 5, 4, (100, 400), 40),
-        pytest.param(100, 10, 25, (50, 150), 8, marks=pytest.mark.slow),
+        pytest.param(100, 10, 25, (50, 150), 8, marks=pytest.mark.acceptance),
     ],
 )
 def test_shared_failures_agree_with_a_monte_carlo_simulation(

@@ -62,7 +62,7 @@ def test_skipped_tests_fail_only_in_ci(
     result.assert_outcomes(xfailed=1, **outcomes)
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_time_limit_ends_hanging_hypothesis_and_trio_tests_in_a_worker(
     suite: pytest.Pytester,
 ) -> None:

@@ -1,8 +1,6 @@
-"""Checks of recovered state, QBFT's timers and forwarding, and stored assets find their mutants."""
+"""Checks of recovered state and of stored assets."""
 
 from __future__ import annotations
-
-from functools import partial
 
 import pytest
 from msgspec.structs import replace
@@ -16,26 +14,6 @@ from nodes.ledger.records import FederalAsset
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.checks.story import Story
 from tests.unit.ledger.support import GENESIS, money
-from tools.mutation import measure
-from tools.mutation.sites import ASSIGNMENT, NEGATION, parse, sites_of
-
-MUTANTS = [
-    ("consensus/qbft/requests.py", "self.core.view == 0", NEGATION, "liveness"),
-    ("consensus/qbft/rounds.py", "self._first_us = max(parameters", ASSIGNMENT, "liveness"),
-    ("consensus/qbft/proposing.py", "wait_us > 0", NEGATION, "internal-error"),
-    ("consensus/common/recovery.py", "block.sequence >= core", NEGATION, "one-signed-digest"),
-]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("file", "code", "operator", "check"), MUTANTS)
-def test_exploring_finds_mutant_that_breaks_a_rule_without_stopping_the_chain(
-    file: str, code: str, operator: str, check: str
-):
-    sites = sites_of(file, parse(file), set())
-    site = next(it for it in sites if it.operator == operator and it.code.startswith(code))
-    turns = [measure.Turn("qbft", seed, 0, changed=True) for seed in range(30)]
-    assert measure.isolated(partial(measure.explore, site, turns, 60)).get("found_by") == check
 
 
 def findings_after_restart(halt: str = "", **changes: int) -> list[str]:

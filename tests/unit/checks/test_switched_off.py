@@ -123,7 +123,10 @@ ALONE: dict[str, tuple[Bug, Callable[[], Scenario]]] = {
     "liveness": (number(21), by(by_hand.SILENT)),
     "participation": (mute_after_transfer, by(AWAY, at=WHILE_AWAY + AFTERWARDS)),
     "no-needless-view-change": (leaves_a_working_view, by("", at=("100ms", "500ms"))),
-    "delivery-versus-payment": (UNDELIVERED_BONDS, lambda: load("revoked-mid-settlement")),
+    "delivery-versus-payment": (
+        UNDELIVERED_BONDS,
+        lambda: load("revoked-mid-settlement", ["consensus.signatures=fast"]),
+    ),
     "conservation": (UNPOSTED_PAISA, by("")),
 }
 """Check -> (a mutant that only this check detects, scenario)."""

@@ -23,7 +23,7 @@ def test_every_kind_of_workload_has_a_growth_row() -> None:
     assert {it["kind"] for document in documents for it in document["workload"]} == set(WORKLOADS)
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.parametrize("name", ROWS)
 def test_growth_row_of_two_units_runs_without_a_refusal(name: str, tmp_path: Path) -> None:
     file = write(name, 2, tmp_path)

@@ -23,6 +23,7 @@ from scenarios.loader import load, load_text
 from tests.unit.cli.conftest import SMALL, Chainsim
 
 
+@pytest.mark.slow
 def test_costs_match_the_traffic_signatures_and_blocks_of_the_run() -> None:
     scenario = load("quick", ["consensus.signatures=fast"])
     costs, result = measure(scenario), build(load("quick")).run()  # with real signatures
@@ -35,6 +36,7 @@ def test_costs_match_the_traffic_signatures_and_blocks_of_the_run() -> None:
     assert sum(costs.lines.values()) > 200 * 100
 
 
+@pytest.mark.slow
 def test_trades_option_simulates_the_requested_daily_volume(chainsim: Chainsim) -> None:
     cheap = ("--set", "consensus.signatures=fast", "--set", "consensus.status_interval=30s")
     done = chainsim("costs", "quick", *cheap, "--trades", "10,000/day", "--json")
@@ -59,7 +61,7 @@ def test_traffic_equals_the_message_sizes_of_one_block_per_transfer() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", ["transfer", pytest.param("dvp", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("kind", ["transfer", "dvp"])
 def test_disk_figures_match_the_files_of_a_run(kind: Kind) -> None:
     settings = ["consensus.signatures=ed25519", "genesis.include=market", "disk.rewrite_after=200"]
     trades = Trades(load_text(SMALL, overrides=settings), kind, 10 * 3600)
@@ -83,6 +85,7 @@ def test_disk_figures_match_the_files_of_a_run(kind: Kind) -> None:
     assert grows == (kind == "dvp"), "settled trades stay in the state"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("entries", [3_000, 8_000])
 def test_disk_estimate_matches_a_compacted_file_with_a_growing_state(entries: int) -> None:
     """Drives the real ``StoreFile`` with blocks that each add 20 entries to the state."""
@@ -127,6 +130,7 @@ def test_traffic_table_accounts_for_every_route() -> None:
     }
 
 
+@pytest.mark.slow
 def test_costs_fails_for_more_trades_than_the_network_carries(
     chainsim: Chainsim, small: str
 ) -> None:
@@ -138,6 +142,7 @@ def test_costs_fails_for_more_trades_than_the_network_carries(
     assert max(map(len, done.stdout.splitlines())) <= 80
 
 
+@pytest.mark.slow
 def test_costs_prefers_a_shipped_scenario_to_its_runs_and_names_the_source(
     chainsim: Chainsim,
 ) -> None:

@@ -32,6 +32,7 @@ def named(out: str, state: str) -> set[str]:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MOMENTS)
 def test_status_lines_match_the_simulation_state(name: str) -> None:
     app = App(live(load(name, FAST)), 1_000)
@@ -82,6 +83,7 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
         assert {"view change", "halted"} & seen
 
 
+@pytest.mark.slow
 def test_money_line_reports_a_safety_violation() -> None:
     app = App(live(load("amnesia-beyond-f", FAST)), 1_000)
     until(app.run, 12_000_000)

@@ -20,6 +20,7 @@ from consensus.messages import Prepare
 from consensus.misbehaviour import Misbehaviour
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
+from tests.cases import sized
 
 
 def scenario(*byzantine: str, n: int = 4, more: str = "") -> Scenario:
@@ -65,7 +66,7 @@ def plain_search(*byzantine: str) -> tuple[Coverage, set[tuple[object, ...]]]:
     return done.run(), outcomes(done)
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_unreduced_search_of_view_0_has_the_known_state_count_and_depth() -> None:
     coverage, _ = plain_search()
     assert coverage.stop is Stop.COMPLETE
@@ -74,7 +75,7 @@ def test_unreduced_search_of_view_0_has_the_known_state_count_and_depth() -> Non
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("byzantine", [(), ("r0",)])
+@pytest.mark.parametrize("byzantine", sized([("r0",)], [(), ("r0",)]))
 def test_reduced_search_reaches_the_same_outcomes_as_unreduced_search(
     byzantine: tuple[str, ...],
 ) -> None:

@@ -15,14 +15,6 @@ from tools.campaigns.search import Hunt, shrunk
 from tools.goals.rating import MAX_SHRUNK_RATIO as WITHIN
 
 
-@pytest.mark.parametrize("number", sorted(BY_HAND))
-def test_a_reference_scenario_fails_only_with_its_mutant(number: int) -> None:
-    scenario = load_text(BY_HAND[number])
-    with planted(Planted("tests.mutants", number)):
-        assert run_scenario(scenario).found
-    assert run_scenario(scenario).found == ()
-
-
 @pytest.mark.parametrize(
     ("number", "words"),
     [
@@ -36,13 +28,17 @@ def test_a_reference_scenario_fails_only_with_its_mutant(number: int) -> None:
         (26, "too few: the client took less than f+1 answers"),
     ],
 )
-def test_the_failure_message_names_the_cause_of_a_mutant(number: int, words: str) -> None:
+def test_a_reference_scenario_fails_only_with_its_mutant_and_names_the_cause(
+    number: int, words: str
+) -> None:
+    scenario = load_text(BY_HAND[number])
     with planted(Planted("tests.mutants", number)):
-        found = run_scenario(load_text(BY_HAND[number])).found
+        found = run_scenario(scenario).found
     assert any(words in each.detail for each in found), [each.detail for each in found]
+    assert run_scenario(scenario).found == ()
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_a_failure_shrinks_to_about_the_size_of_its_reference_scenario() -> None:
     base, model = quick_base(), FaultModel(kinds=NETWORK_KINDS)
     found = Hunt(strategy="random", runs=1, seed=1, check="durability")

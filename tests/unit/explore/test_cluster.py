@@ -173,7 +173,7 @@ def test_a_late_worker_with_other_code_gets_no_seeds(tmp_path: Path) -> None:
     assert (found.lost, found.digest) == ("", sweep(job, 0, CHUNK + 1, Here()).digest)
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_a_late_worker_takes_over_and_losing_all_workers_suggests_resume(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

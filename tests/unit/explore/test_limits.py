@@ -49,6 +49,7 @@ def test_a_scenario_keeps_its_own_limits_and_with_a_deadline_its_windows() -> No
         assert (scenario.consensus.window, scenario.genesis.policies.request_window) == (8, None)
 
 
+@pytest.mark.acceptance
 def test_a_disturbed_transfer_finds_a_validator_that_accepts_forged_branches(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

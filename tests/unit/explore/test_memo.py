@@ -22,6 +22,7 @@ from nodes.merkle import root
 from nodes.validator import Validator
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
+from tests.cases import sized
 from tests.unit.explore.support import QUICK, a_job, shipped_base
 
 HOSTILE = '[[faults]]\nkind = "byzantine"\nnodes = ["v0"]\nbehaviour = "stale-replay"\n'
@@ -31,8 +32,8 @@ HOSTILE = '[[faults]]\nkind = "byzantine"\nnodes = ["v0"]\nbehaviour = "stale-re
 @pytest.mark.parametrize("strategy", ["random", "swarm"])
 def test_memoised_and_plain_runs_have_equal_outcomes(strategy: str) -> None:
     for base, model, seeds in (
-        (a_job().base, FaultModel(), range(10)),
-        (shipped_base(), model_of(shipped_base()), range(3)),
+        (a_job().base, FaultModel(), range(sized(4, 10))),
+        (shipped_base(), model_of(shipped_base()), range(sized(1, 3))),
     ):
         for seed in seeds:
             plain = run_seed(base, strategy, model, seed)

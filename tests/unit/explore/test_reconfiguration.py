@@ -17,6 +17,7 @@ from scenarios.faults.membership import MembershipFault
 from scenarios.loader import load
 from scenarios.schema import Scenario
 from scenarios.validation.rules import problems
+from tests.cases import sized
 from tests.unit.explore.support import quick_base, shipped_base
 
 CHANGES = ("add-validator", *LEAVING, "rotate-key", "proactive-recovery")
@@ -65,6 +66,7 @@ def test_a_removed_validator_has_no_other_membership_change() -> None:
             assert [fault.CHANGE for fault in changes if fault.about == gone] == ["remove"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", CHANGES)
 def test_each_kind_of_reconfiguration_starts_a_new_epoch(kind: str) -> None:
     model = FaultModel(kinds=(kind,), sizes=(5,), byzantine=0, min_faults=1, max_faults=1)
@@ -84,7 +86,7 @@ def test_committees_shrink_to_four_and_no_further() -> None:
     assert all(len({it.selectors() for it in drawn.faults}) == 3 for drawn in rows.values())
     assert {fault.kind for drawn in rows.values() for fault in drawn.faults} == set(LEAVING)
     smallest = set()
-    for drawn in list(rows.values())[:5]:
+    for drawn in list(rows.values())[: sized(2, 5)]:
         simulation = build(drawn)
         result = simulation.run()
         assert all(check.ok for check in result.checks)

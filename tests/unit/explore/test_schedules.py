@@ -27,6 +27,7 @@ from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
 from consensus.protocol import DEFAULT, declaration_of
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle, Priorities
+from tests.cases import sized
 from tests.unit.explore.support import quick_base, shipped_base
 
 SEEDS = range(60)
@@ -83,7 +84,7 @@ def _sides(cuts: list[Mangle], view: int) -> list[set[str]]:
     return [set(cut.to) for cut in here]
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_twins_detects_an_undersized_quorum_and_passes_correct_code() -> None:
     base, model = quick_base(), FaultModel()
     with planted(Planted("tests.mutants", 2)):
@@ -156,5 +157,5 @@ def test_priorities_and_change_points_each_change_the_run_digest() -> None:
 @pytest.mark.parametrize("strategy", SCHEDULES)
 def test_schedule_strategies_find_no_violation_in_correct_code(strategy: str) -> None:
     base = shipped_base()
-    for seed in range(3):
+    for seed in range(sized(1, 3)):
         assert run_seed(base, strategy, model_of(base), seed, memoise=True).found == (), seed

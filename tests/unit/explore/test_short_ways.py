@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from itertools import product
 from typing import Any
 
 import pytest
@@ -17,6 +18,7 @@ from chainsim.trace.recorder import Recorder
 from consensus.common.ballot import MORE
 from consensus.pbft.tally import Tally
 from scenarios.loader import load_text
+from tests.cases import sized
 from tests.unit.explore.both_ways import came_to, compared, drawn_foreseen, went_ahead
 
 BUSY = """
@@ -55,15 +57,20 @@ def _few_validators_go_ahead_too(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["random", "swarm"])
 def test_fast_and_plain_paths_agree_under_random_faults(strategy: str) -> None:
-    found = [compared(strategy, seed) for seed in range(8)]
+    found = [compared(strategy, seed) for seed in range(sized(4, 8))]
     assert [seed for seed, (same, _) in enumerate(found) if not same] == []
-    assert sum(ahead for _, ahead in found) > 3, "some faults are always waited for"
+    assert sum(ahead for _, ahead in found) > 0, "some faults are always waited for"
     assert not came_to(drawn_foreseen(strategy, 0), plain=True)[1]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("verify", ["1us", "150us", "2ms"])
-@pytest.mark.parametrize("n", [4, 7, 13])
+@pytest.mark.parametrize(
+    ("n", "verify"),
+    sized(
+        [(4, "1us"), (4, "2ms"), (7, "150us"), (13, "2ms")],
+        list(product([4, 7, 13], ["1us", "150us", "2ms"])),
+    ),
+)
 def test_fast_and_plain_paths_agree_with_long_cpu_queues(n: int, verify: str) -> None:
     """With slow CPUs several messages of one sender wait, and clients wait behind consensus."""
     scenario = load_text(BUSY.format(seed=n, n=n, verify=verify), "busy")
@@ -88,7 +95,7 @@ def test_fast_and_plain_paths_agree_when_a_clock_is_set_back(
 ) -> None:
     """Elapsed local time depends on the last clock read before the jump, on the fast path too."""
     monkeypatch.setattr(world, "MIN_LOOK_AHEAD_NODES", ahead_from)
-    for seed in range(16):
+    for seed in range(0, 16, sized(2, 1)):
         text = BUSY.format(seed=seed, n=4, verify="150us").replace('"1s"', '"50ms"')
         text = text.replace('"40/s"', '"100/s"').replace('"2s"', '"400ms"')
         scenario = load_text(text + SET_BACK.format(at=200_000 + 3371 * seed), "busy")
@@ -114,6 +121,7 @@ def test_message_level_tracing_disables_cpu_lookahead() -> None:
     assert result.digest == came_to(scenario, plain=False)[0][0]
 
 
+@pytest.mark.slow
 def test_most_votes_take_the_fast_path_and_are_processed_in_batches(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -19,14 +19,14 @@ from chainsim.explore.sweep.outcome import (
     NothingFails,
     Outcome,
     run_scenario,
-    run_seed,
 )
-from chainsim.explore.sweep.strategies import STRATEGIES
+from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
 from consensus.types import max_faulty
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
 from scenarios.validation.rules import problems
 from scenarios.workload.script import Script, Step
+from tests.cases import sized
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
 from tests.unit.scenarios.bare_market import receipts_of
 
@@ -61,7 +61,8 @@ def test_a_failure_shrinks_to_a_file_that_reproduces_it() -> None:
     with planted(Planted("tests.mutants", 2)):
         seed = next(s for s in range(200) if run_seed(quick_base(), "random", MODEL, s).found)
         drawn = STRATEGIES["random"].draw(quick_base(), MODEL, seed)
-        small = shrink(drawn, limit_s=20)
+        with patch.object(shrinker, "OTHER_SEEDS", sized(0, shrinker.OTHER_SEEDS)):
+            small = shrink(drawn, limit_s=20)
         reloaded = load_text(resolved_toml(small.scenario))
         assert reloaded == small.scenario
         again = run_scenario(reloaded)

@@ -16,7 +16,7 @@ from tools.acceptance import forks, measure
 from tools.goals.rating import GOALS, PARTLY, SHORT, rate
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_forensics_convicts_f_plus_1_and_no_honest_validator_after_drawn_forks() -> None:
     found = measure.forensics(0, 12, jobs=1)
     assert found["seeds"] == 12
@@ -85,7 +85,7 @@ class _Swapped:
         return getattr(self._real, name)
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_sweep_of_correct_code_has_no_alarm_and_one_digest_across_hash_seeds() -> None:
     here = measure.clean(measure.TWICE, 1, 4, jobs=1)
     assert (here["runs"], here["alarms"]) == (3, [])

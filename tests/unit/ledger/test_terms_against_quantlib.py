@@ -231,7 +231,7 @@ def compare(seed: int) -> None:
 
 @pytest.mark.parametrize(
     "seeds",
-    [range(100), pytest.param(range(100, sized(300, 1_000)), marks=pytest.mark.slow)],
+    [range(100), *sized([], [range(100, 1_000)])],
     ids=str,
 )
 def test_random_terms_give_the_cash_flows_and_prices_of_quantlib(seeds: range) -> None:

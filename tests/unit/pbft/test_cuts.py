@@ -15,7 +15,7 @@ from consensus.effects import Effect, Persist
 from consensus.encoding import encode
 from consensus.messages import Message
 from consensus.pbft.core import GUARDED
-from tests.cases import slow_if
+from tests.cases import sized
 from tests.unit.pbft.bench import Bench, Host
 
 SECOND = 1_000_000
@@ -115,12 +115,10 @@ def effects_of(victim: str, n: int, kind: type[Cutting] = Cutting) -> int:
     return plenty - play(victim, plenty, n, kind).left
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("victim", "n", "step"),
-    slow_if(
-        lambda victim, *_: victim == "r2",
-        [("r0", 4, 1), ("r1", 4, 1), ("r2", 4, 1), ("r1", 7, 19), ("r2", 7, 23)],
-    ),
+    [("r0", 4, 1), ("r1", 4, 1), ("r1", 7, 19), *sized([], [("r2", 4, 1), ("r2", 7, 23)])],
 )
 def test_rule_23_replica_crashed_after_any_effect_recovers_without_conflicting_votes(
     victim: str, n: int, step: int

@@ -23,13 +23,14 @@ from chainsim.processes.deployed.service import Service, role_of
 from chainsim.processes.deployed.stored_chain import StoredChain
 from chainsim.processes.deployed.submit import operation_of
 from chainsim.trace.recorder import Recorder
+from tests.cases import sized
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 
 PAYMENTS = 14
 PRUNING = SCENARIO + "disk = { rewrite_after = 1 }\n"
 
 
-@pytest.fixture(scope="module", params=["pbft", pytest.param("qbft", marks=pytest.mark.slow)])
+@pytest.fixture(scope="module", params=sized(["pbft"], ["pbft", "qbft"]))
 def played(request, tmp_path_factory) -> Path:
     """In ``net``, a network that was killed after pruning; v3 never ran. ``backup`` is older."""
     root, clock = tmp_path_factory.mktemp("played"), trio.testing.MockClock(autojump_threshold=0)

@@ -23,6 +23,7 @@ from chainsim.processes.deployed.submit import operation_of
 from chainsim.processes.journal import Journal, Reader
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Final, Signed, Submitted
+from tests.cases import sized
 from tests.unit.processes.network import VALIDATORS, Network
 
 ACTORS = (*VALIDATORS, "dealer-a", "dealer-b")
@@ -110,8 +111,15 @@ async def test_collect_raises_no_alarm_while_a_payment_is_under_way(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["v0", "v2", "dealer-a"])
-@pytest.mark.parametrize("by_s", [-0.4, 0.4])
+@pytest.mark.parametrize(
+    ("name", "by_s"),
+    [
+        ("v0", -0.4),
+        ("v2", 0.4),
+        ("dealer-a", 0.4),
+        *sized([], [("v0", 0.4), ("v2", -0.4), ("dealer-a", -0.4)]),
+    ],
+)
 async def test_collect_accepts_skew_within_the_clock_error_and_refuses_more(
     network, autojump_clock, name, by_s
 ) -> None:

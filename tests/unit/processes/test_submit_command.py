@@ -14,6 +14,7 @@ from chainsim.processes.deployed.intents import INTENTS, Intents, Result
 from chainsim.processes.deployed.orders import operation_of, order_of
 from chainsim.processes.recovery.definition import recover
 from chainsim.processes.recovery.move import apply
+from tests.cases import sized
 from tests.stored.archives import unpack
 from tests.stored.deployment import restore_keys
 from tests.unit.processes.network import VALIDATORS, Network
@@ -110,7 +111,7 @@ def test_an_amount_without_a_unit_is_refused_with_the_right_notation(written, sh
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("sample", "upgraded"),
-    [("pbft", False), pytest.param("qbft", False, marks=pytest.mark.slow), ("snapshot", True)],
+    [("pbft", False), *sized([], [("qbft", False)]), ("snapshot", True)],
 )
 async def test_the_successor_of_a_released_deployment_pays_each_reference_once(
     tmp_path, nursery, autojump_clock, monkeypatch, submit, sample, upgraded

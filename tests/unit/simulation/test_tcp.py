@@ -20,6 +20,7 @@ from scenarios.faults import Fault
 from scenarios.faults.network import Link
 from scenarios.faults.process import Crash
 from scenarios.loader import load_text
+from tests.cases import sized
 from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, constant, links, ping
 
 MSS = 1448
@@ -66,7 +67,7 @@ def mathis_ratio(rtt_ms: int, loss: float, segments: int) -> float:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("rtt_ms", [10, 130])
-@pytest.mark.parametrize("loss", [0.001, 0.003, 0.01])
+@pytest.mark.parametrize("loss", sized([0.01], [0.001, 0.003, 0.01]))
 def test_the_throughput_under_loss_is_near_the_mathis_formula(rtt_ms: int, loss: float) -> None:
     assert 0.75 < mathis_ratio(rtt_ms, loss, round(60 / loss)) < 1.3
 

@@ -78,10 +78,10 @@ def replayable(chainsim: Chainsim, folder: Path, output: str) -> Scenario:
     ("how", "options"),
     [
         (SELF.format("SIGKILL"), ()),
-        (SELF.format("SIGTERM"), ()),
+        pytest.param(SELF.format("SIGTERM"), (), marks=pytest.mark.acceptance),
         (SELF.format("SIGINT"), ()),
         (SELF.format("SIGKILL"), ("-pxdist", "-n1", "--max-worker-restart=0")),
-        (THREAD, ()),
+        pytest.param(THREAD, (), marks=pytest.mark.acceptance),
         (ALARM, ()),
     ],
     ids=["SIGKILL", "SIGTERM", "Ctrl-C", "a worker's SIGKILL", "exit from a thread", "time-out"],

@@ -46,7 +46,7 @@ def test_protocol_with_custom_messages_passes_the_quick_scenario(
     assert re.search(r"offer \d+ +assent \d+ +reply", done.stdout)
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_explore_finds_the_safety_bug_of_the_impatient_protocol(chainsim: Chainsim) -> None:
     line = next(line for line in PAGE.splitlines() if line.startswith("chainsim explore "))
     done = chainsim(*shlex.split(line)[1:], COLUMNS="100")

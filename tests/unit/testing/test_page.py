@@ -63,7 +63,7 @@ def test_guide_hypothesis_example_finds_the_fork(
     result.stdout.fnmatch_lines(["E *CheckFailed: agreement: *", "*python -m chainsim replay *"])
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_guide_explore_command_shrinks_the_fork_to_a_scenario_that_pbft_passes(
     chainsim: Chainsim,
 ) -> None:

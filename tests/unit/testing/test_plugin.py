@@ -83,6 +83,7 @@ def test_failed_check_prints_a_command_that_replays_the_run(pytester: pytest.Pyt
     assert command(pytester.path, f"{line} --verify").returncode == 0
 
 
+@pytest.mark.slow
 def test_failed_plain_assertion_saves_a_replayable_run(pytester: pytest.Pytester) -> None:
     result = run(
         pytester,
@@ -130,6 +131,7 @@ def test_failure_in_teardown_or_without_the_fixture_saves_the_run(
     result.stdout.fnmatch_lines(["Seed 5, *: no property is broken."])
 
 
+@pytest.mark.slow
 def test_replay_command_sets_pythonpath_for_a_protocol_in_the_test_file(
     pytester: pytest.Pytester,
 ) -> None:
@@ -171,6 +173,7 @@ def test_failure_before_the_first_event_prints_no_divergence_warning(
     result.stdout.no_fnmatch_line("*the saved run differs*")
 
 
+@pytest.mark.slow
 def test_exception_in_a_protocol_saves_a_run_that_raises_it_again(
     pytester: pytest.Pytester,
 ) -> None:
