@@ -21,9 +21,10 @@ from nodes.ledger.records import Balance, Day
 
 Blockers: TypeAlias = Mapping[Key, int]
 """The entries or indexes to wait for, each with the ``level`` that it must reach; 0: any change."""
+WAITING: Final = ("QUEUED", "MATCHED")
 
 
-def level(value: Any) -> int:
+def level(value: object) -> int:
     """The free part of a balance, the ordinal of a business date, or else 0."""
     if type(value) is Balance:
         return value.free
@@ -48,7 +49,7 @@ class Agenda:
     def __len__(self) -> int:
         return len(self._items)
 
-    def update(self, keys: Iterable[Key], get: Callable[[Any], Any]) -> None:
+    def update(self, keys: Iterable[Key], get: Callable[[Any], object]) -> None:
         """Take in the current values of ``keys``, and wake what waits for them."""
         for key in keys:
             value = get(key)
@@ -56,7 +57,7 @@ class Agenda:
                 self.payments.fund((key[1], key[2]), level(value))
             elif key[0] in (PAYMENT, DVP) and value != self._items.get(key):
                 self._remove(key)
-                if value is not None and value.status in ("QUEUED", "MATCHED"):
+                if isinstance(value, Payment | Instruction) and value.status in WAITING:
                     self._add(key, value, get)
             if self._sleepers:
                 self._wake(key, level(value))
@@ -86,7 +87,7 @@ class Agenda:
         for blocker, wanted in blockers.items():
             insort(self._sleepers.setdefault(blocker, []), (wanted, key))
 
-    def _add(self, key: Key, item: Payment | Instruction, get: Callable[[Any], Any]) -> None:
+    def _add(self, key: Key, item: Payment | Instruction, get: Callable[[Any], object]) -> None:
         self._items[key] = item
         if isinstance(item, Payment):
             self.payments.add(item, level(get((BALANCE, item.lot.source, item.lot.asset))))

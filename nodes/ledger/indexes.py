@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from itertools import islice
-from typing import Any, Final
+from typing import Final
 
 from nodes.ledger import kinds
 from nodes.ledger.kinds import Key
 from nodes.ledger.market_records import Instruction, Payment
-from nodes.ledger.records import NO_BALANCE, Balance
+from nodes.ledger.records import NO_BALANCE, Account, Balance
 
 GROUPED: Final = frozenset(
     {
@@ -33,12 +33,12 @@ LAST: Final = "\U0010ffff"
 """Sorts after every id."""
 
 
-def is_deletion(value: Any) -> bool:
+def is_deletion(value: object) -> bool:
     """Whether writing ``value`` deletes its key: true for None and a zero balance."""
     return value is None or (type(value) is Balance and value == NO_BALANCE)
 
 
-def groups_of(key: Key, value: Any) -> tuple[tuple[Key, str], ...]:
+def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
     """The (index, member) pairs of the secondary indexes in which an entry can appear.
 
     The indexes list holders by asset, record-date holdings by coupon, accounts by owner, orders by
@@ -54,9 +54,9 @@ def groups_of(key: Key, value: Any) -> tuple[tuple[Key, str], ...]:
         return ((("placements", key[1]), key[2]), (("placed", key[2]), key[1]))
     if kind == kinds.LIVE_OFFER:
         return ((("offers",), key[1]),)
-    if kind == kinds.ACCOUNT:
+    if type(value) is Account:
         return ((("accounts", value.owner), key[1]),)
-    if kind == kinds.DVP:
+    if type(value) is Instruction:
         return (
             (("live", value.series), key[1]),
             (("gives", value.delivery.source), key[1]),
@@ -73,7 +73,7 @@ def groups_of(key: Key, value: Any) -> tuple[tuple[Key, str], ...]:
     return ()
 
 
-def is_indexed(value: Any) -> bool:
+def is_indexed(value: object) -> bool:
     """Whether secondary indexes list a value: not a deletion or an ended trade or payment."""
     if type(value) is Instruction:
         return value.status in LIVE
@@ -91,7 +91,7 @@ class Written:
 
     __slots__ = ("_changes", "_keys", "_seen")
 
-    def __init__(self, changes: dict[Key, Any]) -> None:
+    def __init__(self, changes: dict[Key, object]) -> None:
         self._changes: Final = changes
         self._keys: Final[dict[Key, dict[str, Key]]] = {}
         self._seen = 0

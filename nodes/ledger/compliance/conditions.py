@@ -24,7 +24,7 @@ from nodes.ledger.compliance.claims import consume_approval, find_approval, has_
 from nodes.ledger.context import TxContext
 from nodes.ledger.currencies import USD
 from nodes.ledger.instruments.pricing import UNIT_E4
-from nodes.ledger.kinds import DAY, FROZEN, WINDOW
+from nodes.ledger.kinds import DAY, FROZEN, PARTY, WINDOW
 from nodes.ledger.records import Account, Party, Series, Window
 from nodes.ledger.state import latest_fx_key
 
@@ -140,8 +140,7 @@ def _minor_per_usd(ctx: TxContext, currency: str) -> int:
 def check_holder(ctx: TxContext, series: Series, account: Account, amount: int) -> None:
     """Raise E_COUNTRY, E_TOPIC or E_MAXBAL if the account's owner may not receive ``amount``."""
     rules = series.rules
-    owner = ctx.party(account.owner)
-    assert owner is not None, "accounts belong to parties"
+    owner = ctx.existing((PARTY, account.owner))
     if rules.countries and owner.country not in rules.countries:
         raise Refused(E_COUNTRY, f"{owner.id} is from {owner.country}")
     for topic in rules.topics:
