@@ -21,7 +21,7 @@ from nodes.ledger.codes import E_CAP, E_DATE, Refused
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.indexes import Written
 from nodes.ledger.instruments.schedule import recorded_by
-from nodes.ledger.kinds import Entries, Key, KeyOf, Parts, Value
+from nodes.ledger.kinds import Entries, Key, KeyOf, Parts, ReadKey, Value
 from nodes.ledger.market_records import IncomeNote, Recorded
 from nodes.ledger.receipts import Posting
 from nodes.ledger.records import MAX_SUPPLY, NO_BALANCE, Account, Balance, Party, Series, Supply
@@ -66,7 +66,7 @@ class BlockScope:
         self.changes: Final = Entries()
         self.written: Final = Written(self.changes)
 
-    def get(self, key: KeyOf[Value, *Parts]) -> Value | None:
+    def get(self, key: ReadKey[Value, *Parts]) -> Value | None:
         """The value at this point of the block, or None."""
         return self.changes[key] if key in self.changes else self.values.get(key)
 
@@ -114,7 +114,7 @@ class TxContext:
 
     # Reading and writing
 
-    def get(self, key: KeyOf[Value, *Parts]) -> Value | None:
+    def get(self, key: ReadKey[Value, *Parts]) -> Value | None:
         """The value at this point of the transaction, or None."""
         # Each look-up hashes the key again, so empty overlays are skipped.
         if self._changes and key in self._changes:
@@ -124,7 +124,7 @@ class TxContext:
             return block.changes[key]
         return block.values.get(key)
 
-    def existing(self, key: KeyOf[Value, *Parts]) -> Value:
+    def existing(self, key: ReadKey[Value, *Parts]) -> Value:
         """The value of an entry that must exist, for example because an index lists it."""
         value = self.get(key)
         assert value is not None, f"the state has no entry {key}"
@@ -307,7 +307,7 @@ class Probe(TxContext):
         super().__init__(block, None)
         self.read: Final[set[Key]] = {kinds.RULES_VERSION}
 
-    def get(self, key: KeyOf[Value, *Parts]) -> Value | None:
+    def get(self, key: ReadKey[Value, *Parts]) -> Value | None:
         self.read.add(cast("Key", key))
         return super().get(key)
 

@@ -23,7 +23,7 @@ from nodes.ledger.codes import OK
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.governance import validators
-from nodes.ledger.kinds import Key, KeyOf, Kind, Parts, Value, entry_of
+from nodes.ledger.kinds import Key, Kind, Parts, ReadKey, Value, entry_of
 from nodes.ledger.memo import Execution, Memo
 from nodes.ledger.receipts import (
     DVP_EXPIRE,
@@ -161,7 +161,7 @@ class Ledger:
     def _numbers_of(self, party: str) -> str:
         return self._state.values.get((kinds.NUMBERS, party)) or party
 
-    def get(self, *key: *KeyOf[Value, *Parts]) -> Value | None:
+    def get(self, *key: *ReadKey[Value, *Parts]) -> Value | None:
         """A value of the state, as ``get(kinds.PARTY, "sbp")``; None if absent."""
         return self._state.values.get(key)
 

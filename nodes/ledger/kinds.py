@@ -17,15 +17,22 @@ from nodes.ledger import market_records as market
 from nodes.ledger import records
 
 Value = TypeVar("Value")
+Value_co = TypeVar("Value_co", covariant=True)
 Parts = TypeVarTuple("Parts")
 
 
-class Kind(str, Generic[Value, *Parts]):
+class _Source(str, Generic[Value_co, *Parts]):
+    """A kind as readers see it. It is covariant, so a value can be read where any object fits."""
+
+
+class Kind(_Source[Value, *Parts]):
     """The static type of a kind's name. It has no instances, because keys hold plain strings."""
 
 
 KeyOf: TypeAlias = tuple[Kind[Value, *Parts], *Parts]
 """The key of an entry that holds a ``Value``."""
+ReadKey: TypeAlias = tuple[_Source[Value, *Parts], *Parts]
+"""A ``KeyOf`` that is only read."""
 Key: TypeAlias = tuple[str, ...]
 """The key of an entry of any kind, or the name of an index."""
 
@@ -34,8 +41,8 @@ if TYPE_CHECKING:
     class Entries(dict[Key, object]):
         """A plain dict of entries, in which each value has the type that its key declares."""
 
-        def get(self, key: KeyOf[Value, *Parts]) -> Value | None: ...  # type: ignore[override]
-        def __getitem__(self, key: KeyOf[Value, *Parts]) -> Value: ...  # type: ignore[override]
+        def get(self, key: ReadKey[Value, *Parts]) -> Value | None: ...  # type: ignore[override]
+        def __getitem__(self, key: ReadKey[Value, *Parts]) -> Value: ...  # type: ignore[override]
         def __setitem__(self, key: KeyOf[Value, *Parts], value: Value | None) -> None: ...  # type: ignore[override]
         def update(self, other: Entries) -> None: ...  # type: ignore[override]
 

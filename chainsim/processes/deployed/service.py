@@ -136,8 +136,7 @@ class Service(monitoring.Monitored):
     def _notes_for(self, peer: NodeId) -> bytes:
         """A peer's handshake data: ``_Notes`` for a validator, the rules version for a party."""
         if not self.gate.has_right(peer):
-            version = self.validator.ledger.get(*RULES_VERSION) or RULES_V1
-            return bytes([version])
+            return bytes([self.validator.ledger.get(*RULES_VERSION) or RULES_V1])
         vote = self._votes.latest_of(peer, self.validator.chain.last(BLOCKS_KEPT))
         return encode(_Notes(self._settings, b"" if vote is None else encode(vote)))
 

@@ -211,8 +211,7 @@ def _check_non_competitive(ctx: TxContext, auction: Auction, investor: str, amou
         raise Refused(E_NCB_CAP, details.BID_CEILING.text(ceiling))
     # An investor's second bid is accepted, but voids all of that investor's bids.
     key = (NON_COMPETITIVE, auction.id, investor)
-    earlier = ctx.get(key) or "0"
-    ctx.put(key, str(int(earlier) + 1))
+    ctx.put(key, str(int(ctx.get(key) or "0") + 1))
 
 
 def _check_price(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
