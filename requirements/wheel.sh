@@ -8,8 +8,9 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 trap 'exit 130' INT TERM
 
-"${PYTHON:-.venv/bin/python}" -m venv "$scratch/venv"
-PATH=$scratch/venv/bin:$PATH
+python=${PYTHON:-.venv/bin/python}
+"$python" -m venv --without-pip "$scratch/venv"
+pip() { "$python" -m pip --python "$scratch/venv/bin/python" "$@"; }
 export PIP_QUIET=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1
 
 # Build from a copy: a stale build/ or egg-info in the checkout would add files to the wheel.
@@ -19,6 +20,7 @@ pip wheel --no-deps --wheel-dir "$scratch" "$scratch/source"
 pip install --no-compile --require-hashes -r requirements/report.lock
 pip install --no-compile --no-index --find-links "$scratch" 'chainsim[report]'
 
+PATH=$scratch/venv/bin:$PATH
 cd "$scratch/empty"
 for command in "run sovereign-day" "new my-first" "run my-first.toml" "replay @last --verify" "report @last"; do
     # shellcheck disable=SC2086  # split into arguments
