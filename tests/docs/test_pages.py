@@ -56,6 +56,7 @@ SLOW = {
 LONG_COMMANDS = sized(
     (
         "--limit",
+        "report @last",
         "--vary consensus.",
         "--vary 'workload",
         "city=warsaw,krakow",

@@ -1,4 +1,4 @@
-"""One sequence of the operators' state machine; ``make acceptance AREA=operators`` draws more."""
+"""One fixed sequence of the operators' state machine; ``AREA=operators`` draws more."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from tests.live.pilot.machine import Operators
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.skipif(not hasattr(resource, "prlimit"), reason="needs Linux")
 def test_a_pilot_holds_through_one_of_each_procedure(tmp_path: Path) -> None:
     operators = Operators(tmp_path, [])

@@ -15,14 +15,13 @@ from chainsim.planning.capacity import Capacity, CapacitySearch
 from chainsim.planning.steady_load import Backlog, SteadyLoad, steady_load
 from chainsim.planning.variation import Point, Row, Search, measure, parse_limit
 from scenarios.schema import Scenario
-from tests.cases import sized
 from tests.simulation.capacity_cases import CASES, LIMIT_US, RATE, network, p99_us, search
 
 SECOND_US = 1_000_000
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", sized(list(CASES)[:1], list(CASES)))
+@pytest.mark.acceptance
+@pytest.mark.parametrize("name", CASES)
 def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

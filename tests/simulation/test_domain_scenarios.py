@@ -24,7 +24,7 @@ def failures(result: RunResult) -> list[Any]:
     return checks + [(e.name, e.wanted, e.got) for e in result.expectations if not e.ok]
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_ten_thousand_holders_are_paid_through_a_crash() -> None:
     result = build(load("crash-while-paying-10000", [FAST]), memoise=True).run()
     assert result.exit_code == 0, failures(result)

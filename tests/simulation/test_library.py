@@ -12,7 +12,7 @@ from tools.acceptance.scenarios import FAST, play
 
 SEED = 4
 LONG = ("crash-while-paying-10000", "lossy-100-validators")
-"""Ten seconds of CPU and more: the first has tests of its own, ``make scenarios`` runs both."""
+"""The longest scenarios, which ``make scenarios`` runs."""
 NAMES = [name for name in loader.shipped() if name not in LONG]
 RUN_ELSEWHERE = {
     "add-and-remove-validator": "test_membership.py",
@@ -24,14 +24,15 @@ RUN_ELSEWHERE = {
     "missed-two-view-changes": "test_classics.py",
     "observer-follows": "test_light_observers.py",
     "only-the-primary-committed": "test_classics.py",
+    "overseas-retail-bond": "test_quoted_figures.py",
     "proactive-recovery": "test_membership.py",
     "sovereign-day": "../docs/pages.py",
     "state-transfer-source-lies": "test_state_transfer.py",
 }
 """Scenarios that another file runs unchanged, and requires to pass."""
-CASES = sized(
-    [name for name in NAMES if name not in (*RUN_ELSEWHERE, "forced-view-changes")], NAMES
-)
+UNDER_LOAD = ("delayed-proposals", "flooding-client", "forced-view-changes")
+"""Attacks under a long load, of which other files have short versions."""
+CASES = sized([name for name in NAMES if name not in (*RUN_ELSEWHERE, *UNDER_LOAD)], NAMES)
 QUICK = (
     "all-restart",
     "coupon-day-partition",

@@ -253,6 +253,7 @@ def test_a_coupon_that_first_lacked_funds_is_delayed_from_that_attempt():
 @pytest.mark.slow
 def test_each_page_of_an_offer_has_its_own_planned_time():
     result = build(load("overseas-retail-bond", ["consensus.signatures=fast"])).run()
+    assert result.ok
     pages = [row.plan for row in result.measures.tables.requests.planned if row.succeeded]
     planned = {page.at_us for page in pages if page.type == "OFFER_SETTLE"}
     allotments = [batch for batch in result.owed if batch.kind == "allotment"]

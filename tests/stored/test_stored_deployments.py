@@ -51,7 +51,7 @@ async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) 
 
 
 @pytest.mark.parametrize(
-    ("commit", "sample"), slow_if(lambda _, sample: sample == "successor", DEPLOYMENTS)
+    ("commit", "sample"), slow_if(lambda _, sample: sample != "snapshot", DEPLOYMENTS)
 )
 def test_a_released_deployment_replays_its_chain_accepts_a_payment_and_passes_collect(
     chainsim, tmp_path: Path, commit: str, sample: str

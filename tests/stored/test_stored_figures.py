@@ -58,6 +58,7 @@ def flat(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
         yield from flat(inner, f"{path}.{key}" if path else key)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", [RECOUNTED, DIVERGING])
 def test_each_figure_in_a_report_is_the_recorded_one(chainsim, tmp_path: Path, case: str) -> None:
     """``test_stored_runs.py`` checks the same on the reports of the unchanged runs."""

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cases import slow_if
+from tests.cases import sized, slow_if
 from tests.stored.deployment import INVOICE, SAMPLES
 from tests.stored.releases import RULES_VERSIONS, releases_with
 from tests.stored.upgraded import collected, operate, restored
@@ -64,7 +64,8 @@ def rows(table: Path) -> list[dict[str, str]]:
     return list(csv.DictReader(table.read_text("utf-8-sig").splitlines()))
 
 
-@pytest.mark.parametrize("sample", slow_if(lambda sample: sample != "snapshot", SAMPLES))
+@pytest.mark.slow
+@pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
 def test_a_stored_queued_payment_and_offer_settle_and_a_stored_holiday_stays(
     chainsim, call, tmp_path: Path, commit: str, sample: str
 ) -> None:
@@ -121,6 +122,7 @@ def test_repeating_a_stored_reference_returns_the_first_result_and_pays_nothing(
     operate(tmp_path, work)
 
 
+@pytest.mark.slow
 def test_a_stored_taxed_coupon_exchange_of_currencies_and_sale_of_gold_keep_their_balances(
     call, tmp_path: Path
 ) -> None:
@@ -140,6 +142,7 @@ def test_a_stored_taxed_coupon_exchange_of_currencies_and_sale_of_gold_keep_thei
     operate(tmp_path, work)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["signed.json", "unsigned.json"])
 def test_a_stored_request_file_takes_effect_once_and_its_copy_is_the_same_request(
     call, submit, tmp_path: Path, commit: str, file: str
@@ -177,6 +180,7 @@ def test_a_stored_block_archive_alone_exports_the_complete_chain(
     assert types >= {"OFFER_SETTLE", "PAYMENT_SETTLE", "HOLIDAYS_ADD", "COUPON_PAY"}
 
 
+@pytest.mark.slow
 def test_a_stored_successor_definition_applies_and_its_pending_payment_is_paid_once(
     chainsim, call, tmp_path: Path, commit: str
 ) -> None:

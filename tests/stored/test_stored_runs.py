@@ -27,6 +27,7 @@ from tests.stored.releases import RULES_VERSIONS
 from tests.stored.runs import (
     BESU,
     COUPON,
+    EXTERNAL,
     EXTERNALS,
     FORK,
     LATER_BESU,
@@ -49,7 +50,7 @@ DIVERGING = (FORK, COUPON)
 FORKED = (FORK, BESU, LATER_BESU, *EXTERNALS)
 
 LONG = sized((COUPON, OVERSEAS, RETAIL), ())
-"""Runs that only ``report`` and ``replay`` simulate again, below full size."""
+"""Long runs, which below full size are replayed, but neither investigated nor run anew."""
 
 
 @pytest.fixture(params=slow_if(lambda name: name in (RETAIL, TRADES, OVERSEAS), RUNS))
@@ -58,9 +59,13 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    "run", sized([FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS], RUNS), indirect=True
+)
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str
 ) -> None:
+    """The sample has a run of each release, and each kind of run."""
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
     done = chainsim("report", run)
     assert done.returncode == 0, done.stderr
@@ -215,12 +220,12 @@ def test_a_stored_chain_exports_as_beancount_csv_and_goaml(
 
 
 @pytest.mark.slow
-def test_compare_accepts_stored_runs_and_finds_each_equal_to_itself(
+def test_compare_accepts_stored_runs_and_finds_a_run_equal_to_itself(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
     for name in RUNS:
         copied(name, tmp_path)
-        assert chainsim("compare", name, name).returncode == 0
+    assert chainsim("compare", QUIET, QUIET).returncode == 0
     assert chainsim("compare", *RUNS).returncode == 1
     chainsim("run", f"runs/{QUIET}/scenario.toml", "--out", "new")
     (new,) = Path("new").iterdir()

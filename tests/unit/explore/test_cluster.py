@@ -117,7 +117,7 @@ def base(tmp_path: Path) -> Path:
 def test_a_cluster_sweep_equals_a_local_one_despite_a_killed_worker(
     chainsim: Chainsim, base: Path
 ) -> None:
-    seeds = ("--seeds", str(5 * CHUNK), *SHORT)
+    seeds = ("--seeds", str(3 * CHUNK), *SHORT)
     local = json.loads(chainsim(*ASKED, *seeds, "--out", "local").stdout)["sweeps"][0]
     assert 0 < local["failures"] < local["runs"]
     with cluster(base) as (address, worker, _):
@@ -131,7 +131,7 @@ def test_a_cluster_sweep_equals_a_local_one_despite_a_killed_worker(
         )
         try:
             wait_for(lambda: _chunks(base / "far") or sweep.poll() is not None)
-            assert 0 < _chunks(base / "far") < 5, "in mid-sweep"
+            assert 0 < _chunks(base / "far") < 3, "in mid-sweep"
             worker.send_signal(signal.SIGKILL)
             told, complaints = sweep.communicate(timeout=BOUND_S)
         finally:

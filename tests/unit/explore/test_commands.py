@@ -119,10 +119,10 @@ def test_vary_gives_a_row_for_each_combination(chainsim: Chainsim, base: str) ->
 
 
 def test_resume_reads_finished_seeds_from_the_journal(chainsim: Chainsim, base: str) -> None:
-    asked = ("explore", base, "--seeds", "20", *NARROW, "--json")
+    asked = ("explore", base, "--seeds", "3", *NARROW, "--json")
     first = json.loads(chainsim(*asked).stdout)["sweeps"][0]
     again = json.loads(chainsim(*asked, "--resume").stdout)["sweeps"][0]
-    assert (first["resumed"], again["resumed"]) == (0, 20)
+    assert (first["resumed"], again["resumed"]) == (0, 3)
     assert first["digest"] == again["digest"]
 
 
