@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import shlex
-from collections import Counter
 from datetime import date
 
 import msgspec
@@ -47,10 +46,10 @@ def test_saved_scenario_and_its_script_give_the_same_blocks(seed):
 def leaves(value, path=""):
     """The (path, value) of each field below a value, with the items of a list under one path."""
     if isinstance(value, msgspec.Struct):
-        for field in msgspec.structs.fields(value):
-            inner = getattr(value, field.name)
-            yield f"{path}.{field.name}", inner
-            yield from leaves(inner, f"{path}.{field.name}")
+        for name in value.__struct_fields__:
+            inner = getattr(value, name)
+            yield f"{path}.{name}", inner
+            yield from leaves(inner, f"{path}.{name}")
     elif isinstance(value, tuple):
         for item in value:
             yield from leaves(item, path)
@@ -70,14 +69,13 @@ def paths(type_, path=""):
 def test_every_field_of_every_transaction_gets_several_values(kind):
     (_, body, _), fields = SAMPLES[kind][0](Desk()), Fields(Stream(1, kind), [], [5])
     wanted = set(paths(inspect.type_info(tx.BODIES[kind])))
-    seen = set()
+    first = {}
     for _ in range(60 * len(wanted) ** 2 // 8 + 40):
         body = fields.varied(body)
-        seen |= {(path, repr(value)) for path, value in leaves(body)}
-        counts = Counter(path for path, _ in seen)
-        if all(counts[path] > 1 for path in wanted):
+        wanted -= {path for path, value in leaves(body) if first.setdefault(path, value) != value}
+        if not wanted:
             return
-    pytest.fail(f"no generator varies {sorted(path for path in wanted if counts[path] < 2)}")
+    pytest.fail(f"no generator varies {sorted(wanted)}")
 
 
 def test_market_sets_every_envelope_field_and_dates_fall_on_closed_days():

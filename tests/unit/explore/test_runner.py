@@ -13,7 +13,8 @@ import pytest
 
 from chainsim import wall_clock
 from chainsim.exit_codes import Interrupted
-from chainsim.explore.sweep.chunks import CHUNK, run_chunk
+from chainsim.explore.sweep import runner
+from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.journal import Journal, WrongJournal, folder_of
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.pools import Here, executor_for
@@ -23,9 +24,15 @@ from chainsim.explore.sweep.strategies import run_seed
 from chainsim.runs.recorded import run_recorded
 from tests.unit.explore.support import a_job
 
-SEEDS = CHUNK + 8
+CHUNK = 4
+SEEDS = 2 * CHUNK
 COMMIT_BUG = 3
 """Votes counted per message: found within a few seeds."""
+
+
+@pytest.fixture(autouse=True)
+def _small_chunks(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(runner, "CHUNK", CHUNK)
 
 
 def facts(found: Sweep) -> tuple[object, ...]:
@@ -68,13 +75,13 @@ class Backwards(Here):
 @pytest.mark.slow
 def test_chunks_that_finish_out_of_order_are_merged_in_seed_order() -> None:
     job = a_job()
-    assert facts(sweep(job, 12, 36, Backwards(), jobs=3)) == facts(sweep(job, 12, 36, Here()))
+    assert facts(sweep(job, 3, 9, Backwards(), jobs=3)) == facts(sweep(job, 3, 9, Here()))
 
 
 def test_a_thread_pool_gives_the_same_sweep_as_the_inline_executor() -> None:
     job = a_job()
     with ThreadPoolExecutor(1) as executor:
-        assert facts(sweep(job, 3, 12, executor)) == facts(sweep(job, 3, 12, Here()))
+        assert facts(sweep(job, 3, 6, executor)) == facts(sweep(job, 3, 6, Here()))
 
 
 def test_a_resumed_sweep_equals_an_uninterrupted_one(tmp_path: Path) -> None:
@@ -192,8 +199,8 @@ def test_chunks_lie_on_fixed_boundaries_so_that_a_longer_sweep_shares_them() -> 
             seeds.append(args[1:3])
             return super().submit(fn, *args, **kwargs)
 
-    sweep(a_job(), 10, 34, Listing())
-    assert seeds == [(10, 6), (16, 16), (32, 2)]
+    sweep(a_job(), 3, 9, Listing())
+    assert seeds == [(3, 1), (4, 4), (8, 1)]
 
 
 def test_a_seeds_outcome_has_the_digest_of_its_recorded_run(tmp_path: Path) -> None:
