@@ -30,19 +30,21 @@ class Disorder(msgspec.Struct, frozen=True, kw_only=True):
 
     blocks: int
     """Maximum number of blocks for one round of the market."""
-    delayed: int
+    delayed: int = 0
     """Probability that it is sent in another round, mostly a later one."""
-    lagging: int
+    lagging: int = 0
     """Probability, per kind of transaction, that all of that kind are sent some rounds late."""
-    repeated: int
+    overdue: int = 0
+    """Probability that it is sent up to three days late, if it meets an obligation."""
+    repeated: int = 0
     """Probability that it is also sent in any other round."""
-    varied: int
+    varied: int = 0
     """Probability that a copy with another value or signer precedes or replaces it."""
-    paged: int
+    paged: int = 0
     """Probability that a payment to many holders begins with pages of one or two."""
-    obstacles: int
+    obstacles: int = 0
     """The number of freezes, bars and suspensions that begin and end in any round."""
-    changes: int
+    changes: int = 0
     """The number of attempts to change the validator set."""
 
     @classmethod
@@ -67,6 +69,20 @@ def disturbed(market: Market, context: Context) -> Iterator[Submission]:
     longer_us = market.stop + (market.stop - market.start) * stream.below(3) // 2
     cycles = market.cycles * stream.pick((1, 2, 4))
     plan = replace(market, cycles=cycles, stop=min(longer_us, context.duration_us)).plan(context)
+    return _in_blocks(plan, disorder, stream)
+
+
+def drawn_out(market: Market, context: Context) -> Iterator[Submission]:
+    """The market's transactions for a run with probes. Its life cycles stay whole, but their deals
+    may stay open for longer."""
+    stream = context.stream("disorder")
+    blocks, paged = stream.pick((1, 2, 4)), stream.pick((0, PPM))
+    disorder = Disorder(blocks=blocks, paged=paged, overdue=stream.pick((0, 500_000, 800_000)))
+    return _in_blocks(market.plan(context), disorder, stream)
+
+
+def _in_blocks(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[Submission]:
+    context = plan.context
     for number, drafts in enumerate(_rounds(plan, disorder, stream)):
         start_us, length_us = plan.time_us(number), plan.time_us(number + 1) - plan.time_us(number)
         blocks = sorted(stream.below(disorder.blocks) for _ in drafts)
@@ -90,6 +106,9 @@ def _rounds(plan: Plan, disorder: Disorder, stream: Stream) -> list[list[Draft]]
             at = min(count - 1, number + lags.get(type(draft.body), 0))
             if stream.chance(disorder.delayed):
                 at = max(0, min(count - 1, at + stream.pick((-1, 1, 1, 2, 4, 8))))
+            if disorder.overdue and "meets obligations" in draft.body.TRAITS:
+                late = stream.between(1, MAX_LAG) * stream.chance(disorder.overdue)
+                at = min(count - 1, at + late)
             if stream.chance(disorder.repeated):
                 rounds[stream.below(count)].append(draft)
             if isinstance(getattr(draft.body, "limit", ""), int) and stream.chance(disorder.paged):

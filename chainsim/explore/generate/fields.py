@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
 from datetime import date, timedelta
+from functools import lru_cache
 from typing import Any, Final, TypeVar
 
 import msgspec
@@ -24,6 +25,17 @@ MAX_INTEGER: Final = 2**62
 """The bound of an integer field that states none."""
 
 
+@lru_cache(maxsize=1 << 12, typed=True)
+def leaves(name: str, value: object) -> tuple[tuple[str, Any], ...]:
+    """The (field name, value) of each plain value that is set, at any depth of a field."""
+    if isinstance(value, msgspec.Struct):
+        fields = value.__struct_fields__
+        return tuple(leaf for it in fields for leaf in leaves(it, getattr(value, it)))
+    if isinstance(value, tuple):
+        return tuple(leaf for item in value for leaf in leaves(name, item))
+    return ((name, value),) if value else ()
+
+
 class Fields:
     """Draws values for fields, mostly from those that similar fields have in a run."""
 
@@ -33,17 +45,7 @@ class Fields:
         self._times_us: Final = tuple(times_us)
         self._seen: Final[defaultdict[tuple[str, type], list[Any]]] = defaultdict(list)
         """Values by field name and type; the name "" has those of all fields."""
-        for sample in samples:
-            self._collect("", sample)
-
-    def _collect(self, name: str, value: Any) -> None:
-        if isinstance(value, msgspec.Struct):
-            for field in value.__struct_fields__:
-                self._collect(field, getattr(value, field))
-        elif isinstance(value, tuple):
-            for item in value:
-                self._collect(name, item)
-        elif value:
+        for name, value in (leaf for sample in samples for leaf in leaves("", sample)):
             self._seen[name, type(value)].append(value)
             self._seen["", type(value)].append(value)
 

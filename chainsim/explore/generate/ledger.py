@@ -50,13 +50,18 @@ def has_market(scenario: Scenario) -> bool:
     return any(isinstance(each, Market) for each in scenario.workload)
 
 
+def seeded(base: Scenario, seed: int) -> Scenario:
+    """The base with a seed and without faults; a market also gets drawn policies."""
+    scenario = replace(base, seed=seed, faults=(), expect=Expect(refusals="ignore"))
+    return with_drawn_policies(scenario) if has_market(scenario) else scenario
+
+
 def ledger(base: Scenario, seed: int) -> Scenario:
     """The base with a seed and without faults; a market also gets a drawn genesis. Applied to its
     own result with the same seed, it changes nothing."""
-    scenario = replace(base, seed=seed, faults=(), expect=Expect(refusals="ignore"))
+    scenario, stream = seeded(base, seed), Stream(seed, "explore/genesis")
     if not has_market(scenario):
         return scenario
-    scenario, stream = with_drawn_policies(scenario), Stream(seed, "explore/genesis")
     scenario = resized(scenario, max(len(scenario.validators), stream.pick((4, 5, 6, 7))))
     if stream.chance(PPM // 2):
         return scenario
@@ -114,10 +119,11 @@ def planned(scenario: Scenario, genesis: Genesis, keys: Keys) -> list[Submission
     return list(heapq.merge(*plans, key=attrgetter("at_us")))
 
 
-def as_script(scenario: Scenario) -> Scenario:
-    """The scenario with all its transactions in one script. In an ordinary run, each block's
-    steps wait for the results of the earlier ones."""
+def as_script(scenario: Scenario, plan: list[Submission] | None = None) -> Scenario:
+    """The scenario with one script of ``plan``, by default of all its transactions. In an ordinary
+    run, each block's steps wait for the results of the earlier ones."""
     keys = Keys(scenario.seed, scenario.consensus.signatures)
-    plan = planned(scenario, make_genesis(scenario, keys), keys)
+    if plan is None:
+        plan = planned(scenario, make_genesis(scenario, keys), keys)
     steps = tuple(step_of(replace(each, ordering="round"), keys) for each in plan)
     return replace(scenario, workload=(Script(steps=steps),), explore=None)

@@ -7,17 +7,20 @@ the time of its block, and so survives the removal of other blocks while a failu
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import groupby
 from operator import attrgetter
-from typing import Final
+from typing import Final, TypeAlias
 
 from msgspec.structs import replace
 
 from chainsim.checks import RANKS, CheckContext, CheckSuite, LedgerStatus, RunEnd
 from chainsim.checks.safety.exactly_once import ExactlyOnce
 from chainsim.checks.safety.replayed import Replayed
-from chainsim.explore.generate.ledger import planned
+from chainsim.explore.generate.disorder import drawn_out
+from chainsim.explore.generate.ledger import as_script, planned, seeded
+from chainsim.explore.generate.probing import Prober
+from chainsim.explore.generate.small_market import small_market
 from chainsim.explore.sweep.coverage import Transactions
 from chainsim.explore.sweep.outcome import DETAIL, Found, Outcome, broken, unexpected
 from chainsim.explore.sweep.watchdog import watchdog
@@ -35,9 +38,12 @@ from nodes.ledger.succession import opening_balances
 from nodes.ledger.transactions import decode
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.loader import resolved_toml
+from scenarios.plan.submissions import context_of
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, declared
 from scenarios.workload.base import Submission
+from scenarios.workload.market import Market
 
 STATE: Final = "ledger-state"
 """The check name reported when the ledger's entries, indexes or snapshot are inconsistent."""
@@ -49,10 +55,25 @@ IRREGULAR: Final = "a request that no honest client sends"
 DISTURBANCES: Final = (SNAPSHOTS, IRREGULAR)
 """The draws of a run that its script doesn't show."""
 
+Blocks: TypeAlias = Iterator[list[Submission]]
+
+
+def run_probed(base: Scenario, seed: int) -> Outcome:
+    """Execute a small market that is drawn from the market of ``base``, with probes between its
+    steps. A failure carries its scenario, with a script of all that was sent."""
+    scenario, sent = small_market(seeded(base, seed)), list[Submission]()
+    outcome = _judged(scenario, "", lambda run: run.probed(sent))
+    toml = resolved_toml(as_script(scenario, sent)) if outcome.found else ""
+    return replace(outcome, scenario=toml)
+
 
 def run_on_ledger(scenario: Scenario, *, without: str = "") -> Outcome:
     """Execute a scenario's blocks without a network, and ``without`` one of ``DISTURBANCES``. An
     exception becomes the first violation."""
+    return _judged(scenario, without, _Run.planned)
+
+
+def _judged(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) -> Outcome:
     outcome = Outcome(
         seed=scenario.seed, found=(), unjudged=("liveness",), ledger_runs=1, ledger_only=True
     )
@@ -60,7 +81,7 @@ def run_on_ledger(scenario: Scenario, *, without: str = "") -> Outcome:
     try:
         with watchdog(lambda: run and run.ledger.height):
             run = _Run(scenario, without)
-            found = run.execute()
+            found = run.execute(blocks(run))
     except Exception as error:
         before = () if run is None else unexpected(scenario, run.suite.so_far())
         return replace(outcome, found=(broken(error), *before))
@@ -92,7 +113,7 @@ class _Run:
         verifier, protocol = keys.scheme.verifier(), declared(scenario)
         stream = Stream(scenario.seed, "explore/ledger")
         self._scenario: Final = scenario
-        self._plan: Final = planned(scenario, genesis, keys)
+        self._keys: Final = keys
         restores = stream.pick((0, 0, 0, PPM // 20, PPM // 4))
         abuse = stream.pick((0, PPM // 20, PPM // 5))
         self._restores: Final = 0 if without == SNAPSHOTS else restores
@@ -116,10 +137,25 @@ class _Run:
         Register(self.suite, scenario.calendar.day, None)  # feeds the check ``obligations``
         self.coverage: Final = Transactions()
 
-    def execute(self) -> tuple[Found, ...]:
+    def planned(self) -> Blocks:
+        """The blocks of the scenario's workloads."""
+        plan = planned(self._scenario, self.ledger.genesis, self._keys)
+        return (list(block) for _, block in groupby(plan, attrgetter("at_us")))
+
+    def probed(self, sent: list[Submission]) -> Blocks:
+        """The blocks of the scenario's only market, with probes. They are added to ``sent``."""
+        [market] = (it for it in self._scenario.workload if isinstance(it, Market))
+        context = context_of(self._scenario, self.ledger.genesis, self._keys)
+        prober = Prober(list(drawn_out(market, context)), context)
+        for block in prober.blocks(lambda: self.ledger):
+            sent += block
+            yield block
+
+    def execute(self, blocks: Blocks) -> tuple[Found, ...]:
         """Execute all blocks, and return the violations."""
         problems: list[str] = []
-        for at_us, submissions in groupby(self._plan, attrgetter("at_us")):
+        for submissions in blocks:
+            at_us = submissions[0].at_us
             stream = Stream(self._scenario.seed, f"explore/block/{at_us}")
             requests = tuple(self._clients.requests(submissions, self.ledger, stream))
             self._execute(Batch(at_us, requests))

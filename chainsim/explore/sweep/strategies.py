@@ -24,7 +24,7 @@ from chainsim.explore.generate.schedules import schedule, schedule_kinds
 from chainsim.explore.generate.twin_rounds import twins
 from chainsim.explore.sweep.feedback import Feedback
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.ledger_run import run_on_ledger
+from chainsim.explore.sweep.ledger_run import run_on_ledger, run_probed
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.stage_search import is_due, search_stages
@@ -34,9 +34,9 @@ from scenarios.schema import Scenario
 
 DEFAULT: Final = "swarm"
 WORST: Final = "worst"
-LEDGER_RUNS: Final = 8
-"""The runs on a ledger alone that each ``swarm`` seed of a market adds. They take about two thirds
-of its time."""
+LEDGER_SEEDS: Final = 5
+"""The seeds of the strategy ``ledger`` that each ``swarm`` seed of a market adds. They take about
+four fifths of its time."""
 MAX_SEED: Final = 2**63 - 1
 
 Generator = Callable[[Scenario, FaultModel, int], Scenario]
@@ -87,7 +87,7 @@ def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
 def _shares(job: Job, seed: int) -> Iterable[tuple[str, Iterable[int]]]:
     """The seeds of other strategies that belong to one seed of ``swarm``."""
     if has_market(job.base):
-        yield LEDGER, ((seed * LEDGER_RUNS + place) % MAX_SEED for place in range(LEDGER_RUNS))
+        yield LEDGER, ((seed * LEDGER_SEEDS + place) % MAX_SEED for place in range(LEDGER_SEEDS))
     elif is_due(job.base, job.model, seed):
         yield "stages", (seed,)
 
@@ -112,6 +112,14 @@ def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
         ledger_only=extra.ledger_only,
         undecided=extra.undecided,
     )
+
+
+def _run_ledger(job: Job, seed: int, scenario: Scenario) -> Outcome:
+    """Run the drawn transactions on a ledger alone and then, for a market, a run with probes."""
+    outcome = run_on_ledger(scenario)
+    if outcome.found or not has_market(job.base):
+        return outcome
+    return _joined(outcome, run_probed(job.base, seed))
 
 
 def _run_with_states(job: Job, seed: int, scenario: Scenario) -> Outcome:
@@ -146,7 +154,7 @@ STRATEGIES: Final[dict[str, Strategy]] = {
     ),
     LEDGER: Strategy(
         lambda base, _model, seed: ledger(base, seed),
-        lambda _job, _seed, scenario: run_on_ledger(scenario),
+        _run_ledger,
         has_network=False,
     ),
     WORST: Strategy(lambda base, _model, _seed: base, _run_attack, is_long=True, feedback=Search),

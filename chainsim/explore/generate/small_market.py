@@ -1,0 +1,124 @@
+"""Cuts a market down to a few traders and series, so that its deals compete and overlap."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from decimal import Decimal
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger.calendar import add_months
+from nodes.ledger.versions import RULES_V3
+from scenarios.genesis import first_business_day, merged, rules_version
+from scenarios.genesis_spec import (
+    PARTY_ROLES,
+    GenesisSpec,
+    RulesSpec,
+    SeriesSpec,
+    TaxSpec,
+    TermsSpec,
+)
+from scenarios.rng import Stream
+from scenarios.schema import Scenario
+from scenarios.units import Amount, parse_amount, show_amount
+from scenarios.validation.genesis import cheap_keys, checked_genesis
+from scenarios.workload.market import Market
+from scenarios.workload.market.features import FEATURES
+from scenarios.workload.market.participants import TRADING_ROLES
+
+MAX_UNITS: Final = 9
+"""The largest opening holding of a series, in units of its denomination."""
+_FEATURES: Final = [
+    name for name, it in FEATURES.items() for _ in range(min(it.rounds, 12) ** 2 // 12)
+]
+"""The kinds of life cycle. Long ones, which leave deals open, are listed more often."""
+
+
+def small_market(scenario: Scenario) -> Scenario:
+    """The scenario with its first market as the only workload, with life cycles of a few kinds.
+    Its genesis is cut down too, unless the result is invalid."""
+    stream = Stream(scenario.seed, "explore/small-market")
+    market = next(each for each in scenario.workload if isinstance(each, Market))
+    market = replace(
+        market,
+        features=market.features or (*stream.sample(_FEATURES, stream.pick((2, 4))), "servicing"),
+        cycles=stream.pick((10, 16)),
+        near_misses=stream.pick((0, 0, market.near_misses)),
+        stop=min(scenario.duration, market.stop + (market.stop - market.start) // 3),
+    )
+    scenario = replace(scenario, workload=(market,))
+    small = replace(scenario, genesis=_small_genesis(scenario, stream))
+    return small if checked_genesis(small, cheap_keys(small))[0] else scenario
+
+
+def _small_genesis(scenario: Scenario, stream: Stream) -> GenesisSpec:
+    """Keep the accounts of one or two traders of each role, and give them one or two series.
+    The asset that backs a sukuk is worth only a few more units than they hold."""
+    spec, pick = merged(scenario), stream.pick
+    owners, dropped = {account.owner for account in spec.accounts}, set[str | None]()
+    for role in TRADING_ROLES:
+        ids = [
+            it.id for it in spec.parties if it.id in owners and PARTY_ROLES[it.role or ""] == role
+        ]
+        dropped.update(stream.sample(ids, max(0, len(ids) - pick((1, 1, 2)))))
+    accounts = [it for it in spec.accounts if it.owner not in dropped]
+    if not accounts:
+        return spec
+    currencies, series, values = spec.currencies or (), [], {}
+    held = {a.id: [it for it in a.balance or () if it.split()[-1] in currencies] for a in accounts}
+    for old in stream.sample(spec.series, pick((1, 2, 2))):
+        units = {id_: stream.between(1, MAX_UNITS) for id_ in held if stream.below(4)}
+        for id_, count in units.items() if not old.metal else ():
+            held[id_].append(_units(old, count))
+        limit = sum(units.values()) + stream.between(2, 12)
+        new = replace(old, rules=pick((old.rules, _rules(old, limit, stream))))
+        if not old.metal:
+            new = _paying_soon(new, first_business_day(scenario, spec), stream)
+            if rules_version(scenario) >= RULES_V3:
+                new = replace(new, terms=_terms(new, pick(accounts).id, stream))
+        series.append(new)
+        if old.underlying:
+            face = parse_amount(old.denomination)
+            values[old.underlying] = show_amount(Amount(face.minor * limit, face.asset))
+    assets = tuple(replace(it, value=values.get(it.id, it.value)) for it in spec.assets)
+    funded = tuple(replace(it, balance=tuple(held[it.id])) for it in accounts)
+    return replace(
+        spec, accounts=funded, series=tuple(series), assets=assets, crowds=(), balances=()
+    )
+
+
+def _rules(series: SeriesSpec, limit: int, stream: Stream) -> RulesSpec:
+    """Rules that a few deals reach; at most ``limit`` units may be outstanding."""
+    rules = RulesSpec(
+        max_balance=stream.pick((None, _units(series, 2 * MAX_UNITS + 1))),
+        supply_limit=stream.pick((None, _units(series, limit))),
+        topics=stream.pick(((), (), ("accredited",))),
+        approval=not stream.below(3),
+    )
+    window = replace(rules, window_days=stream.pick((1, 2)), window_limit=_units(series, 6))
+    return stream.pick((rules, window))
+
+
+def _paying_soon(series: SeriesSpec, start: date, stream: Stream) -> SeriesSpec:
+    """The series with a coupon or its redemption in the first week after ``start``."""
+    payday = start + timedelta(stream.between(3, 7))
+    if not series.coupon:
+        return replace(series, issue_date=payday - timedelta(weeks=12), maturity_date=payday)
+    maturity = add_months(payday, stream.pick((0, 12, 12)))
+    return replace(series, issue_date=add_months(payday, -12), maturity_date=maturity)
+
+
+def _terms(series: SeriesSpec, account: str, stream: Stream) -> TermsSpec | None:
+    """Perhaps a tax that goes to ``account``, an earlier record date or a floating coupon."""
+    rates = {"AE": Decimal("7.5")}
+    tax = TaxSpec(account=account, rate=Decimal(15), countries=rates, issue_price=Decimal("96.5"))
+    terms = replace(series.terms or TermsSpec(), tax=stream.pick((None, tax)))
+    if series.coupon:
+        floating = stream.pick((terms.coupon_type, "floating"))
+        terms = replace(terms, record_days=stream.pick((None, 2)), coupon_type=floating)
+    return None if terms == TermsSpec() else terms
+
+
+def _units(series: SeriesSpec, count: int) -> str:
+    return f"{parse_amount(series.denomination or f'1 {series.id}').minor * count} {series.id}"

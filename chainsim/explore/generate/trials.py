@@ -1,0 +1,112 @@
+"""Trial executions: what a transaction would do at some point of a ledger's next block.
+
+Trials only guide the search, and no verdict depends on them. They ignore the request's envelope,
+and what the ledger does by itself at the start and the end of a block.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterable
+from functools import lru_cache
+from typing import Any, Final
+
+import msgspec
+from msgspec.structs import astuple, replace
+
+from consensus.protocol import DEFAULT, declaration_of
+from nodes.ledger import access, kinds, request_execution
+from nodes.ledger.codes import E_SCHEMA, OK, Refused
+from nodes.ledger.context import BlockScope, TxContext
+from nodes.ledger.execution import Ledger
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.kinds import Entries, Key, entry_of
+from nodes.ledger.succession import first_state
+from nodes.ledger.transactions import decode_under
+from scenarios.workload.base import Submission
+
+RAISED: Final = "raised"
+"""The code of a trial in which the ledger raised an exception."""
+
+
+class Trial(TxContext):
+    """The uncommitted execution of one transaction, with its code and the entries that it read."""
+
+    __slots__ = ("code", "read", "step", "written")
+
+    def __init__(self, block: BlockScope, step: Submission) -> None:
+        transaction = decode_under(block.rules_version, step.operation)
+        signers = (*step.cosigners, *(transaction.approvers if transaction else ()))
+        cosigners = tuple(filter(None, (block.get((kinds.PARTY, it)) for it in signers)))
+        super().__init__(block, block.get((kinds.PARTY, step.party)), cosigners)
+        self.step: Final = replace(step, at_us=block.time_us)
+        self.read: Final[dict[Key, object]] = {}
+        self.code = E_SCHEMA
+        try:
+            if transaction:
+                access.check(self, step.type, transaction.body)
+                request_execution.HANDLERS[step.type](self, transaction.body)
+                self.code = OK
+        except Refused as refusal:
+            self.code = refusal.code
+        except Exception:
+            self.code = RAISED  # the run reports it when it executes the transaction
+        self.written: Final[dict[Key, object]] = self._changes if self.code == OK else {}
+
+    def get(self, key: Any) -> Any:
+        value = super().get(key)
+        self.read.setdefault(key, value)
+        return value
+
+    def then(self, step: Submission) -> Trial:
+        """The trial of another transaction that directly follows this one."""
+        old = self.block
+        block = BlockScope(old.genesis, old.state, old.height, old.time_us, None, old.protocol)
+        block.changes.update(old.changes)
+        block.changes.update(self._changes)
+        return Trial(block, step)
+
+    def signature(self) -> Hashable:
+        """What the transaction did, without names and numbers: its type and code, and the shapes
+        of the entries that it wrote or, if it wrote none, read."""
+        entries = (self.written or self.read).items()
+        return self.step.type, self.code, frozenset((key[0], _shape(it)) for key, it in entries)
+
+
+class Preview:
+    """A copy of a ledger's state, with the transactions that are chosen for its next block."""
+
+    block: BlockScope
+
+    def __init__(self, genesis: Genesis) -> None:
+        self.genesis: Final = genesis
+        self._state: Final = first_state(genesis).copy()
+        self.names: Final[defaultdict[str, dict[str, None]]] = defaultdict(dict)
+        """For each kind of entry, the first names in the keys that it had before the block."""
+        self._index(self._state.values)
+
+    def begin_block(self, ledger: Ledger, time_us: int) -> None:
+        """Catch up with ``ledger``, and begin its next block."""
+        state, tree = self._state, ledger.trees[0]
+        changes = Entries(entry_of(*change) for change in state.tree.changes_to(tree))
+        state.adopt(changes, tree)
+        self._index(changes)
+        protocol = declaration_of(DEFAULT)
+        self.block = BlockScope(self.genesis, state, ledger.height + 1, time_us, None, protocol)
+
+    def _index(self, keys: Iterable[Key]) -> None:
+        for key in keys:
+            if len(key) > 1:
+                self.names[key[0]][key[1]] = None
+
+    def get(self, key: Any) -> Any:
+        """The value of an entry of any kind, or None."""
+        return self.block.get(key)
+
+
+@lru_cache(maxsize=1 << 12)
+def _shape(value: object) -> Hashable:
+    """Which parts of a value are set, with its status and the length of its lists up to two."""
+    if isinstance(value, msgspec.Struct):
+        return getattr(value, "status", ""), *map(_shape, astuple(value))
+    return min(len(value), 2) if isinstance(value, tuple) else bool(value)

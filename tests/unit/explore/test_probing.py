@@ -1,0 +1,87 @@
+"""Runs with probes: what they draw, what they find, and how a failure is repeated."""
+
+from __future__ import annotations
+
+import pytest
+from msgspec.structs import replace
+
+from chainsim.explore.generate.candidates import Candidates
+from chainsim.explore.generate.ledger import ledger, seeded
+from chainsim.explore.generate.small_market import small_market
+from chainsim.explore.generate.trials import Preview, Trial
+from chainsim.explore.sweep import ledger_run
+from chainsim.explore.sweep.ledger_run import run_on_ledger, run_probed
+from chainsim.explore.sweep.outcome import Found
+from chainsim.simulation.swaps import swapped
+from nodes.ledger import kinds
+from nodes.ledger import transactions as tx
+from nodes.ledger.execution import Ledger
+from nodes.ledger.settlement import restraint
+from scenarios.genesis import make_genesis
+from scenarios.keys import Keys
+from scenarios.loader import load, load_text
+from scenarios.rng import Stream
+from scenarios.workload.base import Submission
+
+BASE = load("explore-money")
+GENESIS = make_genesis(BASE, Keys(1, "fast"))
+HOLDING = (kinds.BALANCE, "exchange-a/main", "BOND")
+
+
+def opening_preview():
+    preview = Preview(GENESIS)
+    preview.begin_block(Ledger(GENESIS), 5)
+    return preview
+
+
+def drafts(preview, type_, count):
+    candidates = Candidates(preview, Stream(1, type_), [5, 9])
+    candidates.aim_at([HOLDING])
+    return list(filter(None, (candidates.draw(type_, HOLDING, None) for _ in range(count))))
+
+
+def test_every_transaction_type_is_drawn_well_formed_without_a_model():
+    preview = opening_preview()
+    for type_, cls in tx.BODIES.items():
+        bodies = [tx.decode(tx.Transaction(it.body).encode()) for it in drafts(preview, type_, 20)]
+        assert any(it and type(it.body) is cls for it in bodies), type_
+
+
+@pytest.mark.parametrize("type_", ["TRANSFER", "FREEZE", "FORCED_TRANSFER"])
+def test_many_candidates_are_accepted_and_change_their_target(type_):
+    preview = opening_preview()
+    steps = (
+        Submission.of(5, it.sender, it.body, *it.cosigners) for it in drafts(preview, type_, 50)
+    )
+    assert sum(HOLDING in Trial(preview.block, step).written for step in steps) >= 10
+    assert preview.block.changes == {}
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_small_market_has_fewer_accounts_and_at_most_two_series(seed):
+    small = make_genesis(small_market(seeded(BASE, seed)), Keys(seed, "fast"))
+    assert small.problems() == []
+    assert len(small.accounts) < len(GENESIS.accounts)
+    assert 1 <= len(small.series) <= 2
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_saved_script_repeats_the_blocks_of_a_run_with_probes(seed):
+    first = run_probed(BASE, seed)
+    assert (first.found, first.scenario) == ((), "")
+    with swapped((ledger_run, "unexpected", lambda *_: (Found("any", "money", ""),))):
+        saved = load_text(run_probed(BASE, seed).scenario)
+    assert run_on_ledger(ledger(saved, seed)).digest == first.digest
+
+
+def test_probe_finds_an_order_that_misses_the_currency_which_a_trade_delivers():
+    def release(ctx, account, asset, wanted):
+        real(ctx, account, "" if asset == "USD" else asset, wanted)
+
+    real = restraint.release_for_order
+    base = replace(BASE, workload=(replace(BASE.workload[0], features=("exchanges",)),))
+    with swapped((restraint, "release_for_order", release)):
+        failure = next(it for seed in range(20) if (it := run_probed(base, seed)).found)
+        assert failure.found[0].check == "no-wrongful-refusal"
+        assert run_on_ledger(load_text(failure.scenario)).found == failure.found
+    assert run_on_ledger(load_text(failure.scenario)).found == ()
