@@ -13,6 +13,7 @@ from typing import Any, Final, TypeAlias
 
 from msgspec.structs import astuple
 
+from chainsim.checks.money import terms
 from chainsim.checks.money.books import FOREIGN, Books
 from chainsim.checks.money.programme_cap import miscounted
 from nodes.ledger.records import Stopped
@@ -45,7 +46,11 @@ _FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "claim": lambda it: list(it.claims),
     "configuration": lambda it: {seat.id: seat.public_key.hex() for seat in it.members},
     "day": attrgetter("date"),
-    "dvp": lambda it: it.status if it.status in ("PROPOSED", "ACCEPTED", "MATCHED") else "ended",
+    "dvp": lambda it: (
+        (it.status, it.clock_us, it.delivery.amount, it.payment.amount)
+        if it.status in ("PROPOSED", "ACCEPTED", "MATCHED")
+        else "ended"
+    ),
     "freeze": lambda it: [((order.by, order.order), order.amount) for order in it.orders],
     "frozen": lambda it: sorted((order.by, order.order) for order in it.orders),
     "fx": attrgetter("rate_e4"),
@@ -54,11 +59,12 @@ _FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "minter": lambda it: dict(it.limits),
     "offer": attrgetter("status", "demand", "served"),
     "placement": astuple,
-    "payment": lambda it: it.status == "QUEUED" or "ended",
+    "payment": lambda it: (it.status, it.clock_us) if it.status == "QUEUED" else "ended",
     "queue": attrgetter("entered", "waiting"),
     "price": attrgetter("price_e4"),
     "reference": attrgetter("code", "height", "index"),
     "stopped": lambda it: None if it == Stopped() else it,
+    "upcoming": attrgetter("record_date"),
     "window": attrgetter("start", "sent"),
 }
 """For each kind of entry that is compared, the facts that its value holds."""
@@ -71,7 +77,7 @@ def differences(books: Books, entries: Mapping[Key, Any]) -> Iterator[str]:
         stored[key] = stored[key], entries[key].currency or books.genesis.currency
     # Expected facts are not collected: there are several for each account.
     wrong: dict[Key, object] = dict.fromkeys(stored)
-    for key, fact in chain(_of_parties(books), _of_securities(books), _of_market(books)):
+    for key, fact in chain(_of_parties(books), _of_securities(books, entries), _of_market(books)):
         if fact:
             if stored.get(key) == fact:
                 wrong.pop(key, None)
@@ -104,10 +110,12 @@ def _of_parties(books: Books) -> Iterator[tuple[Key, object]]:
         yield ("frozen", "account" if id_ else "party", id_ or owner), sorted(orders)
 
 
-def _of_securities(books: Books) -> Iterator[tuple[Key, object]]:
+def _of_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[tuple[Key, object]]:
     for id_, it in books.securities.items():
         yield ("series", id_), it.terms
         yield ("isin", it.terms.isin), it.terms.isin and id_
+        if coupon := entries.get(("upcoming", id_)):  # payments show whether its number is right
+            yield ("upcoming", id_), terms.record_day(it.terms, coupon.number, books.holidays)
         yield ("redeemed", id_), it.redeemed
         yield ("attestation", id_), it.vault and (it.vault, it.attested, it.metal)
     for id_, value in books.asset_values.items():
@@ -138,13 +146,16 @@ def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
     yield from ((("dvp", id_), "ended") for id_ in books.trade_ids.difference(books.trades))
     for id_, trade in books.trades.items():
         unreserved = "MATCHED" if id_ in books.matched else "PROPOSED"
-        yield ("dvp", id_), "ACCEPTED" if trade.accepted else unreserved
+        status = "ACCEPTED" if trade.accepted else unreserved
+        yield ("dvp", id_), (status, trade.deadline_us, *(it.amount.amount for it in trade.legs))
         yield ("market-claims", id_), trade.claims
     yield from ((("minter", id_), limits) for id_, limits in books.minters.items())
     for id_, offer in books.offers.items():
         yield ("offer", id_), (offer.status, offer.demand, offer.served)
         yield from ((("placement", id_, at), astuple(it)) for at, it in offer.orders.items())
-    yield from ((("payment", id_), id_ in books.payments or "ended") for id_ in books.payment_ids)
+    for id_ in books.payment_ids:
+        payment = books.payments.get(id_)
+        yield ("payment", id_), ("QUEUED", payment.deadline_us) if payment else "ended"
     yield from ((("queue", id_), (it, books.waiting[id_])) for id_, it in books.entered.items())
     yield ("queue",), books.entered and (books.entered.total(), books.waiting.total())
     for id_, it in books.auctions.items():

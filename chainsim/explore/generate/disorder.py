@@ -74,11 +74,17 @@ def disturbed(market: Market, context: Context) -> Iterator[Submission]:
 
 def drawn_out(market: Market, context: Context) -> Iterator[Submission]:
     """The market's transactions for a run with probes. Its life cycles stay whole, but their deals
-    may stay open for longer."""
+    may stay open for longer, and may get a deadline within the run."""
     stream = context.stream("disorder")
     blocks, paged = stream.pick((1, 2, 4)), stream.pick((0, PPM))
     disorder = Disorder(blocks=blocks, paged=paged, overdue=stream.pick((0, 500_000, 800_000)))
-    return _in_blocks(market.plan(context), disorder, stream)
+    plan = market.plan(context)
+    for number, drafts in enumerate(plan.rounds):
+        for place, draft in enumerate(drafts):
+            if getattr(draft.body, "deadline_us", 0) == context.duration_us and stream.bits(1):
+                deadline_us = plan.time_us(number + stream.between(2, 2 * MAX_LAG))
+                drafts[place] = replace(draft, body=replace(draft.body, deadline_us=deadline_us))
+    return _in_blocks(plan, disorder, stream)
 
 
 def _in_blocks(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[Submission]:

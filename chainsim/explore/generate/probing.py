@@ -3,6 +3,7 @@
 A *probe* aims at an open deal or at the coming step. It tries transactions that name one of the
 entries involved, without committing them. Of the accepted ones it sends the one with the widest and
 rarest effect. It also sends refused ones, above all rare ones, for the audit to judge.
+Some amounts are first raised to the limit at which the ledger's answer changes.
 
 Probes obstruct the plan. To let its life cycles finish, a probe that blocks a step may be undone,
 and refused steps are sent again once the ledger would accept them.
@@ -27,6 +28,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK
 from nodes.ledger.execution import Ledger
 from nodes.ledger.kinds import Key
+from nodes.ledger.records import MAX_AMOUNT, Series
 from scenarios.rng import PPM
 from scenarios.workload.base import Context, Submission
 from scenarios.workload.envelope import Approving
@@ -141,6 +143,9 @@ class Prober:
             return
         worth, draft, trial = max(accepted, key=itemgetter(0))
         if stream.chance(worth):
+            if stream.bits(1):
+                trial, beyond = self._at_limit(draft, trial)
+                yield from (it.step for it in beyond)
             self._inserted.update(dict.fromkeys(trial.written, draft))
             yield self._send(trial)
 
@@ -174,6 +179,30 @@ class Prober:
             terms = Approving(by=draft.cosigners, deadline=until_us, nonce=stream.bits(60))
             draft = replace(draft, cosigners=(), approving=terms)
         return draft if draft and tx.decode(tx.Transaction(draft.body).encode()) else None
+
+    def _at_limit(self, draft: Draft, trial: Trial) -> tuple[Trial, list[Trial]]:
+        """Bisect for the largest amount with which an accepted transaction writes the same entries.
+        Return the trial to commit, and that of one unit more if the ledger refuses it."""
+        old = getattr(draft.body, "amount", None)
+        if not isinstance(old, int | tx.Money):
+            return trial, []
+        unit = next((it.denomination for it in trial.read.values() if isinstance(it, Series)), 1)
+
+        def tried(units: int) -> Trial:
+            new = units * unit if isinstance(old, int) else replace(old, amount=units * unit)
+            return self._try(replace(draft, body=replace(draft.body, amount=new)))
+
+        low = max(1, (old if isinstance(old, int) else old.amount) // unit)
+        high = min(low << 16, MAX_AMOUNT // unit)
+        if (beyond := tried(high)).written.keys() == trial.written.keys():
+            return trial, []
+        while high - low > 1:
+            middle = min(4 * low, (low + high) // 2)
+            if (found := tried(middle)).written.keys() == trial.written.keys():
+                low, trial = middle, found
+            else:
+                high, beyond = middle, found
+        return (beyond, []) if beyond.code == OK else (trial, [beyond])
 
     def _undone(self, refused: Trial) -> Iterator[Submission]:
         """Undo the probe that wrote one of the last entries that a refused step read. The inverse

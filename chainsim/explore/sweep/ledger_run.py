@@ -15,6 +15,7 @@ from typing import Final, TypeAlias
 from msgspec.structs import replace
 
 from chainsim.checks import RANKS, CheckContext, CheckSuite, LedgerStatus, RunEnd
+from chainsim.checks.money.stored import differences
 from chainsim.checks.safety.exactly_once import ExactlyOnce
 from chainsim.checks.safety.replayed import Replayed
 from chainsim.explore.generate.disorder import drawn_out
@@ -50,6 +51,8 @@ STATE: Final = "ledger-state"
 CHECKS: Final = (ExactlyOnce.name, *(check.name for check in RANKS if check.kind == "money"))
 MAX_SKIP: Final = 3
 """The largest gap that a client leaves in its request numbers, in request windows."""
+COMPARE_EVERY: Final = 4
+"""After this many blocks, a run with probes compares the ledger's entries with the audit's."""
 SNAPSHOTS: Final = "the installation of a snapshot between two blocks"
 IRREGULAR: Final = "a request that no honest client sends"
 DISTURBANCES: Final = (SNAPSHOTS, IRREGULAR)
@@ -143,13 +146,22 @@ class _Run:
         return (list(block) for _, block in groupby(plan, attrgetter("at_us")))
 
     def probed(self, sent: list[Submission]) -> Blocks:
-        """The blocks of the scenario's only market, with probes. They are added to ``sent``."""
+        """The blocks of the scenario's only market, with probes. They are added to ``sent``.
+
+        They end early at a wrong entry. The checks compare entries only at the end of a run, and a
+        later block may overwrite it.
+        """
         [market] = (it for it in self._scenario.workload if isinstance(it, Market))
         context = context_of(self._scenario, self.ledger.genesis, self._keys)
         prober = Prober(list(drawn_out(market, context)), context)
+        assert self.suite.audit is not None
+        books = self.suite.audit.books
         for block in prober.blocks(lambda: self.ledger):
             sent += block
             yield block
+            is_due = self.ledger.height % COMPARE_EVERY == 0
+            if is_due and any(differences(books, self.ledger.entries())):
+                return
 
     def execute(self, blocks: Blocks) -> tuple[Found, ...]:
         """Execute all blocks, and return the violations."""

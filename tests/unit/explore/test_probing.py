@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import date
+
 import pytest
 from msgspec.structs import replace
 
@@ -85,3 +87,26 @@ def test_probe_finds_an_order_that_misses_the_currency_which_a_trade_delivers():
         assert failure.found[0].check == "no-wrongful-refusal"
         assert run_on_ledger(load_text(failure.scenario)).found == failure.found
     assert run_on_ledger(load_text(failure.scenario)).found == ()
+
+
+@pytest.mark.parametrize(
+    ("kind", "wrong"),
+    [
+        (kinds.DVP, {"deadline_us": 1}),
+        (kinds.PAYMENT, {"deadline_us": 1}),
+        (kinds.UPCOMING, {"record_date": date(2025, 1, 1)}),
+    ],
+)
+def test_run_with_probes_ends_at_a_wrongly_stored_deadline_or_record_date(kind, wrong):
+    def entries(self):
+        return {
+            key: replace(it, **wrong) if key[0] == kind else it for key, it in real(self).items()
+        }
+
+    real, features = Ledger.entries, ("trades", "queues")
+    base = replace(BASE, workload=(replace(BASE.workload[0], features=features),))
+    with swapped((Ledger, "entries", entries)):
+        failure = next(it for seed in range(9) if (it := run_probed(base, seed)).found)
+    assert [it.check for it in failure.found] == ["registers"]
+    assert f" as {kind} " in failure.found[0].detail
+    assert failure.height < run_probed(base, failure.seed).height
