@@ -140,8 +140,7 @@ SPECIFICATION: Final = FollowsSpecification.name
 
 
 def checks_of(protocol: Declaration, *, has_assets: bool = True) -> tuple[str, ...]:
-    """The names of a protocol's default checks, in the order of the summary. Those of money need
-    a ledger with assets."""
+    """The names of a protocol's default checks, in summary order; money checks need assets."""
     first, *rest = (name for name, it in CHECKS.items() if has_assets or it.kind != "money")
     return (first, *(ELECTIONS if protocol.elects else ()), *rest)
 
@@ -202,7 +201,7 @@ class CheckSuite:
         return any(check.wants_more(now_us, nodes) for check in self.checks)
 
     def violations(self) -> tuple[Violation, ...]:
-        """Breaches found so far, by time, as trace records."""
+        """The violations found so far, in order of time, as trace records."""
         self._catch_up()
         found = [
             Violation(finding.at_us, finding.node, check.name, str(finding))

@@ -37,11 +37,11 @@ class Stall(msgspec.Struct, frozen=True, kw_only=True):
     """Explains missing progress in three sentences, from the state in which the check failed."""
 
     stuck: str
-    """Says who is stuck, and since when."""
+    """A sentence that says who is stuck, and since when."""
     activity: str
-    """Says what the validators were doing at ``seen_us``."""
+    """A sentence that says what the validators were doing at ``seen_us``."""
     explanation: str
-    """Gives the likely cause, and the settings that bear on it."""
+    """A sentence that gives the likely cause, and the settings that affect it."""
     since_us: int
     seen_us: int
     cause: str
@@ -55,7 +55,7 @@ class Stall(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Finding(msgspec.Struct, frozen=True):
-    """One breach of a property: when, where, at which height, and what it means."""
+    """One violation of a property: when, where, at which height, and what it means."""
 
     at_us: int
     node: NodeId
@@ -64,7 +64,7 @@ class Finding(msgspec.Struct, frozen=True):
     category: str = ""
     """A fixed name for the class of failure, such as "livelock"; empty if the check has one."""
     when: str = ""
-    """``at_us`` on the run's clock; empty for plain seconds."""
+    """The finding's time as a date and clock time; empty if the run shows plain seconds."""
     stall: Stall | None = None
     """The parts of ``what``, if the finding is about missing progress."""
     claims: tuple[Claimed, ...] = ()
@@ -87,7 +87,7 @@ class CheckResult(msgspec.Struct, frozen=True):
     ok: bool
     detail: str
     findings: tuple[Finding, ...] = ()
-    """The breaches in order of time, the first ``FINDINGS_KEPT`` of them."""
+    """The first ``FINDINGS_KEPT`` violations, in order of time."""
     judged: bool = True
     """False if there was nothing to check; ``ok`` is then vacuously true."""
     notes: tuple[str, ...] = ()
@@ -97,13 +97,13 @@ class CheckResult(msgspec.Struct, frozen=True):
     unseen: tuple[str, ...] = ()
     """The events that a coverage check required and that never occurred."""
     omitted: int = 0
-    """The number of breaches beyond ``findings``."""
+    """The number of violations that ``findings`` leaves out."""
     doubt: str = ""
-    """A fact that leads the closing line although the check passes; empty if there is none."""
+    """A warning that the run's closing line shows first although the check passes, if any."""
 
     def selection(self) -> list[Finding]:
-        """The first ``FINDINGS_SHOWN`` distinct findings, in order. Those that repeat an earlier
-        one with other numbers or digests only fill the list up to ``FILLED_TO``."""
+        """The first ``FINDINGS_SHOWN`` distinct findings, in order. Findings that differ only in
+        numbers or digests are added only until the list has ``FILLED_TO``."""
         first: dict[tuple[str, str], Finding] = {}
         for finding in self.findings:
             first.setdefault((finding.category, _FIGURES.sub("", finding.what)), finding)
@@ -124,7 +124,7 @@ class Check:
     doubts_ownership: ClassVar[bool] = False
     """Whether a violation makes it uncertain who owns what."""
     formal: ClassVar[bool] = False
-    """Whether a money check can fail while all balances are correct."""
+    """Whether this money check can fail even though all balances are correct."""
     needs_honest: ClassVar[bool] = True
     needs: ClassVar[str] = ""
     """The protocol internals that the check reads, such as "votes"; opaque protocols hide them."""
@@ -212,7 +212,7 @@ class Check:
             self.findings.append(Finding(at_us, node, height, words, str(category), when, stall))
 
     def fail_at(self, record: AtHeight, what: str, category: str = "") -> None:
-        """Records a breach at the time, node and height of ``record``."""
+        """Records a violation at the time, node and height of ``record``."""
         self.fail(record.at_us, record.node, record.sequence, what, category)
 
     def result(self) -> CheckResult:
@@ -229,7 +229,7 @@ class Check:
 
 
 class NotApplicable(Check):
-    """Stands in for a check that reads what an opaque protocol hides."""
+    """A placeholder for a check that needs data which the protocol doesn't expose."""
 
     subscribes = ()
 

@@ -55,13 +55,13 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     client_retry_us: int = 4_000_000
     """A client's longest retransmission interval, after backing off (rule 21)."""
     within_us: int | None = None
-    """``expect.within``: how long after the last heal all must be final."""
+    """The time after the last fault ends within which all requests must be final."""
     lossless: bool = True
     """Whether the trace records every loss and delay. It doesn't for real processes."""
     sometimes: tuple[str, ...] = ()
-    """``expect.sometimes``: what must have happened."""
+    """The events that must occur at least once, from ``expect.sometimes``."""
     watchers: frozenset[NodeId] = frozenset()
-    """Light observers, all of them honest."""
+    """The light observers; all of them are honest."""
     watching: Mapping[NodeId, Watching] = {}
     """The settings of ``watchers``, where they are known."""
     delay_us: int = 0
@@ -80,12 +80,12 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     execute_us: Mapping[NodeId, int] = {}
     """Each simulated validator's CPU time for one transaction, without any fault."""
     clock_error_us: int = 0
-    """The most by which clock faults may move a clock."""
+    """The largest error that clock faults may give a clock."""
     link_recovery_us: int = 0
     """The longest time that ordered links need after a fault to reconnect or retransmit."""
     client_settings: Clients = Clients()
     block_room: int | None = None
-    """The number of planned requests that are sure to fit a block's bytes; None if unknown."""
+    """The number of planned requests that surely fit into one block; None if unknown."""
     clock: Clock = Clock()
     """Formats the points in time that messages name."""
     plan: tuple[Submission, ...] = ()
@@ -101,7 +101,7 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     faults: tuple[Fault, ...] = ()
     """The scenario's faults, which findings quote."""
     own_settings: Mapping[tuple[NodeId, str], str] = {}
-    """By node and general setting: the path of the value with which the node overrides it."""
+    """The scenario path of each node's own hardware value, by node and general setting."""
 
     @lazy
     def conduct(self) -> Conduct:
@@ -139,7 +139,7 @@ class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
     request_timeout_us: int = 0
     """The wait after which a request makes the validator suspect the leader; 0 if unknown."""
     turn: tuple[Sequence, View] = (0, 0)
-    """Grows with every change of the leader."""
+    """A (height, view) pair that increases with every change of leader."""
     leader: NodeId = ""
     idle: bool = False
     """Whether the protocol says that nothing blocks the validator."""
@@ -166,7 +166,7 @@ class RunEnd(msgspec.Struct, frozen=True, kw_only=True):
     ledgers: Mapping[NodeId, LedgerStatus] = msgspec.field(default_factory=dict)
     """The ledgers of the honest validators that are up."""
     entries: Mapping[NodeId, Mapping[tuple[str, ...], Any]] = msgspec.field(default_factory=dict)
-    """The whole state of the furthest of ``ledgers``; empty for real processes."""
+    """The whole state of the most advanced ledger; empty for real processes."""
     clients: Mapping[NodeId, str] = msgspec.field(default_factory=dict)
     """A description of what each running client waits for."""
     concluded: bool = False

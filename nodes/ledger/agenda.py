@@ -1,4 +1,4 @@
-"""What the settlement cycle has to try, so that it skips what is known to be blocked.
+"""Tracks which queued payments and trades may settle now, so that blocked ones are skipped.
 
 A queued payment or matched trade that can't settle sleeps until an entry that blocks it changes.
 The agenda is a cache: it isn't hashed, and a new one has everything awake. Waking too much only
@@ -20,19 +20,19 @@ from nodes.ledger.payment_lines import PaymentLines
 from nodes.ledger.records import Balance, Day
 
 Blockers: TypeAlias = Mapping[Key, int]
-"""The entries or indexes to wait for, each with the ``level`` that it must reach; 0: any change."""
+"""What a blocked item waits for: state keys, each with the level to reach (0: any change)."""
 WAITING: Final = ("QUEUED", "MATCHED")
 
 
 def level(value: object) -> int:
-    """The free part of a balance, the ordinal of a business date, or else 0."""
+    """The number that an item can wait for: a free balance, a date's ordinal, or else 0."""
     if type(value) is Balance:
         return value.free
     return value.date.toordinal() if type(value) is Day else 0
 
 
 class Agenda:
-    """The queued payments and matched trades of one state, and which of them are awake."""
+    """The queued payments and matched trades of one state, and which of them to retry."""
 
     def __init__(self, waiting: Iterable[Key]) -> None:
         self.unseen: Final = set(waiting)
@@ -41,16 +41,16 @@ class Agenda:
         self._items: Final[dict[Key, Payment | Instruction]] = {}
         self._deadlines: Final[SortedList[tuple[int, Key]]] = SortedList()
         self._awake: Final[SortedList[tuple[int, Key]]] = SortedList()
-        """The trades to try, by number of arrival."""
+        """The trades to retry, keyed by their order of arrival."""
         self._blockers: Final[dict[Key, Blockers]] = {}
         self._sleepers: Final[dict[Key, list[tuple[int, Key]]]] = {}
-        """By blocker: (level, payment or trade) in ascending order."""
+        """The blocked payments and trades by what blocks them, sorted by the level they need."""
 
     def __len__(self) -> int:
         return len(self._items)
 
     def update(self, keys: Iterable[Key], get: Callable[[Any], object]) -> None:
-        """Take in the current values of ``keys``, and wake what waits for them."""
+        """Read the current values of ``keys``, and mark the items that wait for them for retry."""
         for key in keys:
             value = get(key)
             if key[0] == BALANCE:
@@ -72,7 +72,7 @@ class Agenda:
             yield payment
 
     def awake_trades(self) -> Iterator[Instruction]:
-        """One pass over the awake trades, oldest first. It includes those that wake ahead of it."""
+        """Yield the trades to retry, oldest first, including those unblocked during the pass."""
         number = 0
         while (place := self._awake.bisect_left((number + 1,))) < len(self._awake):
             number, key = self._awake[place]
@@ -119,7 +119,7 @@ class Agenda:
                 self._awake.add((_number(item), key))
 
     def _unlist(self, key: Key) -> None:
-        """Take an item off the lists of sleepers, or off that of the awake trades."""
+        """Remove an item from the lists of blocked items, or from the trades to retry."""
         if key not in self._blockers:
             self._awake.discard((_number(self._items[key]), key))
             return

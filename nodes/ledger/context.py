@@ -224,8 +224,8 @@ class TxContext:
         self.postings.append(Posting(account, asset, partition, delta))
 
     def note_holding(self, account: str, asset: str) -> None:
-        """Keep a copy of a holding, and of the orders on it, as of past record dates. Call this
-        before any change of either. Only the first change after a record date makes a copy."""
+        """Save a holding and its freezes as of past record dates, before either changes. Only the
+        first change after a record date makes a copy."""
         upcoming = self.get((kinds.UPCOMING, asset))
         if upcoming is None:
             return
@@ -271,7 +271,7 @@ class TxContext:
             self.put(key, (self.get(key) or 0) + change or None)
 
     def _take_discount(self, account: str, asset: str, amount: int) -> int:
-        """Remove and return the discount of ``amount`` of a holding, as ``share_of_lock`` does."""
+        """Remove and return the pro-rata part of a holding's taxable discount for ``amount``."""
         discount = self.get((kinds.DISCOUNT, account, asset)) or 0
         share = discount and discount * amount // self.balance(account, asset).total
         self.add_discount(account, asset, -share)

@@ -87,9 +87,9 @@ class Policies(msgspec.Struct, frozen=True, kw_only=True):
     """Configurable market rules that public sources leave open; part of the chain id."""
 
     programme_cap_cents: int = 200_000_000_000
-    """USD 2 billion outstanding, at the rates locked at issue."""
+    """The cap on outstanding securities in US cents, at issue-day rates: USD 2 billion."""
     request_window: int = 64
-    """w of PBFT rule 30: request numbers that may be open at once per party."""
+    """The number of requests that one party may have open at once (PBFT rule 30)."""
     fx_max_age_business_days: int = 1
     """Maximum age of the exchange rate used to mint securities; 0 requires today's."""
     attestation_max_age_business_days: int = 1
@@ -102,7 +102,7 @@ class Policies(msgspec.Struct, frozen=True, kw_only=True):
     """Smallest cash transfer between two VASPs or their clients, in minor units, that needs a
     travel-rule hash; None disables the rule."""
     pro_rata_step: int = 5_000_000_000
-    """Allotments at the cut-off price round to the nearest multiple: PKR 50 million."""
+    """The rounding step of pro-rata allotments at the cut-off price: PKR 50 million."""
     ncb_share_e4: int = 5_000
     """Ceiling of a non-competitive bid in percent of the target, 10^-4: 0.5 %."""
     ncb_floor: int = 2_500_000_000
@@ -174,9 +174,9 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Bank holidays in ascending order; Saturdays and Sundays need not be listed."""
     regulations_commenced: bool = False
     checkpoint_interval: int = 10
-    """K of PBFT rule 9: the last slot of an epoch is a multiple of it (rule 27)."""
+    """The checkpoint interval K; the last slot of an epoch is a multiple of it (rule 27)."""
     window: int = 20
-    """L: slots in flight above a stable checkpoint."""
+    """The log window L: the number of slots in progress above a stable checkpoint."""
     policies: Policies = Policies()
     rules_version: int = RULES_V1
     """The rules of the first block. Handlers read ``TxContext.rules`` instead."""

@@ -26,11 +26,11 @@ TRACKED: Final = frozenset({kinds.DVP, kinds.PAYMENT})
 """Kinds whose entries are indexed according to their status."""
 
 LIVE: Final = ("PROPOSED", "ACCEPTED", "MATCHED")
-"""Status of DvP instructions that may still settle."""
+"""The statuses of trades that may still settle."""
 
 SEPARATOR: Final = "\0"
 LAST: Final = "\U0010ffff"
-"""Sorts after every id."""
+"""A string that sorts after every id."""
 
 
 def is_deletion(value: object) -> bool:
@@ -83,7 +83,7 @@ def is_indexed(value: object) -> bool:
 
 
 class Written:
-    """Finds the writes of an overlay by index, and reads each key only once to do so.
+    """Finds an overlay's writes by secondary index, examining each key only once.
 
     It relies on an entry's indexes never changing. The exception is "matched", which a trade joins
     later, so only a committed state can list that.

@@ -178,7 +178,7 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
     stopped_us: int | msgspec.UnsetType = msgspec.UNSET
     """Total paused time when the auction opened; see ``TxContext.stopped_us``."""
     basis: PricingBasis | msgspec.UnsetType = msgspec.UNSET
-    """Unset if the series is neither ex coupon nor has fixings."""
+    """The pricing inputs at the opening; unset unless the series is ex coupon or has fixings."""
     first_coupon: int | msgspec.UnsetType = msgspec.UNSET
     """The buyers' first coupon, decided at the opening; unset before rules version 3."""
 
@@ -187,7 +187,7 @@ class BidEntry(msgspec.Struct, frozen=True, kw_only=True):
     """A bid as stored in an auction's book on the ledger."""
 
     number: int
-    """Order of arrival."""
+    """The bid's position in the order of arrival."""
     dealer: str
     reference: int
     """The dealer's own bid number."""
@@ -218,9 +218,9 @@ class Offer(msgspec.Struct, frozen=True, kw_only=True):
     """Interest per 100 at settlement, as known at the opening: numerator and denominator."""
     status: Literal["OPEN", "CLOSED", "CANCELLED", "SETTLED"] = "OPEN"
     demand: int = 0
-    """The sum of all orders; fixed at the close."""
+    """The total face value of all orders; fixed at the close."""
     served: int = 0
-    """The sum of the orders that settlement has reached."""
+    """The total face value of the orders that settlement has processed so far."""
     first_coupon: int | msgspec.UnsetType = msgspec.UNSET
     """The buyers' first coupon, decided at the opening; unset before rules version 3."""
     minimum: int | msgspec.UnsetType = msgspec.UNSET

@@ -27,7 +27,7 @@ LIMIT: Final = 256
 MAX_CHANGES: Final = 20_000
 """Maximum number of changed entries in all cached results; each keeps old tree nodes alive."""
 REPLIES_PER_CHANGE: Final = 8
-"""The number of replies in a changed window that take about as much memory as a changed entry."""
+"""The number of cached replies that take about as much memory as one changed entry."""
 
 Place = tuple[int, int, Digest, Digest]
 """The state before a block: height, the parent's time, state root and reply root."""
@@ -40,7 +40,7 @@ class Execution(msgspec.Struct, frozen=True):
     changes: Mapping[Key, object]
     tree: StateTree
     windows: tuple[tuple[str, Window], ...]
-    """Reply windows that changed; never written to again."""
+    """The parties' reply windows that the block changed; they are never modified again."""
     reply_tree: StateTree
 
     @property

@@ -1,4 +1,4 @@
-"""The queued payments by payer, kept between blocks to narrow a netting to what has changed.
+"""The queued payments by payer, cached between blocks so that netting retries only changes.
 
 After a settlement cycle, no set of the remaining payments can settle. So a later solution must
 include a woken payment: one that is new, is no longer forbidden, follows a removed one, or whose
@@ -30,21 +30,20 @@ class _Line:
         """(number of arrival, amount, payee, payment)."""
         self.free = 0
         self.left = 0
-        """What would be left of ``free`` if the payments in all lines settled."""
+        """The payer's free balance if all queued payments of all payers settled."""
         self.dropped = 0
         self.spare = 0
-        """During a search: how many last payments are ruled out, and what all drops add to
-        ``left``."""
+        """During a search: the number of payments ruled out, and their net effect on ``left``."""
 
     def kept(self) -> Iterator[tuple[int, int, _Line, Payment]]:
         return islice(self.entries, len(self.entries) - self.dropped)
 
     def can_pay(self, number: int) -> bool:
-        """Whether it has kept a payment that arrived as ``number`` or later."""
+        """Whether the payer's queue still has a payment with arrival ``number`` or later."""
         return self.dropped < len(self.entries) and self.entries[~self.dropped][0] >= number
 
     def drop(self, payees: set[_Line]) -> None:
-        """Drop its last payments while it is overdrawn, and add their payees to ``payees``."""
+        """Rule out the payer's last payments while it is overdrawn; collect their ``payees``."""
         entries, dropped, balance = self.entries, self.dropped, self.left + self.spare
         while balance < 0:
             dropped += 1
@@ -56,11 +55,11 @@ class _Line:
 
 
 class PaymentLines:
-    """Each payer's queued payments, and which of them are awake."""
+    """Each payer's queued payments, and which of them are to be retried."""
 
     def __init__(self) -> None:
         self.woken: Final[dict[Holding, int]] = {}
-        """By payer: the number of arrival from which its payments are awake."""
+        """For each payer, the arrival number from which its payments are to be retried."""
         self._lines: Final = defaultdict[Holding, _Line](_Line)
 
     def add(self, payment: Payment, free: int) -> None:
@@ -83,7 +82,7 @@ class PaymentLines:
         self.wake(payment)
 
     def fund(self, holding: Holding, free: int) -> None:
-        """Note the balance of a holding; a payer wakes if it has risen."""
+        """Record a holding's free balance; if it has risen, its payments are retried."""
         line = self._lines.get(holding)
         if line is not None:
             if line.entries and free > line.free:
@@ -91,12 +90,12 @@ class PaymentLines:
             line.free, line.left = free, line.left + free - line.free
 
     def wake(self, payment: Payment) -> None:
-        """Wake a payment, and the later ones of its payer."""
+        """Mark a payment, and the later ones of its payer, to be retried."""
         payer, number = (payment.lot.source, payment.lot.asset), payment.arrival.number
         self.woken[payer] = min(number, self.woken.get(payer, number))
 
     def candidates(self) -> list[Payment]:
-        """The first payments of some payers, oldest first, which include all that can settle."""
+        """The queued payments to try, oldest first; they include all that can settle."""
         found: set[_Line] = set()
         touched: set[_Line] = set()
         for payer, number in sorted(self.woken.items(), key=lambda it: -it[1]):
@@ -108,7 +107,7 @@ class PaymentLines:
 
 
 def _downstream(start: _Line, number: int, found: set[_Line], touched: set[_Line]) -> set[_Line]:
-    """The lines outside ``found`` that ``start`` leads to; none if it can't pay up to ``number``.
+    """The new queues that ``start`` pays into; none if it can't pay up to ``number``.
 
     On the way it drops payments from the ``touched`` lines, as ``netting.resolve`` does. That
     usually rules out a new payment long before the end of a gridlock's lines.

@@ -61,7 +61,7 @@ class Referenced(msgspec.Struct, frozen=True, kw_only=True):
     """The result of the first transaction with a reference."""
 
     content: bytes
-    """See ``references.content_of``."""
+    """The digest of the transaction's content, from ``references.content_of``."""
     chain: bytes
     """The chain that ``number``, ``height`` and ``index`` refer to; a successor has another id."""
     number: int
@@ -143,7 +143,7 @@ class FederalAsset(msgspec.Struct, frozen=True, kw_only=True):
     value: int
     """The asset's valuation in minor units."""
     currency: str | msgspec.UnsetType = msgspec.UNSET
-    """Unset for the home currency."""
+    """The currency of ``value``; unset for the home currency."""
 
 
 class Claim(msgspec.Struct, frozen=True, kw_only=True):
@@ -213,7 +213,7 @@ class FxFix(msgspec.Struct, frozen=True, kw_only=True):
     date: datetime.date
     rate_e4: int
     currency: str | msgspec.UnsetType = msgspec.UNSET
-    """Unset for the home currency."""
+    """The currency whose rate is fixed; unset for the home currency."""
 
 
 class PriceFix(msgspec.Struct, frozen=True, kw_only=True):

@@ -27,7 +27,7 @@ REPEAT: Final = "REPEAT"
 _REPETITION: Final = (
     "repeats request {number} in block {height} at index {index} of chain {chain}: {code} {detail}"
 )
-"""The detail of a repetition, with the fields of the first result."""
+"""The receipt detail of a repeated reference, with the fields of the first result."""
 
 
 def content_of(transaction: Transaction) -> bytes:

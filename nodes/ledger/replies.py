@@ -23,7 +23,7 @@ PASSED: Final = encode((E_NONCE, 0, 0, "below the window: what came of it is for
 """The reply for a number below the window."""
 
 Entry = tuple[int, bytes]
-"""A request number and its result, paired as in the encoding, which each block repeats."""
+"""A request number and its result, paired as they are encoded in the reply table."""
 
 
 class Window:

@@ -42,7 +42,7 @@ from nodes.ledger.records import (
 from nodes.state_tree import Proof, StateTree
 
 MAX_UNSEEN: Final = 1_000
-"""An agenda is dropped once its unseen keys outnumber its items by this: a new one is cheaper."""
+"""The agenda is rebuilt once its changed keys outnumber its items by this many."""
 
 
 @lru_cache(maxsize=1 << 12)
@@ -63,7 +63,7 @@ class State:
         """The settlement cycle's cache, while payments or trades wait."""
         self._deadlines: Final[list[tuple[int, str]]] = []
         self._groups: Final[dict[Key, SortedList[str] | str]] = {}
-        """An index of one member is that member, as most owners have one account."""
+        """The secondary indexes; one with a single member stores just that, to save memory."""
 
     @classmethod
     def of(cls, entries: Iterable[tuple[Key, object]]) -> State:

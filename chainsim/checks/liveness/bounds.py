@@ -56,7 +56,7 @@ class Bounds:
         self.shortest_us: Final = 4 * self.timeout_us + self.repair_us
         """The progress bound under ideal conditions."""
         self._delays: dict[tuple[NodeId, Queue], list[tuple[int, int, int]]] = {}
-        """(until, since, delay) for each queue, sorted by ``until``."""
+        """The recorded delays of each queue as (until, since, delay), sorted by ``until``."""
         self._link_faults = [(-1, 0, 0)]
         """(from when, latency, loss) that faults impose on the worst usable link."""
         self._lost = Lost(-1, "", 0)

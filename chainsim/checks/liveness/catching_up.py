@@ -1,4 +1,4 @@
-"""Tells when a lagging node last came closer to the others (PBFT rule 22).
+"""Tracks when a lagging node last came closer to the tip of the chain (PBFT rule 22).
 
 The time to catch up depends on the size of the state and on the node's link, so no fixed bound
 covers it. A deadline counts from the node's last step instead. Only steps of which there are
@@ -14,7 +14,7 @@ from consensus.types import Sequence
 
 PIECES_FETCHED: Final = "state-pieces-fetched"
 MAX_STATES: Final = 4
-"""The states whose transfer counts as progress, since the last fault or since the node kept up."""
+"""The maximum number of state transfers that count as progress while a node lags."""
 
 
 class CatchingUp:
@@ -22,11 +22,11 @@ class CatchingUp:
 
     def __init__(self) -> None:
         self.step_us = 0
-        """When it last came closer."""
+        """When the node last came closer to the tip of the chain."""
         self._states: Final[dict[Sequence, int]] = {}
         """The states whose transfer has counted, each with the time at which it first did."""
         self._lag = 0
-        """The smallest lag since it installed one of these states, in blocks."""
+        """The node's smallest lag, in blocks, since it installed one of ``_states``."""
 
     def fetched(self, state: Sequence, now_us: int, last_fault_us: int, lag: int = 0) -> None:
         """Note that pieces of a state have arrived, or that it was installed with this ``lag``."""

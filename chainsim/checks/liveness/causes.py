@@ -46,14 +46,14 @@ class Wait(NamedTuple):
 
     node: NodeId
     number: int
-    """The client's request, or 0 if it is not sent yet. It means nothing for a validator."""
+    """The waiting client's request number; 0 if it is not sent yet, or for a validator."""
     since_us: int
     now_us: int
     is_overdue: bool = False
-    """Whether it exceeds the progress bound of a live quorum."""
+    """Whether the wait exceeds the progress bound of a live quorum."""
     statuses: Mapping[NodeId, NodeStatus] = {}
     attempts: int = 0
-    """The views or terms that have begun without deciding a block."""
+    """The number of views or terms that have begun without deciding a block."""
     restarts: int | None = None
     """The restarts of the validator's state transfer; None if it has none."""
 
@@ -68,7 +68,7 @@ class Cause(NamedTuple):
 
     @property
     def remark(self) -> str:
-        """The cause as an addition to a note; empty if it is unknown."""
+        """The cause as a clause to append to a note; empty if it is unknown."""
         return "" if self is UNKNOWN else f"; the likely cause is that {self.clause}"
 
 
@@ -78,7 +78,7 @@ UNKNOWN: Final = Cause(
 
 
 class Causes:
-    """The rules that explain a wait."""
+    """The rules that find the likely cause of a long wait."""
 
     GROWTH_SETTING = ""
     """The setting that caps a doubling time-out, if the protocol has one."""
@@ -119,13 +119,13 @@ class Causes:
         return f"faults[{index}] = {shorten(table, QUOTE_LENGTH, placeholder=' ... }')}"
 
     def _faults(self, nodes: Iterable[NodeId], since_us: int) -> tuple[int, ...]:
-        """The faults of these nodes that were active since then, the latest first."""
+        """The indexes of the faults of ``nodes`` active since ``since_us``, latest first."""
         affected, faults = set(nodes), reversed(self._cluster.faults.values())
         recent = (it for it in faults if it.active or it.at_us >= since_us)
         return tuple(it.index for it in recent if not it.nodes or affected.intersection(it.nodes))
 
     def _impairments(self) -> tuple[int, ...]:
-        """The active faults, the latest first, except outages, which a quorum does without."""
+        """The indexes of the active faults other than outages, the latest first."""
         faults = ((it, traits_of(it.kind)) for it in reversed(self._cluster.faults.values()))
         return tuple(
             it.index for it, kind in faults if it.active and not (kind.OUTAGE or kind.SUDDEN)
@@ -170,7 +170,7 @@ class Causes:
         return Cause("client-cut-off", clause, "", faults)
 
     def _needs_laggard(self, wait: Wait) -> Cause | None:
-        """A quorum is running, but it includes validators that don't vote until they catch up."""
+        """The cause of a wait if the quorum needs validators that are still catching up."""
         committee, absent = self._connectivity.committee, self._absent()
         present = [it for it in committee.ids if it not in absent]
         fetching = [it for it in present if it in wait.statuses and wait.statuses[it].fetching]
@@ -185,7 +185,7 @@ class Causes:
         return limit._replace(name="slow-transfer", clause=f"{clause}, as {limit.clause}")
 
     def _grown_timer(self, wait: Wait) -> Cause | None:
-        """A time-out that earlier failures had doubled, and that accounts for much of the wait."""
+        """The cause of a wait if much of it is a time-out that earlier failures had doubled."""
         grown_us = self._grown_us(wait)
         if grown_us <= max(self._cluster.bounds.timeout_us, (wait.now_us - wait.since_us) // 3):
             return None
@@ -313,7 +313,7 @@ class Causes:
         return None
 
     def _recovery(self, wait: Wait) -> Cause | None:
-        """A fault that began or ended within the shortest progress bound."""
+        """The cause of a wait if a fault began or ended within the shortest progress bound."""
         recent_us = wait.now_us - self._cluster.bounds.shortest_us
         changes = reversed(self._cluster.faults.values())
         faults = tuple(it.index for it in changes if it.at_us >= recent_us)
@@ -324,7 +324,7 @@ class Causes:
 
 
 def was(nodes: Iterable[NodeId]) -> str:
-    """The verb for a list of nodes."""
+    """The verb "was" or "were", to match the number of ``nodes``."""
     return "was" if len(list(nodes)) == 1 else "were"
 
 

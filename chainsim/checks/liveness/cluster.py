@@ -34,19 +34,19 @@ class ValidatorState:
         self.reached: list[tuple[Sequence, int]] = []
         """Each height that the current process has reached, with its time."""
         self.installed_us = -1
-        """When it last installed a state. It had dropped the messages beyond its window."""
+        """When the validator last installed a state, which drops the messages beyond its window."""
         self.catching_up: Final = CatchingUp()
         self.epoch = self.view = self.view_us = 0
-        """The view that it is in or changing to, and when that change began."""
+        """The validator's current or pending epoch and view, and when that change began."""
         self.entered_us: int | None = 0
-        """When it entered that view; None during the view change."""
+        """When the validator entered its current view; None during a view change."""
         self.left_us = -1
-        """When it last started a view change."""
+        """When the validator last started a view change."""
         rules = RoundTimeoutRange if context.protocol.rounds else TimeoutRange
         self.timeouts: Final = rules(context)
         self.accepted: dict[Sequence, int] = {}
         self.committed: dict[Sequence, int] = {}
-        """For unexecuted proposals in either phase: the time of their acceptance."""
+        """When the validator accepted each unexecuted proposal, before and after committing it."""
 
 
 class ClusterState:
@@ -78,7 +78,7 @@ class ClusterState:
         self.executed_us = self.active_us = 0
         """When an honest validator last executed a block, and last took any protocol step."""
         self.wrong_clocks: Final[set[NodeId]] = set()
-        """Nodes that ever had a clock fault: the length of their timers is unknown."""
+        """Nodes that ever had a clock fault, so that the length of their timers is unknown."""
         self.active_faults: Final[dict[int, int]] = {}
         """Index of the fault -> when it began."""
         self.faults: Final[dict[int, records.FaultChanged]] = {}

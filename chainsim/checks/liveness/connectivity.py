@@ -49,7 +49,7 @@ class Connectivity:
         self._slow: frozenset[NodeId] = frozenset()
         self._impaired: frozenset[_Link] = frozenset()
         self._cut: frozenset[_Link] = frozenset()
-        """(sender, receiver). All other links here are undirected, the smaller name first."""
+        """The cut links as (sender, receiver); all other sets of links here are undirected."""
         self._node_since: dict[NodeId, int] = {}
         self._link_since: dict[_Link, int] = {}
         self._quorums: tuple[Quorum, ...] | None = None
@@ -148,7 +148,7 @@ class Connectivity:
         return [node for node in outside if any((node, to) not in self._cut for to in group)]
 
     def best_effort(self) -> Quorum:
-        """The largest group and the members that can send to it, healthy or not."""
+        """The largest connected group of validators and those that can reach it, healthy or not."""
         group = self.largest_group()
         failed = self._failed_leaders(_clique(self._healthy_members(), self._impaired))
         spare = self.committee.n - self.committee.quorum

@@ -115,7 +115,7 @@ class Diagnosis:
         self._block_view = record.block.certificate.view if record.block else 0
 
     def stall(self, stuck: str, since_us: int, seen: Observation) -> Stall:
-        """The explanation of a finding, given its first sentence."""
+        """Build the explanation of a stall from its first sentence and the diagnosis ``seen``."""
         say, cause = self._context.protocol.say, seen.cause
         return Stall(
             stuck=say(f"{stuck}."),
@@ -200,7 +200,7 @@ class Diagnosis:
         return Failure.DEADLOCK, no_block
 
     def lost_clients(self) -> str:
-        """Name the lost clients and count their open requests; empty if there are none."""
+        """Name the clients that are down or cut off, and count their open requests."""
         cluster, lost = self._cluster, self._cluster.lost_clients()
         if not lost:
             return ""
@@ -235,7 +235,7 @@ class Diagnosis:
         return "; ".join(words) + (f"; and {more} more" if more else "")
 
     def _state(self, node: NodeId, status: NodeStatus) -> tuple[int, str]:
-        """A validator's state, after its relevance, of which 0 is the highest."""
+        """Describe a validator's state, with a sort key by relevance (0 is the highest)."""
         if not status.up or node not in self._connectivity.running:
             return 2, "paused" if status.up else "down"
         if node not in self._context.honest:

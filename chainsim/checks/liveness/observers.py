@@ -37,7 +37,7 @@ class _Checkpoint(NamedTuple):
     sequence: Sequence
     at_us: int
     receipts: int
-    """The receipts in the chain when it became stable."""
+    """The number of receipts in the chain when the checkpoint became stable."""
 
 
 class _Gap(NamedTuple):
@@ -116,7 +116,7 @@ class ObserverProgress(Rules):
         return settings.names if settings else ()
 
     def _could_fetch_balances(self, node: NodeId, checkpoint: Sequence) -> bool:
-        """Whether the checkpoint is the last one, and no query about it can have failed."""
+        """Whether the observer surely got its balances at ``checkpoint``, which is the last one."""
         cluster = self._cluster
         if not self._context.lossless or checkpoint not in cluster.block_us:
             return False
@@ -128,7 +128,7 @@ class ObserverProgress(Rules):
         )
 
     def _served(self, node: NodeId, since_us: int) -> Iterator[tuple[Quorum, int, Conditions]]:
-        """Yield each live quorum that answers the observer in time, and since when it has."""
+        """Yield each live quorum that can answer the observer in time, and since when it could."""
         cluster = self._cluster
         for quorum in () if node in cluster.wrong_clocks else cluster.connectivity.quorums():
             connected_us = cluster.connectivity.connected_since(node, quorum)
@@ -139,7 +139,7 @@ class ObserverProgress(Rules):
                     yield quorum, start_us, conditions
 
     def _queries(self, node: NodeId, height: Sequence, start_us: int) -> int:
-        """The most queries in a round that the observer begins by ``start_us``."""
+        """An upper bound on the queries of a round that the observer begins by ``start_us``."""
         stable = self._stable
         last = stable[bisect_right(stable, start_us, key=attrgetter("at_us")) - 1]
         lowest = max(height, last.sequence - MAX_GAP)
@@ -153,7 +153,7 @@ class ObserverProgress(Rules):
         )
 
     def _query_us(self, node: NodeId, quorum: Quorum, conditions: Conditions) -> int:
-        """The longest query: it tries all nodes, and waits in vain for unreliable ones."""
+        """The longest time of one query, which may try every node and time out on faulty ones."""
         cluster, interval_us = self._cluster, self._context.parameters.status_interval_us
         nodes = self._context.honest.union(*(it.ids for it in cluster.epochs.all()))
         is_reliable = self._context.lossless and conditions.delivery_ppm == PPM

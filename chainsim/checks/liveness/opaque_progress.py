@@ -43,7 +43,7 @@ class OpaqueLiveness(Liveness):
         derived_us = TIMEOUTS_PER_VOTER * context.committee.quorum * self.cluster.bounds.timeout_us
         self._shortest_us = context.protocol.progress_us or derived_us
         self._backlog = 0
-        """The most requests that were open at once."""
+        """The largest number of requests that were open at once."""
         self._floods_since: int | None = None
         """The number of final requests when the run last reached the cap on messages."""
         self._unjudged = ""
@@ -161,7 +161,7 @@ class OpaqueLiveness(Liveness):
                 self._excused[node] = self.cluster.top - height, reason
 
     def _report_stuck_validators(self, end: RunEnd) -> None:
-        """Validators needn't catch up under a permanent fault."""
+        """Report stuck validators, unless a permanent fault excuses them from catching up."""
 
     def _report_open_requests(self, end: RunEnd) -> None:
         """Report open requests if the protocol failed or none could succeed; else give the reason

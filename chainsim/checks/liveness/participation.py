@@ -57,7 +57,7 @@ class Participation(ClusterCheck):
         self._missed: dict[NodeId, tuple[Sequence, int]] = {}
         """Height and time of the first block that was decided after each member's last vote."""
         self._chances: deque[int] = deque([-1] * MISSED_BLOCKS, MISSED_BLOCKS)
-        """The times of the last blocks that every member could vote for."""
+        """The times of the last blocks for which every member had the chance to vote."""
         self._proposer: NodeId = ""
         self._newest, self._newest_us = (0, 0), 0
         """The newest (epoch, view) that an honest validator has entered, and when."""
@@ -71,7 +71,7 @@ class Participation(ClusterCheck):
         self._absent: dict[NodeId, tuple[_Absence, Sequence, Observation]] = {}
         """Each member's first absence, with the height of its last vote and the diagnosis."""
         self._first_missed: dict[NodeId, Sequence] = {}
-        """The first block of each member's last silence beyond the bound, however few followed."""
+        """The first block that each member missed in its last silence beyond the rejoin bound."""
         self._trailing: dict[NodeId, str] = {}
         """The members that trailed the latest block by longer than a fast network allows, each
         with the likely cause. Slow links or hardware extend the bound, so this is no violation."""
@@ -149,7 +149,7 @@ class Participation(ClusterCheck):
                 self._trailing[node] = known or self._diagnosis.observe(wait).cause.remark
 
     def _doubt(self) -> str:
-        """Names a member that didn't keep up with the last blocks; empty if there is none."""
+        """A warning that names a member that didn't keep up with the last blocks, if any."""
         for node, remark in self._trailing.items():
             return f"{node} could reach a quorum, but did not keep up with the chain{remark}"
         return ""

@@ -40,7 +40,7 @@ class PendingWork:
         """The highest slot for which a validator accepted requests in its view."""
         self._changing = False
         self._may_recur = False
-        """Whether a request was refused without using up its number, so a late copy is work."""
+        """Whether a refused request left its number unused, so a late copy may still execute."""
         self._senders: set[NodeId] = set()
 
     @property
@@ -95,8 +95,8 @@ class PendingWork:
         )
 
     def has_backlog(self, since_us: int) -> bool:
-        """Whether a Byzantine client's request has waited since then while others of it executed.
-        A backup that was sent only this one times it, though the primary has a queue before it."""
+        """Whether a Byzantine client's request has waited since ``since_us`` while its others
+        executed. A backup that got only this one may time out a primary that is merely busy."""
         return any(self._served_us.get(it, -1) > since_us for it in self._waiting(since_us))
 
     def _waiting(self, until_us: int) -> Iterator[NodeId]:

@@ -77,7 +77,7 @@ class RoundChanges(ChangeRules):
         return view > 1 or at_us >= due_us or not context.lossless
 
     def _early_timer(self, timer: TimerExpired, view: View) -> str:
-        """Object to a timer that expired before round ``view - 1`` had lasted its time-out."""
+        """Describe a timer that expired before round ``view - 1`` had lasted its time-out."""
         cluster, node = self._cluster, timer.node
         state = cluster.validators[node]
         first_us = self._context.parameters.request_timeout_us
@@ -97,7 +97,7 @@ class RoundChanges(ChangeRules):
         return ""
 
     def _working_proposer(self, timer: TimerExpired, height: Sequence) -> str:
-        """Object to the first time-out at a height whose honest proposer had a timely quorum.
+        """Describe a time-out in round 0 although the honest proposer had a timely quorum, if so.
 
         A member's time counts from when it had the previous block. Even without loss that can be
         late: a Byzantine proposer may have sent it another block, so that it had to catch up.

@@ -31,7 +31,7 @@ class RoundRules(Rules):
         """The highest height that any validator has prepared, and when the first one did."""
         self._accepted: Final[dict[NodeId, Reached]] = {}
         self._timed: Final[dict[NodeId, tuple[Reached, Reached]]] = {}
-        """The acceptance and the decision of the last block that each validator surely timed."""
+        """When each validator accepted and decided the last block that it surely timed."""
 
     def listen(self, recorder: Recorder) -> None:
         if self._context.lossless:

@@ -54,7 +54,7 @@ class Stability:
         return Quorum(self.since_us, members, self._connectivity.committee.n - len(members))
 
     def obstacle(self, quorum: Quorum, node: NodeId) -> str:
-        """The fault because of which ``quorum`` needn't serve ``node``; empty if there is none."""
+        """The fault that excuses ``quorum`` from serving ``node``; empty if there is none."""
         connectivity, members = self._connectivity, quorum.members
         if len(members) < connectivity.committee.quorum:
             return "faults impair machines or links of every quorum"

@@ -32,9 +32,9 @@ class TimeoutRange:
         self._parameters: Final = context.parameters
         self._conduct: Final = context.conduct
         self.low = self.high = 0
-        """Bounds on the number of doublings."""
+        """The lowest and the highest number of doublings that the time-out may have."""
         self.block = BlockTime(0, 0)
-        """The last block that the validator timed."""
+        """The last block whose duration the validator measured."""
         self.has_fallen_back = False
         """Whether the last event was a block after which time-outs must be at their floor."""
         self._low_floor = self._expiries = 0

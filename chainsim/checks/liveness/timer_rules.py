@@ -39,7 +39,7 @@ class ClientTimers(Rules):
             self._sent_us[record.node, record.sequence] = record.at_us
 
     def _on_skip(self, record: Skipped) -> None:
-        """Retransmissions in skipped time have no records; the next is due within two intervals."""
+        """Account for skipped idle time, in which retransmissions leave no trace records."""
         self._sent_us = dict.fromkeys(self._sent_us, record.at_us)
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:

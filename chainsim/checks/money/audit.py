@@ -93,7 +93,7 @@ class Audit:
             if type(check).on_postings is not MoneyProperty.on_postings
         ]
         self.followers: Final[list[Callable[[Executed, Receipt, Request | None], None]]] = []
-        """Called with each receipt and its request, as soon as the books have taken it in."""
+        """Callbacks that get each receipt and its request, once the audit has booked it."""
         self._waiting: Final[dict[int, tuple[Executed, Block]]] = {}
         for check in self._checks.values():
             check.books = self._books
@@ -250,7 +250,7 @@ class Audit:
 
 
 def _wrong_postings(step: Step, check: str, excess: dict[BalanceKey, int]) -> Objections:
-    """One objection per money check violated by postings that differ from the expected ones."""
+    """Yield one objection for each money check that the unexpected postings violate."""
     found: dict[tuple[str, str], str] = {}
     category = {DVP: dvp.HALF, ENTITLEMENTS: entitlements.AMOUNT}.get(check, "")
     if step.receipt.type == DVP_EXPIRE:

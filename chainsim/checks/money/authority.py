@@ -84,7 +84,7 @@ def _permissions() -> dict[tuple[str, str], _Permission]:
 def approved(
     step: Step, request: Request, transaction: Transaction, verifier: Verifier
 ) -> Objections:
-    """Object to used, expired or invalid approvals; adds the others to ``step.signers``."""
+    """Yield objections to used, expired or invalid approvals; record the valid ones' signers."""
     books, approvals, body = step.books, transaction.approvals, transaction.body
     assert approvals, "the caller has checked"
     content = Transaction(body, transaction.expiry_height, transaction.units).encode()
@@ -108,7 +108,7 @@ def approved(
 
 
 def permitted(step: Step, request: Request) -> Objections:
-    """Object if a request has wrong keys or its sender lacks permission; sets ``step.signers``."""
+    """Yield objections if a request has wrong keys or lacks permission; set ``step.signers``."""
     books, rows = step.books, _permissions()
     assert step.body is not None, "malformed requests have no rule"
     sender, type_name = books.parties.get(request.sender), TYPES[type(step.body)]

@@ -38,7 +38,7 @@ from nodes.ledger.records import Account, Claim, Party, Series
 PARTITIONS: Final = ("free", "reserved", "frozen")
 
 FOREIGN: Final = "USD in "
-"""Begins the name of a foreign currency's rate; no metal has a space in its name."""
+"""The prefix of a foreign currency's name among the fixings; no metal's name has it."""
 
 
 class Unknown(Exception):
@@ -54,7 +54,7 @@ class Books:
         self.policies: Final = genesis.policies
         self.holidays = frozenset(genesis.holidays)
         self.counts: Final = Counter[str]()
-        """Events for the summaries of passed checks."""
+        """Counts of audited events, for the detail lines of passed checks."""
 
         self.parties: Final = {party.id: party for party in genesis.parties}
         self.keys: Final = {party.public_key for party in genesis.parties}
@@ -65,11 +65,11 @@ class Books:
         self.leis: Final = {party.lei for party in genesis.parties}
         self.numbering: Final = defaultdict[str, Numbering](Numbering)
         self.old_numbering: Final[dict[tuple[str, bytes], Numbering]] = {}
-        """By (party, replaced key)."""
+        """The request numbers that each party used under a replaced key, by (party, key)."""
         self.regulated = genesis.regulations_commenced
         self.barred: Final[set[str]] = set()
         self.claims: Final[dict[tuple[str, str, str], list[Claim]]] = {}
-        """By (subject, topic, scope)."""
+        """The claims about parties, keyed by (subject, topic, scope)."""
         self.windows: Final[dict[tuple[str, str], tuple[date, int]]] = {}
         """(owner, series) -> (first day of the window, amount sent in it)."""
 
@@ -88,7 +88,7 @@ class Books:
         self.fixings: Final = {
             (self.rate_name(fix.currency or ""), fix.date): fix.rate_e4 for fix in genesis.fx_fixes
         }
-        """By (metal or ``rate_name``, date)."""
+        """The metal prices and exchange rates, keyed by (metal or ``rate_name``, date)."""
         self.latest_fixing: Final = dict(sorted(self.fixings))
 
         self.accounts: Final = {account.id: account for account in genesis.accounts}
@@ -98,7 +98,7 @@ class Books:
         self.securities: Final = {series.id: Security(series) for series in genesis.series}
         self.isins: Final = {series.isin: series.id for series in genesis.series}
         self.record_days: Final = SortedList((date.min, id_) for id_ in self.securities)
-        """(day, series): the series has no coupon to record until that day has closed."""
+        """Sorted (day, series) pairs: the series has no record date before the end of that day."""
         self.asset_values: Final = {asset.id: asset.value for asset in genesis.assets}
         self.asset_currencies: Final = {
             it.id: it.currency or genesis.currency for it in genesis.assets
@@ -117,7 +117,7 @@ class Books:
                 self.securities[asset].holders.add(holder)
         self.ever_issued: Final = self.supply.copy()
         self.orders: Final[dict[tuple[str, str], Orders]] = {}
-        """By (account, asset)."""
+        """The freeze orders on each holding, keyed by (account, asset)."""
         self.full_freezes: Final[dict[tuple[str, str], set[tuple[str, str]]]] = {}
         """(account, "") or ("", party) -> the (authority, reference) of each order."""
         self.trades: Final[dict[str, Trade]] = {}
@@ -130,7 +130,7 @@ class Books:
         self.matched: Final[dict[str, tuple[int, date]]] = {}
         """The block time and business date of the match, for the live trades that have one."""
         self.payments: Final[dict[str, QueuedPayment]] = {}
-        """In order of arrival."""
+        """The queued payments, in order of arrival."""
         self.payment_ids: Final[set[str]] = set()
         self.payment_deadlines: Final[SortedList[tuple[int, str]]] = SortedList()
         self.lines: Final = Lines()
@@ -148,14 +148,14 @@ class Books:
         """Party -> token -> the supply up to which the party may mint it."""
 
         self.income: Final[list[Income]] = []
-        """The payments of the current block."""
+        """The coupons, redemptions and market claims that the current block pays."""
         self.discounts: Final = Counter[tuple[str, str]]()
         """(account, series) -> the taxable discount at which the holding was issued."""
 
         self.cents: Final = defaultdict[tuple[str, str], Fraction](Fraction)
         """(account, series) -> the holding's exact share of the programme, in US cents."""
         self.roundings = 0
-        """The most by which the ledger's count of the programme may differ, in US cents."""
+        """The rounding error, in US cents, allowed in the ledger's total of issued securities."""
         for it in genesis.balances:
             if it.frozen_by:
                 self.freeze(it.account, it.asset, (it.frozen_by, OPENING_ORDER), it.amount)
@@ -246,7 +246,7 @@ class Books:
         return Fraction(1_000_000, rate_e4 * self.minor_per_unit(currency))
 
     def cum(self, series: Series, due: date) -> Cum:
-        """Decide on the coupons of a deal that is made now."""
+        """Determine the buyer's first coupon for a deal that is made now and is due on ``due``."""
         return Cum(terms.first_coupon(series, due, self.holidays), self.rules.coupons_fixed_at_deal)
 
     def clock_us(self, time_us: int) -> int:

@@ -58,7 +58,7 @@ def unpromised(
 def includes(
     books: Books, security: Security, coupon: DueCoupon, due: date | None, cum: Cum | None
 ) -> bool:
-    """Whether a delivery due on ``due`` (None: by the record date) earns the buyer the coupon.
+    """Whether a delivery due on ``due`` (None: by the record date) gives the buyer the coupon.
 
     Unless ``cum`` decides it, so does one that was due on a holiday added between the record date
     and the next business day, if the coupon's period hadn't ended by then.
@@ -137,7 +137,7 @@ def frozen_part(books: Books, security: Security, coupon: DueCoupon, account: st
 def _attached(
     step: Step, security: Security, coupon: DueCoupon, account: str, quantity: int
 ) -> tuple[int, int]:
-    """(Coupon that goes with ``quantity`` of an account's bonds, unpaid coupon it can give up)."""
+    """Return (the coupon on ``quantity`` of an account's bonds, its transferable unpaid coupon)."""
     held, rate = coupon.held.get(account, 0), terms.coupon_rate(security.terms, coupon.number)
     amount = earned(security, coupon, held) - earned(security, coupon, held - quantity)
     books = step.books
@@ -168,8 +168,8 @@ def claimed(books: Books, trade: Trade) -> list[DueCoupon]:
 
 
 def pass_on(step: Step, trade: Trade) -> Objections:
-    """Pass a settling trade's coupons to the buyer: in cash if either side has been paid, or as far
-    as the seller has no unfrozen entitlement."""
+    """Expect a settling trade's coupons to pass to the buyer: as an entitlement, or in cash if
+    either side was paid already or the seller's unfrozen entitlement is too small."""
     books, quantity = step.books, trade.delivery.amount.amount
     seller, buyer = trade.delivery.source, trade.delivery.target
     if trade.series in books.genesis.currencies:

@@ -32,7 +32,7 @@ from nodes.ledger.transactions import DvpAccept, DvpCancel, DvpPropose, DvpSettl
 
 HALF: Final = "half"
 STRANDED: Final = "stranded"
-"""Finding categories: postings other than both legs; a reservation without an open instruction."""
+"""Finding categories: postings that aren't both legs; a reservation without an open trade."""
 
 
 class DeliveryVersusPayment(MoneyProperty):
@@ -99,7 +99,7 @@ def _by_a_side(step: Step, trade: Trade) -> Objections:
 
 
 def may_agree(step: Step, trade: Trade) -> Objections:
-    """Object if the ministry proposes, accepts or matches a trade in debt."""
+    """Yield an objection if the ministry proposes, accepts or matches a trade in debt."""
     security = step.books.securities.get(trade.series)
     if step.books.party(step.sender).role == "mof" and security and not security.terms.metal:
         yield Objection(CONSENT, "the ministry trades its own debt")

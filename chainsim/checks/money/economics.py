@@ -28,17 +28,17 @@ from nodes.ledger.transactions import CouponPay, ForcedTransfer, OfferSettle
 from nodes.ledger.versions import RULES_V3
 
 MAX_FORGONE: Final = 3
-"""The most coupons that can be recorded before a settlement and fall due after it."""
+"""The most coupons that a buyer can miss because their record dates precede settlement."""
 
 
 class _Accounts(msgspec.Struct):
-    """The dealings in one coupon, by account."""
+    """The purchases, sales and payments that concern one coupon, by account."""
 
     bought: Counter[str] = msgspec.field(default_factory=Counter)
     """Face value bought less sold with the coupon, beyond the holding at the record date."""
     deals: Counter[str] = msgspec.field(default_factory=Counter)
     received: Counter[str] = msgspec.field(default_factory=Counter)
-    """Gross cash received less passed on; once the coupon is paid, less that of the holding."""
+    """The gross coupon cash that each account received, minus what it passed on."""
     seized: set[str] = msgspec.field(default_factory=set)
     is_paid: bool = False
     has_old_deals: bool = False
@@ -56,7 +56,7 @@ class Economics(MoneyProperty):
         self._allotted: Final = defaultdict[str, set[tuple[int, int]]](set)
         """The distinct (ordered, allotted) of each unsettled offer."""
         self._note = ""
-        """The first finding under earlier rules."""
+        """The first finding that earlier rules versions allowed; it is reported only as a note."""
         self._deals = 0
 
     def on_postings(self, step: Step) -> Iterator[str]:
@@ -81,7 +81,7 @@ class Economics(MoneyProperty):
             yield from self._judged(self._wrong(key, accounts), self._coupons[key].has_old_deals)
 
     def _deliver(self, deal: Delivery) -> Iterator[tuple[str, int]]:
-        """Note and yield the coupons that a deal gives to the side that the record date doesn't."""
+        """Record and yield the coupons that a deal assigns against the record date."""
         security = self.books.securities[deal.terms.id]
         first = _first_paid_for(deal)
         self._deals += 1
@@ -96,7 +96,7 @@ class Economics(MoneyProperty):
                 yield deal.terms.id, number
 
     def _close(self, series: str, number: int) -> set[str]:
-        """Once a coupon is paid, subtract what holdings earn; return the accounts to judge."""
+        """After a coupon is paid, subtract what holdings earned; return the accounts to check."""
         security, accounts = self.books.securities[series], self._coupons[series, number]
         coupon = security.coupons.get(number)
         if coupon is None or not coupon.is_over:
@@ -153,7 +153,7 @@ class Economics(MoneyProperty):
 
 
 def _first_paid_for(deal: Delivery) -> int:
-    """The buyer's first coupon: the one for which the cash fits best, or else the agreed one."""
+    """The number of the first coupon that the buyer paid for, judging by the cash if possible."""
     if deal.clean is None:
         return deal.cum.first
     series, dates = deal.terms, terms.periods(deal.terms)
@@ -169,6 +169,6 @@ def _first_paid_for(deal: Delivery) -> int:
 
 
 def _tolerance(security: Security, coupon: DueCoupon, deals: int) -> int:
-    """Rounding moves a minor unit in each deal, and the last claim takes what it leaves."""
+    """The allowed rounding error, in minor units, of an account's coupon after ``deals`` deals."""
     unit = coupon_books.earned(security, coupon, security.terms.denomination)
     return 2 * deals + unit // 2 * bool(deals)

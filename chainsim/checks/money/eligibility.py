@@ -52,7 +52,7 @@ def is_verified(books: Books, party: Party) -> bool:
 
 
 def verified(books: Books, *accounts: Account) -> Objections:
-    """Object to accounts that are unverified, or whose owners are."""
+    """Yield an objection for each account that is unverified, or whose owner is."""
     for account in accounts:
         if not account.verified or not is_verified(books, books.party(account.owner)):
             yield Objection(ELIGIBILITY, f"{account.id} or its owner is not verified")
@@ -70,7 +70,7 @@ def may_receive(books: Books, account: Account) -> Objections:
 
 
 def may_spend(step: Step, check: str, account: str, asset: str, amount: int) -> Objections:
-    """Object to a debit from a frozen account, or one that exceeds the free balance."""
+    """Yield an objection to a debit from a frozen account, or beyond the free balance."""
     if step.books.is_frozen(account):
         frozen = step.books.describe_freeze(account)
         if amount:
@@ -84,7 +84,7 @@ def may_spend(step: Step, check: str, account: str, asset: str, amount: int) -> 
 
 
 def whole_units(books: Books, asset: str, amount: int) -> Objections:
-    """Object to a quantity of a series that is no multiple of its denomination."""
+    """Yield an objection to a quantity of a series that is no multiple of its denomination."""
     if asset in books.securities:
         unit = books.securities[asset].terms.denomination
         if amount % unit:
@@ -93,7 +93,7 @@ def whole_units(books: Books, asset: str, amount: int) -> Objections:
 
 
 def may_hold(step: Step, series: Series, owner: str, amount: int) -> Objections:
-    """Object if the series' rules don't let ``owner`` receive ``amount`` more."""
+    """Yield an objection if the series' rules don't let ``owner`` receive ``amount`` more."""
     books, rules = step.books, series.rules
     if rules.countries and books.party(owner).country not in rules.countries:
         yield Objection(ELIGIBILITY, f"{series.id} is not for holders from the country of {owner}")

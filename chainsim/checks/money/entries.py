@@ -30,15 +30,15 @@ class Numbering(msgspec.Struct):
     used: Numbers = field(default_factory=Numbers)
     highest: int = 0
     restarted: bool = False
-    """Whether KEY_RECOVER began these numbers."""
+    """Whether KEY_RECOVER restarted the party's request numbers."""
 
 
 class Cum(NamedTuple):
-    """The buyer's first coupon, by the calendar when a deal with a date was made."""
+    """The first coupon that the buyer gets, as decided when a dated deal was made."""
 
     first: int
     binds: bool
-    """False under rules versions 1 and 2, which follow the calendar at settlement instead."""
+    """Whether the decision is final; rules versions 1 and 2 decide again at settlement."""
 
 
 class Income(NamedTuple):
@@ -71,7 +71,7 @@ class Trade(msgspec.Struct):
     delivery: Leg
     payment: Leg
     deadline_us: int
-    """On ``Books.clock_us``."""
+    """The trade's deadline, on the clock of ``Books.clock_us``."""
     due: date | None
     accepted: bool = False
     claims: dict[int, int] = field(default_factory=dict)
@@ -81,7 +81,7 @@ class Trade(msgspec.Struct):
     cum: Cum | None = None
     accepted_on: date | None = None
     place: int = 0
-    """Counts in order of matching; ``Books.match_trade`` sets it."""
+    """The trade's position in the order of matching."""
 
     @property
     def legs(self) -> tuple[Leg, Leg]:
@@ -95,9 +95,9 @@ class QueuedPayment(msgspec.Struct):
     order: PaymentQueue
     since_us: int
     deadline_us: int | None
-    """On ``Books.clock_us``."""
+    """The payment's deadline, on the clock of ``Books.clock_us``."""
     place: int = 0
-    """Counts in order of arrival; ``Books.queue_payment`` sets it."""
+    """The payment's position in the order of arrival."""
 
     @property
     def holding(self) -> Holding:
@@ -159,17 +159,17 @@ class Auction(msgspec.Struct):
     day: date
     due: date
     closes_us: int | None
-    """On ``Books.clock_us``."""
+    """The end of bidding, on the clock of ``Books.clock_us``."""
     by_rate: bool
     pricer: terms.Pricer
-    """For the settlement date, with the coupons as they were known at the opening."""
+    """Converts prices and yields for the settlement date, with the coupons known at opening."""
     opened: Series
-    """The terms at the opening."""
+    """The series' terms when the auction opened."""
     cum: Cum
     status: str = "open"
     commitments: dict[tuple[str, int], bytes] = field(default_factory=dict)
     entries: dict[tuple[str, int], Entry] = field(default_factory=dict)
-    """By (dealer, reference), in order of arrival."""
+    """The bids by (dealer, reference), in order of arrival."""
     cutoff_e4: int = 0
     amount: int = 0
     average_e4: int = 0
@@ -204,7 +204,7 @@ class Offer(msgspec.Struct):
     price: Fraction
     """The price of a minor unit of face value, with interest as known at the opening."""
     opened: Series
-    """The terms at the opening."""
+    """The series' terms when the offer opened."""
     cum: Cum
     status: str = "OPEN"
     orders: SortedDict[str, Placed] = field(default_factory=SortedDict)

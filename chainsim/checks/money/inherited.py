@@ -33,7 +33,7 @@ from nodes.ledger.transactions import Bid, Leg, Money, OfferOpen, PaymentQueue
 LIVE: Final = ("PROPOSED", "ACCEPTED", "MATCHED")
 
 Entries = defaultdict[str, dict[tuple[str, ...], Any]]
-"""The values of each kind, by the rest of their key, in key order."""
+"""The inherited state: for each kind of entry, its values by the rest of their key."""
 
 
 def inherit(books: Books, values: Mapping[tuple[str, ...], Any]) -> None:
@@ -121,7 +121,7 @@ def _securities(books: Books, entries: Entries) -> None:
 
 
 def _coupons(books: Books, entries: Entries) -> None:
-    """The ledger saves a record-date holding only once it changes; others are today's."""
+    """Load inherited coupons. A holding without a saved record-date value is unchanged since."""
     for (id_,), upcoming in entries["upcoming"].items():
         security = books.securities[id_]
         for number in range(upcoming.number, len(terms.periods(security.terms))):

@@ -57,10 +57,10 @@ class SettledObligations(MoneyProperty):
         self._settled = 0
         self._excused: list[str] = []
         self._open: tuple[Executed, Receipt, Cash] | None = None
-        """A netting, until the receipts of all its payments have followed."""
+        """The NETTING receipt whose payments' own receipts have not all followed yet."""
 
     def compare(self, record: Executed, receipt: Receipt, cash: Cash) -> None:
-        """Take a successful receipt, and the cash of the obligations that it settles."""
+        """Check a successful receipt's postings against the cash of the obligations it settles."""
         self._settled += cash.count
         if receipt.type == PAYMENT_SETTLE and self._open:
             for key, amount in cash.moved.items():

@@ -171,7 +171,7 @@ def _exact_units(offer: Offer, account: str) -> Fraction:
 
 
 def _raised(offer: Offer) -> set[str]:
-    """The orders with the largest fractions of a unit, as many as those fractions add up to."""
+    """The accounts whose orders are rounded up: those with the largest fractions of a unit."""
     demand = max(offer.terms.amount.amount, offer.demand)
     parts = {account: int(_exact_units(offer, account) % 1 * demand) for account in offer.orders}
     return set(nlargest(sum(parts.values()) // demand, parts, key=parts.__getitem__))

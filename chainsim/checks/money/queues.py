@@ -47,10 +47,10 @@ MAX_PASSES: Final = 8
 
 _TODAY: Final = ("today",)
 _NAMING_FIELDS: Final = ("account", "owner", "party", "subject")
-"""The fields by which a transaction names those whose restraints it may lift."""
+"""The transaction fields that name an account or party whose restraints may be lifted."""
 
 _TRIAL: Final = Receipt(0, SYSTEM_INDEX, "", 0, DVP_SETTLE, "")
-"""The receipt of an attempt that changes nothing in the books."""
+"""A placeholder receipt for trying a settlement without changing the books."""
 
 
 def _take_place(step: Step) -> Objections:
@@ -190,7 +190,7 @@ def _settleable(books: Books) -> list[str]:
 
 
 def _largest_set(books: Books, ids: list[str]) -> list[str]:
-    """Those of ``ids`` that can settle together; a forbidden one waits for its parties."""
+    """The payments among ``ids`` that can settle together, without any that is forbidden now."""
     queues = defaultdict[Holding, list[tuple[str, PaymentQueue]]](list)
     closed: set[Holding] = set()
     income, outgo = Counter[Holding](), Counter[Holding]()
@@ -234,7 +234,7 @@ def _settle_trade(step: Step, trade: Trade) -> Objections:
 
 
 def _put_to_sleep(books: Books, trade: Trade) -> bool:
-    """Let a trade wait if its date, a balance, a restraint or a rule of its series blocks it."""
+    """Suspend a trade if its date, a balance, a restraint or a rule blocks it; True if so."""
     alarms = books.trade_alarms
     if trade.due and (books.today is None or books.today < trade.due):
         alarms.wait_until(trade.id, _TODAY, trade.due.toordinal())
@@ -298,7 +298,7 @@ class Cycle:
             step.pay(order.source, order.target, order.amount.asset, order.amount.amount)
 
     def omissions(self) -> Objections:
-        """Object to queued payments and trades that the block should have settled or expired."""
+        """Yield objections for payments and trades that the block failed to settle or expire."""
         books = self._books
         for id_ in sorted(self._netted):
             yield Objection(CONSENT, f"payment {id_} was due for netting, and stays queued")

@@ -72,7 +72,7 @@ class Securities(MoneyProperty):
 
 
 def backed(books: Books, security: Security, supply: int) -> Objections:
-    """Object if a series' ``supply`` exceeds the underlying asset or metal that backs it."""
+    """Yield an objection if ``supply`` exceeds the asset or metal that backs the series."""
     series = security.terms
     backing = security.metal if series.metal else books.asset_values.get(series.underlying, 0)
     if (series.metal or series.underlying) and supply > backing:
@@ -81,7 +81,7 @@ def backed(books: Books, security: Security, supply: int) -> Objections:
 
 
 def may_issue(step: Step, security: Security, id_: str, amount: int, issued: int) -> Objections:
-    """Object to issuing ``amount`` to account ``id_``, after ``issued`` in this transaction."""
+    """Yield objections to issuing ``amount`` to account ``id_``, on top of ``issued``."""
     account = step.books.account(id_)
     yield from eligibility.verified(step.books, account)
     yield from eligibility.may_receive(step.books, account)
@@ -268,7 +268,7 @@ def _withdraw_metal(step: Step, body: CommodityRedeem) -> Objections:
 
 
 def in_its_units(step: Step, units: tuple[str, ...]) -> Objections:
-    """Object to amounts in any unit but the series' own or, unless it is metal, its currency."""
+    """Yield objections to amounts in another unit than the series or, for debt, its currency."""
     books, body = step.books, step.body
     if not units:
         return

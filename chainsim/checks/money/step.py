@@ -40,7 +40,7 @@ class Objection(NamedTuple):
 
 
 UNDECIDED: Final = Objection("", "")
-"""Yielded where the books can't tell: both success and refusal are accepted."""
+"""An objection for cases that the audit can't decide: success and refusal both pass."""
 
 Objections: TypeAlias = Iterator[Objection]
 Rule: TypeAlias = Callable[["Step", Any], Iterable[Objection]]
@@ -87,7 +87,7 @@ class Step:
         self.body: Final = body
         self.sender: Final = receipt.client
         self.succeeded: Final = receipt.code == "OK"
-        """Rules change the books only if this is true."""
+        """Whether the transaction succeeded; only then do the audit's rules change the books."""
         self.signers: tuple[str, ...] = ()
         """The parties that co-signed with a valid key."""
         self.expected: Final[dict[BalanceKey, int]] = {}

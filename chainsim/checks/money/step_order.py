@@ -80,7 +80,7 @@ class StepOrder(ChainProperty):
     def at_end(self, end: RunEnd) -> None:
         ranks: dict[str, list[int]] = defaultdict(list)
         latest: dict[str, list[Execution]] = defaultdict(list)
-        """For each subject and each of its steps so far: the one that had executed last."""
+        """For each deal or account, the running latest execution among its steps so far."""
         for step, (item, place) in enumerate(
             zip(self.context.plan, self.context.places, strict=True)
         ):

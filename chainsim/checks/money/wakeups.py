@@ -19,7 +19,7 @@ Holding: TypeAlias = tuple[str, str]
 
 
 class Alarms:
-    """The ids that are awake, and the events or levels that the others wait for."""
+    """Tracks which queued items are to be retried, and the events that the others wait for."""
 
     def __init__(self) -> None:
         self.awake: Final[set[str]] = set()
@@ -27,13 +27,13 @@ class Alarms:
         self._levels: Final = defaultdict[Hashable, list[tuple[int, str]]](list)
 
     def wait_for(self, id_: str, events: Iterable[Hashable]) -> None:
-        """Sleep until one of ``events`` rings."""
+        """Suspend the item ``id_`` until one of ``events`` occurs."""
         self.awake.discard(id_)
         for event in events:
             self._events[event].add(id_)
 
     def wait_until(self, id_: str, gauge: Hashable, level: int) -> None:
-        """Sleep until ``gauge`` rings with at least ``level``."""
+        """Suspend the item ``id_`` until ``gauge``, such as a balance, reaches ``level``."""
         self.awake.discard(id_)
         heappush(self._levels[gauge], (level, id_))
 
@@ -46,18 +46,18 @@ class Alarms:
 
 
 class _Debtor:
-    """A holding that pays or is paid by queued payments."""
+    """An (account, asset) balance that queued payments debit or credit."""
 
     def __init__(self, holding: Holding) -> None:
         self.free: Final = (*holding, "free")
         self.debts: Final[list[tuple[int, str, int, _Debtor]]] = []
         """(place in the order of arrival, id, amount, payee), oldest first."""
         self.surplus = 0
-        """What it would gain if all queued payments settled."""
+        """The net amount that the holding would gain if all queued payments settled."""
 
 
 class Lines:
-    """The queued payments by payer, and the places from which a line has become worth a look.
+    """The queued payments by payer, and the positions from which each queue must be retried.
 
     If no payments could settle at the last look, any that can now include one from such a place
     on, and their other payers are downstream of it.
@@ -86,7 +86,7 @@ class Lines:
             self.changed[payer] = min(place, self.changed.get(payer, place))
 
     def hopeful(self, balances: Mapping[BalanceKey, int]) -> list[str]:
-        """The ids at the front of some lines, oldest first, which include all that can settle."""
+        """The ids of the queued payments to try, oldest first; they include all that can settle."""
         trial = _Trial(balances)
         for payer, place in sorted(self.changed.items(), key=lambda it: -it[1]):
             trial.found.update(trial.downstream(self._debtors[payer], place))
@@ -95,18 +95,18 @@ class Lines:
 
 
 class _Trial:
-    """Assumes that all payments settle, and strikes off those that would overdraw their payer."""
+    """A trial netting: assumes that all payments settle, then removes those that overdraw."""
 
     def __init__(self, balances: Mapping[BalanceKey, int]) -> None:
         self._balances: Final = balances
         self._cash: Final[dict[_Debtor, int]] = {}
         self._losses = defaultdict[_Debtor, int](int)
-        """Income that is struck off, and not yet taken from ``_cash``."""
+        """The income of removed payments that is not yet subtracted from ``_cash``."""
         self.lengths: Final[dict[_Debtor, int]] = {}
         self.found: Final[set[_Debtor]] = set()
 
     def downstream(self, start: _Debtor, place: int) -> set[_Debtor]:
-        """The further holdings that ``start`` reaches; none once it can't pay up to ``place``."""
+        """The holdings that ``start`` pays, even indirectly; none if it can't reach ``place``."""
         lengths, reached = self.lengths, set[_Debtor]()
         payees = deque[Iterable[_Debtor]]([[start]])
         while payees:
@@ -123,7 +123,7 @@ class _Trial:
         return reached
 
     def _strike(self) -> None:
-        """Take the losses from their holdings, and shorten the lines that this overdraws."""
+        """Subtract removed payments from their payees, and remove those that then overdraw."""
         losses, further = self._losses, defaultdict[_Debtor, int](int)
         for payer, loss in losses.items():
             if payer not in self.lengths:

@@ -36,7 +36,7 @@ class Agreement(Check):
         self._with_digest: dict[Sequence, Reached] = {}
         """The first decision of each index that has an external protocol's own digest."""
         self._invented: Final[set[tuple[NodeId, Sequence]]] = set()
-        """Decisions of unknown tokens, which are recorded as no-ops."""
+        """The decisions of values that were never submitted; they are recorded as no-ops."""
 
     def on_record(self, record: Record) -> None:
         if record.node not in self.context.honest:

@@ -27,7 +27,7 @@ SHOWN_CHARACTERS: Final = 120
 """A finding abbreviates longer keys and values."""
 
 _LEMMA: Final = re.compile(r"[A-Za-z_-]*")
-"""The start of a key, before its term or index. It is the category of a finding."""
+"""Matches the start of a claim's key, before its term or index: the finding's category."""
 _FORBIDDEN: Final = {
     "same": "another",
     "grows": "a smaller",
@@ -51,7 +51,7 @@ class Claims(Check):
         self._has_forgotten = False
 
     def on_record(self, record: Record) -> None:
-        """Raises ``IncomparableClaims``, which is a mistake in the claims and so no verdict."""
+        """Check one claim. Raises ``IncomparableClaims`` if the claims themselves are malformed."""
         if type(record) is not Claimed:
             self._release(record.node)
             return

@@ -95,8 +95,7 @@ class ClientHistory(ChainProperty):
         return self.context.lossless and 0 < record.number <= self._highest_sent[record.node]
 
     def _is_abandoned(self, record: Refused) -> bool:
-        """Whether the client had to wait for this result. A predecessor chain may have used the
-        number."""
+        """Whether the client gave up a request whose result it had to wait for, on this chain."""
         return (
             self._was_sent(record)
             and record.number not in self._confirmed[record.node]

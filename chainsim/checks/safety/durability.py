@@ -19,7 +19,7 @@ from consensus.types import NodeId, Sequence
 from scenarios.faults import traits_of
 
 _Acknowledged = tuple[str, int, str]
-"""(party, request number, code)"""
+"""A confirmed request: (party, request number, receipt code)."""
 
 
 class Durability(Check):

@@ -50,7 +50,7 @@ class LightObservers(Check):
         """The last round of each observer's running process."""
         self._validators = set(context.committee.ids)
         self._tolerated = context.committee.max_byzantine
-        """The members of all committees so far, and the lowest f of any."""
+        """The members of all committees so far, and the lowest fault tolerance f of any."""
         self._epochs = Epochs(context.committee)
         self._headers: dict[Sequence, Digest] = {}
         self._receipts: dict[Digest, Receipt] = {}

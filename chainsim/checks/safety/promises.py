@@ -1,4 +1,4 @@
-"""Compares a replica's state after a boot with the promises that it had made durable.
+"""Compares a replica's state after a boot with the votes and views that it had made durable.
 
 Later writes may have survived too, and a boot may take further steps. So each promise must be
 either restored or superseded.

@@ -51,7 +51,7 @@ class Quorums(Rules):
         self._judge(record, "took a checkpoint as stable", Checkpoint.TYPE, 0, self._crashed)
 
     def _on_transfer(self, record: Reached) -> None:
-        """Rule 22: f+1 validators attest a state before it is fetched, so an honest one does."""
+        """Report a state transfer that no honest validator attested beforehand (rule 22)."""
         honest = self._context.honest
         if record.node not in honest or record.sequence <= self._forgotten:
             return

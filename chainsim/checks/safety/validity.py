@@ -78,7 +78,7 @@ class Validity(ChainProperty):
         return is_signed and request.chain == self.context.chain
 
     def _is_backdated(self, block: Block, submitted_us: int) -> bool:
-        """Whether an honest proposer's clock, which dates a block, can't have been so far back."""
+        """Whether a block's time is earlier than an honest proposer's clock could have shown."""
         context = self.context
         if (
             not (self._has_rules and context.lossless)

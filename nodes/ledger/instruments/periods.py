@@ -51,7 +51,7 @@ class Period(NamedTuple):
     start: date
     end: date
     regular: tuple[date, ...]
-    """The bounds of the regular periods that cover it; notional ones for a stub."""
+    """The bounds of the regular periods that cover this period; notional ones for a stub."""
     frequency: int
 
     def years(self, day_count: DayCount, start: date, end: date) -> Fraction:

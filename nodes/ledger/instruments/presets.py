@@ -29,19 +29,19 @@ class Conventions(msgspec.Struct, frozen=True, kw_only=True):
     month_end: bool = False
     """Whether a schedule that is counted from a month's last day stays on last days."""
     business_day: terms.BusinessDay = "following"
-    """Moves a payment that is due on a holiday; its amount doesn't change."""
+    """The rule that moves a payment from a holiday; its amount doesn't change."""
     record_days: int = 1
     """Business days from the record date to the payment."""
     rounding: terms.Rounding = "half-up"
     round_per_unit: bool = False
     """Whether a coupon is rounded for one denomination, not for a whole holding."""
     spread_e4: int = 0
-    """Added to each fixing of a floating coupon."""
+    """The spread that is added to each fixing of a floating coupon, in 10^-4 percent."""
     fixings: tuple[terms.Fixing, ...] = ()
-    """In ascending order of coupon number."""
+    """The fixings of a floating coupon, in ascending order of coupon number."""
     yield_basis: terms.YieldBasis = "compound"
     yield_day_count: terms.DayCount | None = None
-    """Measures time for discounting; None: ``day_count``."""
+    """The day count for discounting; None means ``day_count``."""
     bids: terms.Bids = "price"
     """The quote in a bid. ``coupon``: a rate that sets the coupon, or a price once it is set."""
     pricing: terms.Pricing = "multiple"
@@ -58,7 +58,7 @@ class Preset(msgspec.Struct, frozen=True, kw_only=True):
     denomination: int = 1
     """The usual unit in paisa; under the first rules, the only one."""
     tenor: Literal["any", "years", "weeks", "none"] = "any"
-    """Whole years or weeks, unless ``terms.stub`` is set; none: there is no maturity."""
+    """The unit of the tenor: whole years or weeks, unless there is a stub; or no maturity."""
     backing: Literal["", "underlying", "metal"] = ""
     """The ``Series`` field that names the backing asset."""
     non_competitive: Ceiling | None = None

@@ -20,7 +20,7 @@ CONTEXT: Final = Context(prec=PRECISION)
 UNIT_E4: Final = 10_000
 """Prices, percentages and rates count units of 10^-4."""
 PER_100_E4: Final = 100 * UNIT_E4
-"""A price of 100.0000."""
+"""The price of par, 100.0000, in units of 10^-4."""
 
 HUNDRED: Final = Decimal(100)
 TOLERANCE: Final = Decimal(1).scaleb(-40)

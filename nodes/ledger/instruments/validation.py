@@ -26,7 +26,7 @@ LATEST_YEAR: Final = 2200
 MAX_WEEKS: Final = 52
 MAX_WHOLE_YEARS: Final = 50
 MAX_YEARS: Final = 100
-"""The longest tenors: of whole weeks, of whole years, and of any other series."""
+"""The longest tenors allowed: for whole weeks, for whole years, and for any other series."""
 MAX_COUPONS: Final = 999
 
 

@@ -28,7 +28,7 @@ from nodes.ledger.records import MAX_AMOUNT, Series
 from nodes.ledger.rules import RuleSet
 
 PRO_RATA_STEP: Final = 5_000_000_000
-"""PKR 50 million in paisa."""
+"""The default rounding step of pro-rata allotments: PKR 50 million, in paisa."""
 
 
 class Offer(msgspec.Struct, frozen=True):
@@ -41,7 +41,7 @@ class Offer(msgspec.Struct, frozen=True):
     amount: int
     """Face value, minor units."""
     price_e4: int
-    """Clean, per 100 of face, 10^-4."""
+    """The bid's clean price per 100 of face value, in 10^-4."""
 
 
 def pro_rata_step(genesis: Genesis, series: Series) -> int:
@@ -51,7 +51,7 @@ def pro_rata_step(genesis: Genesis, series: Series) -> int:
 
 
 def fine_step(series: Series, rules: RuleSet) -> int:
-    """The step for an amount that is too small for ``pro_rata_step``; 0 if the rules have none."""
+    """The rounding step for amounts too small for ``pro_rata_step``; 0 if the rules have none."""
     return series.denomination if rules.fine_pro_rata else 0
 
 

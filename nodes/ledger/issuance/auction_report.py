@@ -66,7 +66,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     reason: str = ""
     """The result code of a lapsed bid, such as E_FUNDS."""
     in_full: bool = True
-    """Whether the realised and accrued amounts are those of the whole bid."""
+    """Whether the realised and accrued amounts cover the whole bid, not only a part."""
 
 
 class NonCompetitive(msgspec.Struct, frozen=True, kw_only=True):
@@ -107,7 +107,7 @@ class AuctionReport(msgspec.Struct, frozen=True, kw_only=True):
     by_yield: bool = False
     """Whether bids and ``cutoff_e4`` are yields."""
     by_rate: bool = False
-    """Whether they are rates of any kind: yields, or the coupon that the auction sets."""
+    """Whether bids are rates of any kind: yields, or the coupon that the auction sets."""
 
 
 class _Bid(msgspec.Struct):

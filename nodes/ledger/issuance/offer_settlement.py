@@ -131,7 +131,7 @@ def _lapse_code(
 
 
 def _is_exempt(ctx: TxContext, account: Account) -> bool:
-    """Whether the account's exchange is suspended, and may settle what was reserved before."""
+    """Whether the account's exchange is suspended, but may still settle reserved orders."""
     firm = firm_of(ctx, account)
     settles = ctx.genesis.policies.suspended_settlement == "settle"
     is_suspended = firm is not None and firm.licence == "SUSPENDED"

@@ -248,7 +248,7 @@ def close(ctx: TxContext, body: OfferClose) -> None:
 
 
 def _last_raised(ctx: TxContext, offer: Offer, unit: int) -> tuple[int, str]:
-    """The rank of the last order that gets one of the units that rounding down leaves over."""
+    """The rank of the last order whose pro-rata share is rounded up."""
     left, ranks = offer.size // unit, []
     for account in ctx.group("placements", offer.id):
         ordered = ctx.existing((PLACEMENT, offer.id, account)).amount

@@ -95,9 +95,9 @@ class Income:
         return self.earned_by(held) - self.earned_by(max(0, held - quantity))
 
     def carried_by(self, account: str, quantity: int) -> int:
-        """The coupon amount that passes on when ``account`` delivers ``quantity`` of face value. A
-        result within half a unit's coupon of all that the account can pass on is rounded to that,
-        so that no remainder stays behind."""
+        """The coupon amount that passes on when ``account`` delivers ``quantity`` of face value. If
+        it is within half a unit's coupon of all that the account can pass on, all of that
+        passes."""
         received = max(0, quantity - self._held(account))
         amount = self.earned_on(account, quantity) + self.earned_by(received)
         left = self.transferable(account)

@@ -64,7 +64,7 @@ def shortfall(ctx: TxContext, instruction: Instruction) -> Blockers:
 
 
 def blockers(block: BlockScope, instruction: Instruction) -> Blockers:
-    """The entries that the refusal of ``settle`` depends on.
+    """The state entries whose change could let a refused matched trade settle.
 
     Its conditions on the parties come first, because they don't read the busy balances.
     """

@@ -51,7 +51,7 @@ class PaymentQueue(Body, frozen=True, kw_only=True, tag="PAYMENT_QUEUE"):
 
 
 def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
-    """PAYMENT_QUEUE: queue a payment that lacks nothing but, perhaps, the cash."""
+    """PAYMENT_QUEUE: queue a payment that passes every check, except perhaps for its funds."""
     lot = Lot(body.source, body.target, body.amount.asset, body.amount.amount)
     if lot.asset not in ctx.genesis.currencies:
         raise Refused(E_FUNDS, f"{lot.asset} is not a currency of this chain")

@@ -21,7 +21,7 @@ from nodes.ledger.receipts import DVP_SETTLE, NETTING, PAYMENT_EXPIRE, PAYMENT_S
 from nodes.ledger.settlement import matching, netting, queue
 
 MAX_PASSES: Final = 8
-"""Items that only further passes could settle wait for the next block."""
+"""The maximum number of settlement passes per block; the rest waits for the next block."""
 
 Actions: TypeAlias = Iterator[tuple[str, TxContext]]
 """System actions with their receipt types. The caller commits each before it takes the next."""

@@ -29,7 +29,7 @@ from scenarios.workload.market.terms import TERMS, define
 
 PRICES_E4: Final = (985_000, 990_000, 990_000, 997_531)
 RATES_E4: Final = (95_000, 100_000, 100_000, 103_217)
-"""Prices and rental rates of bids. They are few, so that bids tie at the cut-off."""
+"""The prices and rates from which bids are drawn; they are few, so that bids tie."""
 WIDE_TARGET: Final = 800
 """A target, in units, that is large enough for non-competitive bids on a sukuk."""
 SEALED_ROUNDS: Final = 4
@@ -90,11 +90,11 @@ class _Auction:
         self._bids: Final[list[tuple[str, Trader, tx.Bid]]] = []
         """(dealer, bidder, bid) of the valid bids."""
         self._hurried: Final = cycle.misses()
-        """Whether cut-off, allotment and a premature settlement share a round."""
+        """Whether the close, the allotment and a premature settlement are sent at one instant."""
         self._due = 0
         """The business day of settlement."""
         self.lots: Final[list[Lot]] = []
-        """The allotments."""
+        """The allotments that the auction's winning bids get."""
 
     def take_bids(self) -> None:
         cycle, plan, series = self._cycle, self._cycle.plan, self._series

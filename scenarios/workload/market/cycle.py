@@ -1,4 +1,4 @@
-"""The declaration of a generator, and the cursor with which it writes a life cycle into a plan."""
+"""Declares generators of market activity, and the cursor with which they add transactions."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ MAX_UNITS: Final = 5
 
 TRADERS: Final = ("two traders",)
 ISSUER: Final = (*TRADERS, "a ministry")
-"""The usual values of ``Feature.needs``."""
+"""The usual prerequisites of a generator, for ``Feature.needs``."""
 
 
 class Feature(msgspec.Struct, frozen=True):
@@ -27,7 +27,7 @@ class Feature(msgspec.Struct, frozen=True):
 
     draw: Callable[[Cycle], None]
     kinds: str
-    """The transaction kinds for which it is responsible, separated by spaces."""
+    """The transaction types that the generator sends, separated by spaces."""
     rounds: int
     """The usual length of a life cycle; it starts early enough to finish."""
     needs: tuple[str, ...] = ()
@@ -35,7 +35,7 @@ class Feature(msgspec.Struct, frozen=True):
     weight: int = 1
     """The relative frequency among a seed's features."""
     succeeds: bool = True
-    """False if the ledger must refuse all that it sends."""
+    """False if the ledger must refuse every transaction of this generator."""
 
 
 class Cycle:

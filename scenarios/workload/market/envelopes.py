@@ -59,5 +59,5 @@ def _with_reference(plan: Plan, round_: int, draft: Draft) -> Draft:
 
 
 def _misses(plan: Plan, draft: Draft) -> bool:
-    """Decide whether to add a second attempt. After a rotation, no validator would answer it."""
+    """Decide at random whether to send a transaction twice; never for a key rotation."""
     return plan.stream.chance(plan.near_misses) and not isinstance(draft.body, tx.KeyRotate)

@@ -68,7 +68,7 @@ _SKIPPED_WITHOUT: Final = {
     "sanctions": ("bars and suspensions", "a licensor"),
     **{name: (name, _HOLDING) for name in ("transfers", "trades", "fails", "buybacks", "tenders")},
 }
-"""For features that are drawn anyway: the part that they skip unless genesis meets a condition."""
+"""For each generator that has an optional part: that part, and what genesis needs for it."""
 
 
 def open_days(plan: Plan) -> None:

@@ -23,7 +23,7 @@ from scenarios.workload.transfers import Transfers
 
 
 def holidays(cycle: Cycle) -> None:
-    """A coming business day becomes a holiday, often at a day's notice.
+    """Plan a transaction that makes a coming business day a holiday, often at a day's notice.
 
     It lies after the workload's last day if other workloads follow the calendar of genesis.
     """
@@ -43,7 +43,7 @@ def holidays(cycle: Cycle) -> None:
 
 
 def upgrades(cycle: Cycle) -> None:
-    """The validators put later rules in force, perhaps after an attempt without a quorum."""
+    """Plan an upgrade of the ledger's rules, perhaps after an attempt without a quorum."""
     plan = cycle.plan
     members = [seat.id for seat in plan.genesis.validators if seat.id in plan.participants.parties]
     if members:
@@ -55,7 +55,7 @@ def upgrades(cycle: Cycle) -> None:
 
 
 def validators(cycle: Cycle) -> None:
-    """Updates with a quorum but an invalid change, and a valid change without a quorum.
+    """Plan validator updates that must be refused: invalid changes, or too few signatures.
 
     Each is refused in every validator set that the run can reach.
     """
@@ -83,7 +83,7 @@ def validators(cycle: Cycle) -> None:
 
 
 def accusations(cycle: Cycle) -> None:
-    """Evidence against a validator that is unreadable, unsigned or of an unknown epoch."""
+    """Plan invalid evidence against a validator: unreadable, unsigned or of an unknown epoch."""
     plan = cycle.plan
     accused = plan.stream.pick(plan.genesis.validators).id
     first = Checkpoint(plan.genesis.hash, plan.pick(0, 0, 1_000), accused, 1, bytes(32), bytes(64))

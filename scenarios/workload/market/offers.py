@@ -20,7 +20,7 @@ from scenarios.workload.market.servicing import next_payment, service
 from scenarios.workload.market.terms import define
 
 METAL_CASH: Final = 200_000
-"""Minor units that pay for 0.001 ounce at any drawn price."""
+"""Cash, in minor units, that is enough for 0.001 ounce of metal at any drawn price."""
 
 
 def subscriptions(cycle: Cycle) -> None:

@@ -116,7 +116,7 @@ class Plan:
         return is_free
 
     def allows(self, rule: Rule) -> bool:
-        """Whether to plan something that needs ``rule``; rarely so if the chain lacks it."""
+        """Whether to plan a step that needs ``rule``: always if the chain has it, else rarely."""
         return self.genesis.rules_version >= rule.since or self.one_in(8)
 
     def one_in(self, count: int) -> bool:

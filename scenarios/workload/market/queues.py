@@ -84,8 +84,8 @@ def exchanges(cycle: Cycle) -> None:
 
 
 def matched_trade(cycle: Cycle, lot: Lot, day: int = 0) -> None:
-    """A buyer without cash matches a trade. It is cancelled, expires, or is funded, at the
-    earliest on business day ``day``."""
+    """Plan a trade that a buyer without cash matches. It is cancelled, expires, or is funded on
+    business day ``day`` or later."""
     plan, deal = cycle.plan, Trade(cycle, lot)
     buyer, payment = funded_account(cycle, deal.sides[1], 1), deal.terms.payment
     deal.terms = replace(deal.terms, payment=replace(payment, source=buyer.cash))

@@ -92,7 +92,7 @@ def _around_payment(cycle: Cycle, day: int) -> None:
 
 
 def _pending_trade(cycle: Cycle, lot: Lot, day: int) -> None:
-    """A trade is agreed before the record date and ends after it."""
+    """Plan a trade that is agreed before the record date and ends after it."""
     plan, deal = cycle.plan, Trade(cycle, lot)
     if plan.one_in(4):
         deal.terms = replace(deal.terms, settlement_date=plan.date_of(day))
@@ -122,7 +122,7 @@ def _chain(cycle: Cycle, lot: Lot, day: int) -> None:
 
 
 def _frozen(cycle: Cycle, lot: Lot, day: int) -> None:
-    """Securities are frozen over the record date, under one order or two."""
+    """Plan a freeze of securities over the record date, under one order or two."""
     plan, account, unit = cycle.plan, lot.holder.securities, lot.series.denomination
     amount = tx.Money(lot.series.id, lot.amount)
     if lot.amount > unit and plan.one_in(2):

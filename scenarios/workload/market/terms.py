@@ -22,7 +22,7 @@ from scenarios.workload.market.cycle import Cycle
 from scenarios.workload.market.plan import UNKNOWN
 
 Terms = Callable[[Cycle, tx.SeriesDefine, date], tx.SeriesDefine]
-"""Completes the definition of a series that makes a payment on the given date."""
+"""A function that completes a new series' terms so that it pays on the given date."""
 
 
 def _bond(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefine:
