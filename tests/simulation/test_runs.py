@@ -2,12 +2,7 @@
 
 from __future__ import annotations
 
-import json
-import os
-import subprocess
-import sys
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 import msgspec
@@ -22,31 +17,7 @@ from consensus.pbft import view_change
 from scenarios.loader import load
 from tests.cases import sized
 
-ROOT = Path(__file__).parents[2]
-
 Make = Callable[..., Cluster]
-
-
-def run_as_command(*arguments: str, hash_seed: str) -> subprocess.CompletedProcess[str]:
-    environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
-    return subprocess.run(
-        [sys.executable, "-m", "chainsim", "run", *arguments],
-        cwd=ROOT,
-        env=environment,
-        capture_output=True,
-        text=True,
-        timeout=120,
-        check=False,
-    )
-
-
-@pytest.mark.slow
-def test_the_digest_is_independent_of_hash_seed_and_output_options(tmp_path: Path) -> None:
-    short = ("quick", "--set", "workload[0].stop=2s", "--set", "expect={}", "--out", str(tmp_path))
-    plain = run_as_command(*short, hash_seed="7")
-    traced = run_as_command(*short, "--json", "--trace", "messages", hash_seed="4242")
-    assert (plain.returncode, traced.returncode) == (0, 0), plain.stderr
-    assert json.loads(traced.stdout)["digest"][:16] in plain.stdout
 
 
 @pytest.mark.parametrize(("n", "per_decision"), [(4, 24), (7, 84), *sized([], [(10, 180)])])

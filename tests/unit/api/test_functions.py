@@ -98,9 +98,9 @@ def test_vary_has_the_figures_of_the_csv_and_the_given_values(cli, small, monkey
 
 
 def test_sweep_has_the_digest_of_explore_and_saves_its_failure(cli, small):
-    options = ("--seeds", "3:5", "--kinds", "slow", "--fail-late", "--no-shrink", "--json")
+    options = ("--seeds", "2:4", "--kinds", "slow", "--fail-late", "--no-shrink", "--json")
     done = cli("explore", small, "--set", "expect.within=1ms", *options)
-    same = {"seeds": range(3, 5), "kinds": ["slow"], "fail_late": True, "shrink": False}
+    same = {"seeds": range(2, 4), "kinds": ["slow"], "fail_late": True, "shrink": False}
     found = chainsim.sweep(small, {"expect.within": "1ms"}, **same)
     assert found.report.digest == json.loads(done.stdout)["sweeps"][0]["digest"]
     assert found.exit_code == done.returncode == 4

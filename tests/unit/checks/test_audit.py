@@ -27,6 +27,7 @@ from nodes.ledger.servicing import coupons, days, redemption
 from nodes.ledger.settlement import dvp, payments, restraint
 from nodes.ledger.transactions import BODIES, Money
 from scenarios.rng import Stream
+from tests.cases import sized
 from tests.mutants.edits import Edit, dropped_guard, table
 from tests.properties import record_dates, two_ledgers, two_markets
 from tests.unit.checks.ledger_story import TracedDesk
@@ -282,7 +283,7 @@ def test_every_transaction_type_has_a_rule() -> None:
     assert set(RULES) == set(BODIES.values())
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", range(sized(1, 2)))
 def test_random_programs_on_the_real_ledger_violate_no_money_property(seed: int) -> None:
     for both in (
         two_ledgers.TwoLedgers(desk=TracedDesk(two_ledgers.START)),

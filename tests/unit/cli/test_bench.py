@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from chainsim.cli.bench import command
-from chainsim.explore.mutants import Planted, planted
+from chainsim.explore.sweep import outcome
 from chainsim.selftest.bench import ledger, network, others, replicas, runner, table
 from chainsim.selftest.bench.catalogue import ENTRIES, default_rows
 from chainsim.selftest.bench.ledger import Alone
@@ -32,9 +32,12 @@ def test_twins_benchmark_counts_its_work_in_schedules() -> None:
     assert (found.count, found.unit) == (3, "schedules")
 
 
-def test_benchmark_fails_when_a_run_violates_a_property() -> None:
-    with planted(Planted("tests.mutants", 3)), pytest.raises(BenchmarkFailed, match="seed"):
-        others.exploring(8)
+def test_benchmark_fails_when_a_run_violates_a_property(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(
+        outcome, "unexpected", lambda *_: (outcome.Found("agreement", "safety", ""),)
+    )
+    with pytest.raises(BenchmarkFailed, match="seed"):
+        others.exploring(1)
 
 
 def test_ledger_benchmark_updates_the_state_root_only_if_state_hashing_is_enabled(

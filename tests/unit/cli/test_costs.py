@@ -20,6 +20,7 @@ from nodes.state_tree import StateTree
 from nodes.store_file import StoreFile
 from nodes.validator import BLOCKS_KEPT
 from scenarios.loader import load, load_text
+from tests.cases import sized
 from tests.unit.cli.conftest import SMALL, Chainsim
 
 
@@ -61,7 +62,7 @@ def test_traffic_equals_the_message_sizes_of_one_block_per_transfer() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", ["transfer", "dvp"])
+@pytest.mark.parametrize("kind", ["dvp", *sized([], ["transfer"])])
 def test_disk_figures_match_the_files_of_a_run(kind: Kind) -> None:
     settings = ["consensus.signatures=ed25519", "genesis.include=market", "disk.rewrite_after=200"]
     trades = Trades(load_text(SMALL, overrides=settings), kind, 10 * 3600)

@@ -15,7 +15,7 @@ from tools.campaigns import campaign as hunting
 BOTH = ("--strategy", "random", "--strategy", "swarm")
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_mutants_json_has_a_row_per_mutant_and_a_cell_per_strategy(chainsim: Chainsim) -> None:
     done = chainsim("mutants", "--only", "23,32", "--seeds", "4", *BOTH, "--json")
     assert done.returncode == 0, done.stderr
@@ -59,7 +59,7 @@ def test_an_unknown_mutant_or_module_gives_an_explanatory_error(chainsim: Chains
     assert 'no mutant "99"' in chainsim("mutants", "--only", "99").stderr
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_a_full_campaign_resumes_and_its_saved_table_prints_identically(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -62,7 +62,7 @@ def test_probe_changes_nothing_and_notes_every_input_that_its_mutant_changes(sit
     assert set() < changed <= noted < inputs
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_mutant_is_found_in_its_own_process_and_leaves_this_one_unchanged():
     file = "consensus/qbft/agreement.py"
     sites = sites_of(file, parse(file), set())

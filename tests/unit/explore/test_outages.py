@@ -14,6 +14,7 @@ from chainsim.runs.build import build
 from chainsim.simulation.devices.disk import Disk
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Compact
+from tests.cases import sized
 from tests.unit.explore.support import shipped_base
 
 
@@ -31,7 +32,7 @@ def test_some_seeds_combine_power_cuts_torn_writes_and_frequent_compaction() -> 
 def test_a_model_without_power_loss_draws_no_outages() -> None:
     base = shipped_base()
     model = FaultModel(kinds=("torn-write", "crash"))
-    assert all(random(base, model, s).disk.rewrite_after != OFTEN for s in range(300))
+    assert all(random(base, model, s).disk.rewrite_after != OFTEN for s in range(sized(100, 300)))
 
 
 @pytest.mark.parametrize(("after", "least"), [(512, 0), (OFTEN, 4)])

@@ -21,6 +21,7 @@ from scenarios.faults import Fault
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
 from scenarios.validation.rules import problems
+from tests.cases import sized
 from tests.mutants import further
 from tests.mutants.counterexamples import saved
 
@@ -44,7 +45,7 @@ def others(scenario: Scenario) -> list[Fault]:
 
 @pytest.mark.parametrize("strategy", DRAWING)
 def test_rare_faults_leave_the_other_draws_of_a_seed_unchanged(strategy: str) -> None:
-    for seed in range(40):
+    for seed in range(sized(15, 40)):
         with chance(0):
             without = drawn(strategy, seed)
         with chance(1_000_000):
@@ -57,7 +58,7 @@ def test_rare_faults_leave_the_other_draws_of_a_seed_unchanged(strategy: str) ->
 @pytest.mark.parametrize("strategy", DRAWING)
 def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) -> None:
     with chance(1_000_000):
-        for seed in range(40):
+        for seed in range(sized(15, 40)):
             scenario = drawn(strategy, seed)
             assert len(hostile_in(scenario)) <= max_faulty(len(scenario.validators))
             for fault in scenario.faults:
