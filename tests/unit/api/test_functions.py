@@ -99,9 +99,10 @@ def test_vary_has_the_figures_of_the_csv_and_the_given_values(cli, small, monkey
 
 def test_sweep_has_the_digest_of_explore_and_saves_its_failure(cli, small):
     options = ("--seeds", "2:4", "--kinds", "slow", "--fail-late", "--no-shrink", "--json")
-    done = cli("explore", small, "--set", "expect.within=1ms", *options)
+    late = {"expect.within": "1ms", "explore.min_faults": 0, "explore.max_faults": 0}
+    done = cli("explore", small, *(f"--set={path}={it}" for path, it in late.items()), *options)
     same = {"seeds": range(2, 4), "kinds": ["slow"], "fail_late": True, "shrink": False}
-    found = chainsim.sweep(small, {"expect.within": "1ms"}, **same)
+    found = chainsim.sweep(small, late, **same)
     assert found.report.digest == json.loads(done.stdout)["sweeps"][0]["digest"]
     assert found.exit_code == done.returncode == 4
     assert chainsim.open_run(found.table["run_dir"][0]).exit_code == 4

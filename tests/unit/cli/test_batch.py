@@ -126,6 +126,7 @@ def test_strict_makes_vary_fail_if_a_row_does(chainsim, small):
 )
 def test_sweep_reports_each_kind_of_property(chainsim, small, options, code, liveness):
     sweep = ("explore", small, "--seeds", "1", "--kinds", "slow", "--no-shrink")
+    sweep += ("--set", "explore={min_faults=0,max_faults=0}")  # a fault would excuse the delay
     assert chainsim(*sweep, *options, *JUNIT).returncode == code
     [cases] = reported().values()
     assert (cases["safety"], cases["liveness"]) == ("passed", liveness)

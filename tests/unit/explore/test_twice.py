@@ -18,13 +18,12 @@ from chainsim.explore.sweep.journal import job_digest
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
-from tests.cases import sized
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import QUICK, a_job
 from tests.unit.explore.test_runner import COMMIT_BUG, facts
 
 MODULE = "tests.unit.explore.nondeterministic"
-SEEDS = sized(4, CHUNK // 2)
+SEEDS = CHUNK // 2
 
 
 def suspect(number: int, **changes: object) -> Job:
