@@ -42,7 +42,8 @@ class Explore(Table, frozen=True, kw_only=True):
     aligned: Probability = 250_000
     """Probability that message loss in chosen protocol rounds replaces most ordinary faults."""
     fsyncs: tuple[Duration, ...] = (1_000, 8_000)
-    """Values of ``disk.fsync`` to draw from; an empty list keeps the scenario's."""
+    """Values of ``disk.fsync`` to draw from; an empty list keeps the scenario's. With the default,
+    half of the seeds draw it relative to the round trip instead."""
     faults_before: Time = 0
     """Timed faults start before or soon after this time. Zero: the end of the workload."""
     slow_network: Probability = 0

@@ -48,7 +48,7 @@ class TraceEmitter:
         """Record an outgoing message, unless the node only relays it."""
         kind = type(message)
         if SENT in self._awaited:
-            self._world.faults.happened(now_us, SENT, host)
+            self._world.faults.sent(now_us, host, message)
         # A party and a validator may share a name: requests are the clients' alone to sign.
         if message.sender != host.signs_as or (kind is Request and host.kind != "client"):
             return  # relayed

@@ -139,6 +139,7 @@ def _trigger(fault: Fault, when: When) -> str:
     words = [when.event.replace("-", " ")]
     if when.event == "height" and when.sequence is not None:
         words = [f"height {when.sequence}"]
+    words += [when.type] if when.type else []
     words.append(f"at {when.node}" if when.node else "at any node")
     if when.view is not None:
         words.append(f"in view {when.view}")

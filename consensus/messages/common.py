@@ -46,9 +46,14 @@ class Message(msgspec.Struct, frozen=True, dict=True):
         """(view, sequence or request number) for network draws and traces; 0 where absent."""
         return 0, 0
 
+    @property
+    def fault_type(self) -> str:
+        """The most exact name by which a fault matches this message: ``TYPE:KIND`` or ``TYPE``."""
+        return f"{self.TYPE}:{self.KIND.rpartition(':')[2]}" if self.KIND else self.TYPE
+
     def is_of(self, types: Container[str]) -> bool:
         """Whether a fault's filter names this message, as ``TYPE`` or as ``TYPE:KIND``."""
-        return self.TYPE in types or f"{self.TYPE}:{self.KIND.rpartition(':')[2]}" in types
+        return self.TYPE in types or self.fault_type in types
 
     @property
     def uncovered(self) -> str:

@@ -54,7 +54,8 @@ EVENTS: Final = (
 class When(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """A trigger: the ``count``-th matching trace event. Omitted fields match any value.
 
-    ``view`` and ``sequence`` don't apply to timer-fired, persisted and sent.
+    ``view`` and ``sequence`` don't apply to timer-fired and persisted; for sent, they are those of
+    the message.
     """
 
     event: str
@@ -66,14 +67,18 @@ class When(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     node: Selector | None = None
     """Match only events at this node. Left out: any node."""
     view: Whole | None = None
-    """Only in this view. Not for timer-fired, persisted and sent."""
+    """Only in this view. Not for timer-fired and persisted."""
     sequence: Whole | None = None
-    """Only at this sequence number. Not for timer-fired, persisted and sent."""
+    """Only at this sequence number. Not for timer-fired and persisted."""
     count: Annotated[int, msgspec.Meta(ge=1, le=10**9)] = 1
     """The number of matching events needed to trigger the fault."""
+    type: str | None = None
+    """With sent: only messages of this type, such as ``commit`` or ``packet:vote``."""
 
     def __post_init__(self) -> None:
         filters = self.node, self.view, self.sequence, self.count
+        if self.type is not None and self.event != SENT:
+            raise ValueError(f'type requires event = "{SENT}"')
         if self.event == STAGE_ENDED and filters != (None, None, None, 1):
             raise ValueError(f"{STAGE_ENDED} takes no node, view, sequence or count")
 

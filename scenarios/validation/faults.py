@@ -38,6 +38,7 @@ def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
         if whole(fault):
             try:
                 fault.meant_for(protocol).check_messages(protocol)
+                protocol.check_types([when.type] if when and when.type else [])
             except ValueError as error:
                 yield ScenarioError(path, str(error))
 

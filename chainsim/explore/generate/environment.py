@@ -8,6 +8,7 @@ from typing import Final
 import msgspec
 
 from chainsim.explore.generate.budget import Budget, Usage
+from chainsim.explore.generate.delays import slowed, with_relative_fsync
 from chainsim.explore.generate.limits import with_small_limits
 from chainsim.explore.generate.model import FaultModel, cast_of, is_slow, last_beginning_us, resized
 from scenarios.expect_spec import Expect
@@ -24,9 +25,6 @@ from scenarios.workload.base import HOUR_US
 from scenarios.workload.requests import Requests
 from scenarios.workload.transfers import Transfers
 
-SLOWNESS: Final = (1, 2, 4, 8)
-"""The longest latency of a slow network, in halves of a time-out. A view takes at least six
-latencies to execute a request, so that time-outs must double two to four times."""
 STEADY: Final = 32
 """Duration of steady traffic after the fault window, in time-outs. It exceeds a client's progress
 bound even if one primary is Byzantine."""
@@ -62,8 +60,9 @@ def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Strea
         return msgspec.structs.replace(base, seed=seed)
     if model.fsyncs:
         changes["disk"] = msgspec.structs.replace(base.disk, fsync=stream.pick(model.fsyncs))
-    scenario = with_drawn_policies(msgspec.structs.replace(base, **changes))
-    return with_small_limits(_slowed(scenario, model), model)
+    scenario = with_relative_fsync(msgspec.structs.replace(base, **changes), model)
+    scenario = with_drawn_policies(scenario)
+    return with_small_limits(slowed(scenario, model.slow_network), model)
 
 
 def with_drawn_policies(scenario: Scenario) -> Scenario:
@@ -97,19 +96,6 @@ def size_problem(base: Scenario, n: int) -> str:
     if Usage(other).quorum_margin < min(0, Usage(base).quorum_margin):
         return "the scenario's own faults would leave no honest quorum"
     return ""
-
-
-def _slowed(scenario: Scenario, model: FaultModel) -> Scenario:
-    """Sometimes raise the scenario's network latency to between 0.5 and 4 consensus time-outs."""
-    stream = Stream(scenario.seed, "explore/slow")
-    if not stream.chance(model.slow_network):
-        return scenario
-    high_us = cast_of(scenario).timeout_us * stream.pick(SLOWNESS) // 2
-    latency = UniformLatency(low=high_us * 3 // 4, high=high_us)
-    network = msgspec.structs.replace(scenario.network, latency=latency)
-    status_us = max(scenario.consensus.status_interval, 5 * high_us)  # else the answers overlap
-    consensus = msgspec.structs.replace(scenario.consensus, status_interval=status_us)
-    return msgspec.structs.replace(scenario, network=network, consensus=consensus)
 
 
 def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:

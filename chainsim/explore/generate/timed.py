@@ -9,9 +9,9 @@ from chainsim.explore.generate.byzantine import draw_hostile, with_minimal_devia
 from chainsim.explore.generate.declared import admitted
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.drawing import draw_faults, drawn_kinds, weighted
-from chainsim.explore.generate.elections import draw_elections, draw_lost_leader
 from chainsim.explore.generate.environment import draw_environment, with_faults, with_steady_traffic
 from chainsim.explore.generate.limits import slows_transfers
+from chainsim.explore.generate.lost_leader import draw_lost_leader
 from chainsim.explore.generate.model import BYZANTINE, UNCOMMON, FaultModel, behaviours_of, cast_of
 from chainsim.explore.generate.options import with_drawn_rules
 from chainsim.explore.generate.other_nodes import draw_other_nodes
@@ -90,7 +90,6 @@ def _drawn(
         recovery = with_own_stream(draw, seed, "recovery", full)
         scenario, crashes = draw_recovery(recovery, scenario)
         draw.budget = recovery.budget
-    crashes += draw_elections(with_own_stream(draw, seed, "elections", full))
     crashes += draw_lost_leader(with_own_stream(draw, seed, "lost-leader", full))
     faults += draw_rare(with_own_stream(draw, seed), scenario)
     faults += draw_departures(Stream(seed, "explore/departures"), draw)

@@ -68,6 +68,7 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     effects: tuple[Effect | None, ...] = ()
     """For a job with a goal: the figure of each run; None if it failed."""
     stage_runs: int = 0
+    aimed_runs: int = 0
 
     @property
     def feedback(self) -> Sequence[object]:
@@ -109,6 +110,7 @@ def run_chunk(job: Job, first: int, count: int, proposed: tuple[Scenario, ...] =
             it.seed: it.scenario for it in outcomes if it.undecided and it.scenario
         },
         ledger_runs=sum(each.ledger_runs for each in outcomes),
+        aimed_runs=sum(each.aimed_runs for each in outcomes),
         stage_runs=sum(each.stage_runs for each in outcomes),
         transactions=sum(each.transactions for each in outcomes),
         effects=tuple(each.effect_if_passed for each in outcomes if job.goal),
@@ -123,7 +125,7 @@ def _run(job: Job, first: int, count: int, proposed: tuple[Scenario, ...]) -> li
         outcomes.append(STRATEGIES[job.strategy].run(job, seed, scenario))
         if job.stop_on_failure and job.counted(outcomes[-1]).found:
             break
-        if len(outcomes) % COLLECT_EVERY == 0 or len(outcomes) == count:
+        if seed % COLLECT_EVERY == COLLECT_EVERY - 1:
             gc.collect()
     return outcomes[::-1] if job.backwards else outcomes
 

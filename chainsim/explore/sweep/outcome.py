@@ -99,6 +99,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """The figure that was asked for, unless the run raised an exception."""
     stage_runs: int = 0
     """The number of runs in the seed's search among schedules of stages."""
+    aimed_runs: int = 0
+    """The number of short runs with aimed faults that belong to the seed."""
     states: tuple[int, ...] = ()
     """The protocol states that the run reached, if its strategy learns from them."""
 

@@ -98,6 +98,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """The kinds of property that apply to the scenario."""
     stage_runs: int = 0
     """The number of runs in searches among schedules of stages."""
+    aimed_runs: int = 0
+    """The number of short runs with aimed faults."""
 
     @property
     def title(self) -> str:
@@ -144,6 +146,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         opaque=declared(job.base).opaque,
         unjudged_by_kind=dict(sorted(found.unjudged.items())),
         ledger_runs=found.ledger_runs,
+        aimed_runs=found.aimed_runs,
         stage_runs=found.stage_runs,
         property_kinds=property_kinds(job.base),
         ledger_transactions=found.transactions,
@@ -376,6 +379,8 @@ def _speed(one: SweepReport) -> str:
     if one.ledger_runs:
         text += f"; {one.ledger_transactions:,} transactions in {one.ledger_runs:,} runs"
         text += " on a ledger alone"
+    if one.aimed_runs:
+        text += f"; {one.aimed_runs:,} runs with aimed faults"
     if one.stage_runs:
         text += f"; {one.stage_runs:,} runs in stages"
     if one.states:

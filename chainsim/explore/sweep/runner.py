@@ -56,6 +56,7 @@ class Sweep:
         self.unjudged: Counter[str] = Counter()
         self.ledger_runs = 0
         self.stage_runs = 0
+        self.aimed_runs = 0
         self.transactions = 0
         self.late = 0
         self.late_seeds: tuple[int, ...] = ()
@@ -85,6 +86,7 @@ class Sweep:
         self.undecided_scenarios |= chunk.undecided_scenarios
         self.unjudged.update(chunk.unjudged)
         self.ledger_runs += chunk.ledger_runs
+        self.aimed_runs += chunk.aimed_runs
         self.stage_runs += chunk.stage_runs
         self.transactions += chunk.transactions
         self.late += len(chunk.late)

@@ -17,8 +17,6 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from chainsim.explore.generate.declared import excluded_kinds
-from chainsim.explore.generate.drawing import drawn_kinds
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.schedules import STAGE, continued, schedule
 from chainsim.explore.sweep.feedback import Feedback
@@ -28,7 +26,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Persisted, Reached, Signed
 from scenarios.loader import resolved_toml
 from scenarios.rng import Stream
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 RUNS: Final = 12
 """The runs of one search."""
@@ -36,10 +34,6 @@ MAX_DELIVERIES: Final = 24_000
 """A search starts no run after this many messages, so that a seed stays short."""
 FRESH_EVERY: Final = 2
 """Every run with a multiple of this number draws a new cluster and a whole new schedule."""
-PERIOD: Final = 8
-"""One in this many seeds of ``swarm`` adds a search."""
-RARE_PERIOD: Final = 256
-"""The period that replaces ``PERIOD`` for protocols whose rounds other faults can target."""
 MAX_LAG: Final = 2
 """The cap on a validator's rank, and on the count of elections, in an abstract state."""
 
@@ -153,13 +147,6 @@ class StageSearch:
             self._visits[state] += 1
             if state not in self._ways or stages < self._ways[state][1]:
                 self._ways[state] = scenario, stages
-
-
-def is_due(base: Scenario, model: FaultModel, seed: int) -> bool:
-    """Whether this seed of ``swarm`` adds a search. That is rare where the protocol shows its
-    votes, because other faults can then aim at its rounds."""
-    period = RARE_PERIOD if "mangle" not in excluded_kinds(declared(base)) else PERIOD
-    return seed % period == period - 1 and "partition" in drawn_kinds(model)
 
 
 def search_stages(

@@ -6,13 +6,14 @@ compares the name of a strategy.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import Any, Final
 
 import msgspec
 from msgspec.structs import replace
 
 from chainsim.explore.generate import timed
+from chainsim.explore.generate.aimed import aimed_kinds, short_run
 from chainsim.explore.generate.budget import CantDraw, explorable
 from chainsim.explore.generate.byzzfuzz import byzzfuzz, byzzfuzz_kinds
 from chainsim.explore.generate.drawing import drawn_kinds
@@ -22,22 +23,20 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from chainsim.explore.generate.priorities import pct, pct_kinds
 from chainsim.explore.generate.schedules import schedule, schedule_kinds
 from chainsim.explore.generate.twin_rounds import twins
+from chainsim.explore.sweep.aimed_run import run_aimed
 from chainsim.explore.sweep.feedback import Feedback
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import run_on_ledger, run_probed
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from chainsim.explore.sweep.search import Search
-from chainsim.explore.sweep.stage_search import is_due, search_stages
+from chainsim.explore.sweep.shares import AIMED, STAGES, TIMED, TWINS, parts_of
+from chainsim.explore.sweep.stage_search import search_stages
 from chainsim.explore.sweep.states import ProtocolStates
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 
-DEFAULT: Final = "swarm"
+DEFAULT: Final = TIMED
 WORST: Final = "worst"
-LEDGER_SEEDS: Final = 5
-"""The seeds of the strategy ``ledger`` that each ``swarm`` seed of a market adds. They take about
-four fifths of its time."""
-MAX_SEED: Final = 2**63 - 1
 
 Generator = Callable[[Scenario, FaultModel, int], Scenario]
 """A pure function from a base, a fault model and a seed to a scenario, which gives the same run
@@ -68,28 +67,24 @@ class Strategy(msgspec.Struct, frozen=True):
 
 
 def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
-    """Run a seed's timed faults, then its share of the other strategies, up to a failure."""
-    outcome = _run_drawn(job, seed, scenario)
-    for name, seeds in _shares(job, seed):
-        other = STRATEGIES[name]
-        for each in seeds:
-            if not all(found.is_late for found in outcome.found):
-                return outcome
-            try:
-                scenario = other.draw(job.base, job.model, each)
-                extra = other.run(job, each, scenario)
-            except CantDraw:
-                break
-            outcome = _joined(outcome, extra if extra.scenario else in_sweep(extra, each, scenario))
-    return outcome
+    """Run the parts of a seed, up to the first failure. If none can be drawn, run ``scenario``."""
+    outcome: Outcome | None = None
+    for name, own_seed in parts_of(job, seed):
+        try:
+            part = _run_drawn(job, seed, scenario) if name == TIMED else _run(job, name, own_seed)
+        except CantDraw:
+            continue
+        outcome = part if outcome is None else _joined(outcome, part)
+        if not all(found.is_late for found in outcome.found):
+            break
+    return outcome or _run_drawn(job, seed, scenario)
 
 
-def _shares(job: Job, seed: int) -> Iterable[tuple[str, Iterable[int]]]:
-    """The seeds of other strategies that belong to one seed of ``swarm``."""
-    if has_market(job.base):
-        yield LEDGER, ((seed * LEDGER_SEEDS + place) % MAX_SEED for place in range(LEDGER_SEEDS))
-    elif is_due(job.base, job.model, seed):
-        yield "stages", (seed,)
+def _run(job: Job, name: str, seed: int) -> Outcome:
+    """Run a seed of another strategy, and keep its scenario unless it passes."""
+    scenario = STRATEGIES[name].draw(job.base, job.model, seed)
+    outcome = STRATEGIES[name].run(job, seed, scenario)
+    return outcome if outcome.scenario else in_sweep(outcome, seed, scenario)
 
 
 def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
@@ -99,6 +94,7 @@ def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
         coverage=tuple(sorted({*outcome.coverage, *extra.coverage})),
         ledger_runs=outcome.ledger_runs + extra.ledger_runs,
         transactions=outcome.transactions + extra.transactions,
+        aimed_runs=outcome.aimed_runs + extra.aimed_runs,
         stage_runs=outcome.stage_runs + extra.stage_runs,
     )
     if not extra.found and (outcome.found or outcome.undecided or not extra.undecided):
@@ -137,7 +133,7 @@ def _run_attack(job: Job, seed: int, scenario: Scenario) -> Outcome:
 STRATEGIES: Final[dict[str, Strategy]] = {
     "random": Strategy(timed.random, hits_all_nodes=True),
     DEFAULT: Strategy(timed.swarm, _run_swarm, hits_all_nodes=True),
-    "twins": Strategy(twins, kinds=lambda _base, _model: ("mangle", BYZANTINE), crashes=False),
+    TWINS: Strategy(twins, kinds=lambda _base, _model: ("mangle", BYZANTINE), crashes=False),
     "byzzfuzz": Strategy(byzzfuzz, kinds=byzzfuzz_kinds, crashes=False),
     "pct": Strategy(pct, kinds=pct_kinds),
     "coverage": Strategy(
@@ -146,7 +142,8 @@ STRATEGIES: Final[dict[str, Strategy]] = {
         hits_all_nodes=True,
         feedback=lambda job: Corpus(job.base, job.model, job.origin),
     ),
-    "stages": Strategy(
+    AIMED: Strategy(short_run, run_aimed, kinds=aimed_kinds),
+    STAGES: Strategy(
         schedule,
         lambda job, seed, _first: search_stages(job.base, job.model, seed, job.further),
         kinds=schedule_kinds,

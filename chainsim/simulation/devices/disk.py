@@ -71,6 +71,11 @@ class Disk(nodes.host.Disk):
         """Counts the effects of the fault that tears writes."""
         self.format()
 
+    @property
+    def has_unsynced(self) -> bool:
+        """Whether a power cut would lose a write."""
+        return bool(self._pending or self._buffered)
+
     def format(self) -> None:
         """Initialise empty files, as for a node's first start."""
         self._files = {area: FileImage(self._owner, area) for area in self._formats}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
 from hashlib import sha256
 from typing import Final
 
@@ -19,6 +20,7 @@ from chainsim.simulation.scheduler import COUNTER_SHIFT, FAULT
 from chainsim.trace.records import FaultChanged
 from consensus.cycles import break_cycles
 from consensus.encoding import encode
+from consensus.messages import Message
 from consensus.types import NodeId
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED
@@ -36,6 +38,9 @@ as much time again."""
 DISTANT_INTERVALS: Final = 10_000
 """Faults that end up to this many status intervals later are awaited only if the service needs it.
 Any later end is treated as never."""
+
+Watcher = Callable[[int, str, Host, int | None, Message | None], Iterable[Fault]]
+"""Returns the faults to add, given a trigger's time, event, host, sequence number and message."""
 
 
 class FaultScheduler:
@@ -64,6 +69,8 @@ class FaultScheduler:
         self.ahead = 0
         """The number of scheduled beginnings and ends, plus hosts still finishing slowed work."""
         self._beginnings = 0
+        self.watcher: Watcher | None = None
+        """While it is set, any node may crash, and no idle time is skipped."""
         self.changes = 0
         """The number of beginnings and ends so far."""
         self.distant: Final[list[Window]] = []
@@ -71,13 +78,7 @@ class FaultScheduler:
 
     def add(self, fault: Fault) -> None:
         """Plans the next fault of the file. Raises ``SimulationError`` for an unknown node."""
-        fingerprint = sha256(encode([(type(p).__name__, p) for p in fault.primitives()])).digest()
-        duplicate = self._duplicates.get(fingerprint, 0)
-        self._duplicates[fingerprint] = duplicate + 1
-        planned = Planned(len(self._planned), fault, f"fault/{fingerprint.hex()}/{duplicate}")
-        fixed = [name for name in fault.selectors() if name != "primary"]
-        Selection(self._world, planned.name).hosts(fixed)
-        self._planned.append(planned)
+        planned = self._plan(fault)
         begins_us = fault.begins_us()
         if begins_us is not None:
             self._schedule(planned, begins_us)
@@ -89,6 +90,35 @@ class FaultScheduler:
             network.gates = network.gates or Gates(network.transmission.struck)
             for event in (STEPPED, *CUES):
                 self.awaited.setdefault(event, [])
+
+    def watch(self, events: Iterable[str], watcher: Watcher) -> None:
+        """Let ``watcher`` add faults at these trigger events, until ``self.watcher`` is cleared.
+
+        A fault with a trigger must name the current event. One whose time has passed must have
+        matched no message so far. The scenario with all these faults then gives the same run.
+        """
+        self.watcher = watcher
+        for event in events:
+            self.awaited.setdefault(event, [])
+
+    def _inject(self, now_us: int, fault: Fault) -> None:
+        planned = self._plan(fault)
+        if fault.when is not None:
+            self._trigger(now_us, planned, fault.when.event)
+        elif fault.at is not None and fault.at > now_us:
+            self._schedule(planned, fault.at)
+        else:
+            self._begin(now_us, planned)
+
+    def _plan(self, fault: Fault) -> Planned:
+        fingerprint = sha256(encode([(type(p).__name__, p) for p in fault.primitives()])).digest()
+        duplicate = self._duplicates.get(fingerprint, 0)
+        self._duplicates[fingerprint] = duplicate + 1
+        planned = Planned(len(self._planned), fault, f"fault/{fingerprint.hex()}/{duplicate}")
+        fixed = [name for name in fault.selectors() if name != "primary"]
+        Selection(self._world, planned.name).hosts(fixed)
+        self._planned.append(planned)
+        return planned
 
     def _await(self, planned: Planned, event: str) -> None:
         if event != STAGE_ENDED:
@@ -123,6 +153,8 @@ class FaultScheduler:
 
     def expect_no_more(self) -> None:
         """Declare that no fault will be added, so that only nodes that may crash log promises."""
+        if self.watcher is not None:
+            return
         selectors = {
             selector
             for planned in self._planned
@@ -141,6 +173,8 @@ class FaultScheduler:
 
     def is_steady(self) -> bool:
         """Whether faults treat each period of idle traffic alike, and none is triggered by it."""
+        if self.watcher is not None:
+            return False
         return all(window.is_steady for window in self.active) and not any(
             planned.fault.when is not None and planned.matches < planned.fault.when.count
             for event in (SENT, "timer-fired")
@@ -150,7 +184,7 @@ class FaultScheduler:
     def discard(self) -> None:
         for planned in self._planned:
             planned.latest = None
-        self._stage = None
+        self._stage = self.watcher = None
         break_cycles(self)
 
     # Scheduling
@@ -280,6 +314,10 @@ class FaultScheduler:
             if planned.latest is None:
                 self._world.recorder.detail(planned.not_begun(now_us))
 
+    def sent(self, now_us: int, host: Host, message: Message) -> None:
+        """Start or end the faults that wait for ``host`` to send this message."""
+        self.happened(now_us, SENT, host, *message.slot(), message)
+
     def happened(
         self,
         now_us: int,
@@ -287,8 +325,12 @@ class FaultScheduler:
         host: Host,
         view: int | None = None,
         sequence: int | None = None,
+        message: Message | None = None,
     ) -> None:
         """Start or end the faults that ``event`` at ``host`` triggers."""
+        if self.watcher is not None:
+            for fault in self.watcher(now_us, event, host, sequence, message):
+                self._inject(now_us, fault)
         if self._last_stage is not None:
             cue = self._cues.of(event, view, sequence)
             if self._stage is not None:
@@ -298,6 +340,8 @@ class FaultScheduler:
             assert when is not None
             if planned.matches == when.count or not self._matches(planned, host, view, sequence):
                 continue
+            if message is not None and when.type and not message.is_of((when.type,)):
+                continue
             planned.matches += 1
             if planned.matches < when.count:
                 continue
@@ -305,10 +349,13 @@ class FaultScheduler:
                 for window in [each for each in self.active if each.planned is planned]:
                     self._end(now_us, window)
             elif not self._world.closed:
-                if event == SENT:  # the message leaves first
-                    self._schedule(planned, now_us + 1)
-                else:
-                    self._begin(now_us, planned)
+                self._trigger(now_us, planned, event)
+
+    def _trigger(self, now_us: int, planned: Planned, event: str) -> None:
+        if event == SENT:  # the message leaves first
+            self._schedule(planned, now_us + 1)
+        else:
+            self._begin(now_us, planned)
 
     def _matches(
         self, planned: Planned, host: Host, view: int | None, sequence: int | None

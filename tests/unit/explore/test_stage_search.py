@@ -13,7 +13,7 @@ from chainsim.explore.sweep import stage_search
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.explore.sweep.stage_search import AbstractStates, State, is_due
+from chainsim.explore.sweep.stage_search import AbstractStates, State
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
@@ -75,15 +75,6 @@ def test_continued_schedule_repeats_the_kept_stages_and_then_differs() -> None:
     before, after = states(parent), states(child)
     assert before[:3] == after[:3]
     assert before[3:] != after[3:]
-
-
-def test_searches_are_frequent_only_where_faults_cannot_aim_at_rounds() -> None:
-    def due(protocol: str, model: FaultModel) -> int:
-        own = base(protocol)
-        return sum(is_due(own, model, seed) for seed in range(256))
-
-    assert (due("raft", FaultModel()), due("pbft", FaultModel())) == (32, 1)
-    assert due("raft", FaultModel(kinds=("crash",))) == 0
 
 
 def test_search_continues_from_the_riskiest_of_the_rarest_states(

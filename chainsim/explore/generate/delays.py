@@ -1,0 +1,65 @@
+"""Draws the delays of disk and network, relative to the protocol's own time scales.
+
+Which events can overtake one another depends on ratios: of an fsync to a message, and of a message
+to a time-out. Fixed delays would leave most of these orders untried.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.model import FaultModel, cast_of
+from chainsim.simulation import latency
+from scenarios.rng import PPM, Stream
+from scenarios.schema import Scenario, UniformLatency
+
+STEPS_PER_TIMEOUT: Final = 8
+"""A time-out covers at least this many drawn delays, so that even fixed time-outs suffice."""
+SLOWNESS: Final = (1, 2, 4, 8)
+"""The longest latency of a slow network, in halves of a time-out. A view takes at least six
+latencies to execute a request, so that time-outs must double two to four times."""
+
+
+def with_relative_fsync(scenario: Scenario, model: FaultModel) -> Scenario:
+    """In half of the seeds, let an fsync take 1/8 to 8 round trips. A scenario keeps its disk if it
+    lists ``explore.fsyncs`` or expects a latency."""
+    stream = Stream(scenario.seed, "explore/fsync")
+    is_open = model.fsyncs == FaultModel().fsyncs and scenario.expect.within is None
+    if not is_open or stream.chance(PPM // 2):
+        return scenario
+    cities = {validator.city for validator in scenario.validators}
+    trip_us = 2 * latency.model_of(scenario.network.latency).longest_us(cities, 0)
+    fsync_us = min(trip_us * 8 >> stream.below(7), _longest_step_us(scenario))
+    return replace(scenario, disk=replace(scenario.disk, fsync=fsync_us))
+
+
+def with_relative_latency(scenario: Scenario) -> Scenario:
+    """In half of the seeds, let a message take up to 1/8 to 1/64 of a time-out."""
+    stream = Stream(scenario.seed, "explore/latency")
+    if stream.chance(PPM // 2):
+        return scenario
+    high_us = _longest_step_us(scenario) >> stream.below(4)
+    return _with_latency(scenario, high_us // stream.pick((2, 16)), high_us)
+
+
+def slowed(scenario: Scenario, chance_ppm: int) -> Scenario:
+    """With this probability, let a message take 0.5 to 4 time-outs throughout the run."""
+    stream = Stream(scenario.seed, "explore/slow")
+    if not stream.chance(chance_ppm):
+        return scenario
+    high_us = cast_of(scenario).timeout_us * stream.pick(SLOWNESS) // 2
+    status_us = max(scenario.consensus.status_interval, 5 * high_us)  # else the answers overlap
+    consensus = replace(scenario.consensus, status_interval=status_us)
+    return _with_latency(replace(scenario, consensus=consensus), high_us * 3 // 4, high_us)
+
+
+def _longest_step_us(scenario: Scenario) -> int:
+    consensus = scenario.consensus
+    return min(consensus.request_timeout, consensus.view_change_timeout) // STEPS_PER_TIMEOUT
+
+
+def _with_latency(scenario: Scenario, low_us: int, high_us: int) -> Scenario:
+    uniform = UniformLatency(low=low_us, high=high_us)
+    return replace(scenario, network=replace(scenario.network, latency=uniform))

@@ -1,0 +1,97 @@
+"""Draws the cluster of a short run: the validators of a base, with plain requests and free CPUs.
+
+Schedules of stages and aimed faults run on it, so that all their time goes to the protocol.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.budget import CantDraw
+from chainsim.explore.generate.drawing import drawn_kinds
+from chainsim.explore.generate.model import (
+    BYZANTINE,
+    FaultModel,
+    behaviours_of,
+    cast_of,
+    possible,
+    resized,
+)
+from consensus.types import max_byzantine
+from scenarios.expect_spec import Expect
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ALTER, ByzantineFault
+from scenarios.faults.disk import TornWrite
+from scenarios.genesis_spec import GenesisSpec
+from scenarios.rng import PPM, Stream
+from scenarios.schema import Cpu, Scenario
+from scenarios.validation.rules import problems
+from scenarios.workload.base import HOUR_US
+from scenarios.workload.requests import Requests
+
+BLOCK_SIZES: Final = (1, 64, 64, 64)
+"""Maximum requests per block. Large blocks clear a backlog quickly."""
+LIKED: Final = (ALTER, ALTER, ALTER, ALTER, "twins")
+"""The Byzantine behaviours that are drawn if the protocol and the fault model allow them."""
+FREE_CPU: Final = Cpu(sign=0, verify=0, execute=0)
+"""A fault cannot stop a message that waits for the CPU, so none shall wait."""
+RECOVERY: Final = 200
+"""The time-outs that a run may take after its last request."""
+
+
+def plain_cluster(
+    base: Scenario, model: FaultModel, seed: int, stream: Stream, rates: tuple[int, ...]
+) -> Scenario:
+    """Return the cluster of ``base`` without faults, and with one ``requests`` workload that the
+    caller must lengthen. ``rates`` are requests in two time-outs. Raises ``CantDraw``."""
+    if base.faults:
+        raise CantDraw("it replaces a scenario's workload and faults; remove its own faults")
+    if model.sizes:  # the smallest sizes have the fewest quorums to choose from
+        base = resized(base, min(stream.pick(model.sizes) for _ in range(2)))
+    rate = stream.pick(rates) * HOUR_US // (2 * cast_of(base).timeout_us)
+    scenario = replace(
+        base,
+        title=f"Plain requests on the cluster of {base.name}",
+        description="",
+        seed=seed,
+        consensus=replace(base.consensus, block_max_txs=stream.pick(BLOCK_SIZES)),
+        cpu=FREE_CPU,
+        disk=replace(base.disk, fsync=stream.pick(model.fsyncs or (base.disk.fsync,))),
+        observers=(),
+        genesis=GenesisSpec(include="clients"),
+        workload=(Requests(rate=max(1, rate), start=1_000, stop=2_000),),
+        expect=Expect(safety="holds", liveness="recovers"),
+    )
+    if errors := problems(replace(scenario, duration=HOUR_US)):
+        raise CantDraw(f"with plain requests, {errors[0].path}: {errors[0].message}")
+    return scenario
+
+
+def lasting_faults(scenario: Scenario, model: FaultModel, stream: Stream) -> list[Fault]:
+    """Draw the faults that last for the whole run: Byzantine validators, and disks that tear."""
+    cast, kinds = cast_of(scenario), drawn_kinds(model)
+    faults: list[Fault] = []
+    known = possible(behaviours_of(model), cast.protocol)
+    is_byzantine = any(stream.chance(model.byzantine) for _ in range(2))
+    if BYZANTINE in kinds and known and is_byzantine:
+        budget = max_byzantine(len(cast.ids), cast.protocol.fault_model)
+        for id_ in stream.sample(cast.ids, budget):
+            liked = [name for name in LIKED if name in known]
+            faults.append(ByzantineFault(node=id_, behaviour=(name := stream.pick(liked or known))))
+            if name == ALTER and "silent" in known and stream.chance(PPM * 3 // 4):
+                faults.append(ByzantineFault(node=id_, behaviour="silent", at=1))
+    if "torn-write" in kinds and stream.chance(PPM // 4):
+        faults.append(TornWrite(nodes=cast.ids, at=1))
+    return faults
+
+
+def until_last_request(fault: Fault, stop_us: int) -> Fault:
+    """Let a validator alter messages until the last request, or it might keep the run from ending.
+    Its silence follows, in which the others must cope with the damage alone."""
+    if not isinstance(fault, ByzantineFault):
+        return fault
+    if fault.behaviour == ALTER:
+        return replace(fault, for_=stop_us)
+    return fault if fault.at is None else replace(fault, at=stop_us)

@@ -1,0 +1,57 @@
+"""Runs a seed of the strategy ``aimed``: shows each message to the ``Aimer``, and adds its faults.
+
+A run that doesn't pass is repeated from its scenario alone, with those faults. Only the outcome of
+that second run counts, so every reported failure replays.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.aimed import DECIDED, Aimer, Sending
+from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
+from chainsim.runs.build import Simulation
+from chainsim.simulation.host import Host
+from consensus.messages import Message, Reply, Request
+from scenarios.faults import Fault
+from scenarios.faults.base import SENT
+from scenarios.schema import Scenario, declared
+
+
+def run_aimed(job: Job, seed: int, scenario: Scenario) -> Outcome:
+    """Run a scenario of ``aimed.short_run`` under aimed faults."""
+    outcome, scenario = aim(job, scenario)
+    if outcome.found or outcome.undecided:
+        again = run_scenario(scenario, memoise=True, further=job.further)
+        outcome = in_sweep(again, seed, scenario)
+    return replace(outcome, aimed_runs=1)
+
+
+def aim(job: Job, scenario: Scenario) -> tuple[Outcome, Scenario]:
+    """Run a scenario while faults are aimed; return the outcome, and the scenario with them."""
+    aimer, faults = Aimer(scenario, job.model), list(scenario.faults)
+    types = set(declared(scenario).types) - {Request.TYPE, Reply.TYPE}
+
+    def begin(simulation: Simulation) -> None:
+        world = simulation.world
+
+        def watcher(
+            now_us: int, event: str, host: Host, sequence: int | None, message: Message | None
+        ) -> list[Fault]:
+            added: list[Fault] = []
+            if now_us >= aimer.stop_us:
+                world.faults.watcher = None
+            elif event == DECIDED and sequence is not None:
+                added = aimer.faults_for_decision(now_us, host.id, sequence)
+            elif message and host.kind == "validator" and message.TYPE in types:
+                state = host.disk.has_unsynced, host is world.primary()
+                sending = Sending(now_us, host.id, message.fault_type, *message.slot(), *state)
+                added = aimer.faults_for(sending)
+            faults.extend(added)
+            return added
+
+        world.faults.watch((SENT, DECIDED), watcher)
+
+    outcome = run_scenario(scenario, memoise=True, further=job.further, begin=begin)
+    return outcome, replace(scenario, faults=tuple(faults))

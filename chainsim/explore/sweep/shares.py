@@ -1,0 +1,72 @@
+"""Divides the seeds of the default strategy, ``swarm``, among the others.
+
+The shares follow what each strategy finds per CPU second; see ``docs/internals/testing.md``. They
+depend only on the job and the seed, never on measured time, so a seed is the same in every sweep.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.explore.generate.aimed import aimed_kinds
+from chainsim.explore.generate.declared import excluded_kinds
+from chainsim.explore.generate.drawing import drawn_kinds
+from chainsim.explore.generate.ledger import LEDGER, has_market
+from chainsim.explore.generate.model import BYZANTINE
+from chainsim.explore.sweep.job import Job
+from scenarios.genesis import has_assets
+from scenarios.schema import declared
+
+TIMED: Final = "swarm"
+"""Stands for the seed's own run with timed faults."""
+AIMED: Final = "aimed"
+TWINS: Final = "twins"
+STAGES: Final = "stages"
+
+# fmt: off
+TURNS: Final = (
+    TIMED, AIMED, AIMED, TWINS, AIMED, TIMED, AIMED, STAGES, AIMED, TWINS,
+    TIMED, AIMED, AIMED, TWINS, AIMED, TIMED, AIMED, AIMED, AIMED, TWINS,
+)
+# fmt: on
+"""The strategies of consecutive seeds, if timed faults can't name the protocol's rounds. A search
+among stages has a dozen runs, so it takes about as much time as all aimed runs together."""
+PERIODS: Final = {STAGES: 256, TWINS: 16, AIMED: 4}
+"""For other protocols, one seed in this many adds a run of the strategy."""
+LEDGER_SEEDS: Final = 5
+"""The seeds of the strategy ``ledger`` that each seed of a market adds. They take about four fifths
+of its time."""
+MAX_SEED: Final = 2**63 - 1
+
+
+def parts_of(job: Job, seed: int) -> list[tuple[str, int]]:
+    """The strategies that one seed of ``swarm`` runs, in order, each with the seed that it gets.
+
+    A scenario with assets or an expected latency gets its own run with timed faults in every seed.
+    """
+    base = job.base
+    if has_market(base):
+        seeds = ((seed * LEDGER_SEEDS + place) % MAX_SEED for place in range(LEDGER_SEEDS))
+        return [(TIMED, seed), *((LEDGER, each) for each in seeds)]
+    allowed = _allowed(job)
+    if "mangle" not in excluded_kinds(declared(base)):
+        due = (it for it in allowed if seed % PERIODS[it] == PERIODS[it] - 1)
+        return [(name, seed) for name in (TIMED, *due)]
+    turn = TURNS[seed % len(TURNS)]
+    if turn == TWINS and turn not in allowed:
+        turn = AIMED
+    if turn not in allowed:
+        return [(TIMED, seed)]
+    return [(TIMED, seed)] * (has_assets(base) or base.expect.within is not None) + [(turn, seed)]
+
+
+def _allowed(job: Job) -> list[str]:
+    """The strategies that keep within the job's fault model. They all replace the base's faults."""
+    base, model = job.base, job.model
+    is_restricted = model.kinds or model.behaviours or not model.byzantine
+    conditions = {
+        AIMED: set(aimed_kinds(base, model)) - {BYZANTINE},
+        TWINS: declared(base).fault_model == "byzantine" and not is_restricted,
+        STAGES: "partition" in drawn_kinds(model),
+    }
+    return [name for name, is_met in conditions.items() if is_met and not base.faults]
