@@ -113,7 +113,9 @@ def _sweep(
     first, last, out = plan.first, plan.last, plan.out
     title = ", ".join(f"{path}={value}" for path, value in row.items()) or job.base.name
     journal = Journal(folder_of(out, job), job, resume=plan.resume)
-    if journal.version != __version__:
+    if journal.is_outdated:
+        observer.note("The protocol's code has changed, so all seeds of this sweep run again.")
+    elif journal.version != __version__:
         observer.note(
             f"Version {journal.version} began this sweep, and its results count as recorded. "
             f"To run all seeds with version {__version__}, leave out --resume."

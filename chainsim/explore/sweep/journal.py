@@ -5,9 +5,12 @@ A torn last line (the process was killed in the middle of it) is ignored, so its
 
 from __future__ import annotations
 
+import shlex
+import shutil
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from hashlib import sha256
+from inspect import getmodule
 from pathlib import Path
 from typing import Final, TypeVar
 
@@ -20,6 +23,8 @@ from chainsim.explore.sweep.chunks import CHUNK, Chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.text.json_input import decode_json
+from consensus.external import command_of
+from consensus.protocol import PROTOCOLS, find_protocol
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
@@ -52,6 +57,25 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
     job: str
     """Digest of base scenario, strategy, model and mutant."""
     chunk: int
+    program: str = ""
+    """The ``program_digest`` of the protocol; empty in the journals of releases up to 0.4.0."""
+
+
+def program_digest(protocol: str) -> str:
+    """A digest of the code of a user's protocol: of its Python module, or of the files that its
+    command names. Empty for a built-in protocol."""
+    if protocol in PROTOCOLS:
+        return ""
+    if (command := command_of(protocol)) is not None:
+        program, *arguments = shlex.split(command)
+        files = [shutil.which(program), *arguments]
+    else:
+        files = [getattr(getmodule(find_protocol(protocol)), "__file__", None)]
+    digest = sha256()
+    for path in map(Path, filter(None, files)):
+        with suppress(OSError):  # most arguments are no files
+            digest.update(path.read_bytes() if path.is_file() else b"")
+    return digest.hexdigest()
 
 
 def base_text(base: Scenario) -> str:
@@ -89,7 +113,12 @@ class Journal:
 
     def __init__(self, folder: Path, job: Job, *, resume: bool) -> None:
         self.path: Final = folder / NAME
-        self._header: Final = Header(version=__version__, job=job_digest(job), chunk=CHUNK)
+        program = program_digest(job.base.consensus.protocol)
+        self._header: Final = Header(
+            version=__version__, job=job_digest(job), chunk=CHUNK, program=program
+        )
+        self.is_outdated = False
+        """Whether the protocol's code has changed, so that no saved result is used."""
         self.version = __version__
         """The version of chainsim that began the journal."""
         self._done: dict[tuple[int, int], Chunk] = {}
@@ -97,6 +126,7 @@ class Journal:
             folder.mkdir(parents=True, exist_ok=True)
             if resume and self.path.exists():
                 self._read()
+            if resume and self.path.exists() and not self.is_outdated:
                 self._file = self.path.open("ab")
                 self._file.write(b"\n")  # ends a torn line
             else:
@@ -129,7 +159,10 @@ class Journal:
         self.version = header.version
         if (header.job, header.chunk) != (self._header.job, self._header.chunk):
             raise WrongJournal(f"{self.path} belongs to another sweep: scenario or settings differ")
-        for line in complete_lines(lines, Line):
+        self.is_outdated = header.program not in ("", self._header.program)
+        for line in () if self.is_outdated else complete_lines(lines, Line):
+            if self._header.program and line.chunk.failures:
+                continue  # it may have been fixed in a file that the digest doesn't cover
             if line.format == FORMAT or (line.count > 1 and not line.chunk.failures):
                 self._done[line.chunk.first, line.count] = line.chunk
 

@@ -1,0 +1,47 @@
+"""A resumed sweep of an external protocol never reports results of older code."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import sys
+from pathlib import Path
+
+import pytest
+
+from chainsim.external import commands
+
+SCRIPT = (Path(__file__).parents[1] / "external/sequencer.py").read_text(encoding="utf-8")
+
+
+@pytest.fixture
+def sweep(chainsim, tmp_path):
+    """Resumes a sweep of ``main.py``, which runs ``protocol.py``; returns its JSON."""
+    (tmp_path / "main.py").write_text(f"exec(open({str(tmp_path / 'protocol.py')!r}).read())")
+    command = shlex.join([sys.executable, "-S", str(tmp_path / "main.py")])
+
+    def run():
+        options = "--seeds", "1", "--jobs", "1", "--kinds", "slow", "--no-shrink", "--json"
+        options += "--out", str(tmp_path), "--exec", command
+        done = chainsim("explore", "explore-protocol", "--resume", *options)
+        commands.revoke()
+        return json.loads(done.stdout)["sweeps"][0]
+
+    return run
+
+
+def test_changed_program_runs_all_seeds_again(sweep, tmp_path):
+    (tmp_path / "protocol.py").write_text(SCRIPT)
+    assert [sweep()["resumed"], sweep()["resumed"]] == [0, 1]
+    with (tmp_path / "main.py").open("a") as file:
+        file.write("\n# changed")
+    assert [sweep()["resumed"], sweep()["resumed"]] == [0, 1]
+
+
+def test_failure_is_run_again_although_the_fix_is_in_a_file_that_the_command_lacks(sweep, tmp_path):
+    broken = SCRIPT.replace('"decide"', '"decided"')
+    assert broken != SCRIPT
+    (tmp_path / "protocol.py").write_text(broken)
+    assert sweep()["failures"] == 1
+    (tmp_path / "protocol.py").write_text(SCRIPT)
+    assert sweep()["failures"] == 0
