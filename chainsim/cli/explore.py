@@ -202,7 +202,7 @@ def seed_range(text: str) -> tuple[int, int]:
     """Parse ``N`` (from 0) or ``N:M`` into a half-open range of seeds."""
     found = re.fullmatch(r"([0-9]{1,19})(?::([0-9]{1,19}))?", text)
     if found is None:
-        raise Refused(f'--seeds: wanted N or N:M, like 1000 or 500:600, got "{text}"')
+        raise Refused(f'--seeds: expected N or N:M, like 1000 or 500:600, got "{text}"')
     first, last = (0, int(found[1])) if found[2] is None else (int(found[1]), int(found[2]))
     if not first < last <= MAX_SEED:
         raise Refused(f'--seeds: "{text}" holds no seeds')
@@ -218,7 +218,7 @@ def combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:
         path, equals, values = option.partition("=")
         listed = [value.strip() for value in options.split_values(values)]
         if not equals or not path.strip() or not listed or not all(listed):
-            raise Refused(f'--vary: wanted PATH=A,B,C, like network.loss=0,0.1, got "{option}"')
+            raise Refused(f'--vary: expected PATH=A,B,C, like network.loss=0,0.1, got "{option}"')
         if path.strip() in choices:
             raise Refused(f'--vary: "{path.strip()}" is varied twice')
         choices[path.strip()] = listed

@@ -55,7 +55,7 @@ def opened(
             yield (Twice(executor, executor) if twice else executor), workers
             return
         if where != LOCAL:
-            raise NoCluster(f'wanted {LOCAL} or {PREFIX}ADDRESS, got "{where}"')
+            raise NoCluster(f'expected {LOCAL} or {PREFIX}ADDRESS, got "{where}"')
         if not twice:
             yield stack.enter_context(executor_for(jobs)), jobs
             return

@@ -235,7 +235,7 @@ def test_a_cluster_of_multithreaded_workers_is_refused(chainsim: Chainsim, base:
     ("arguments", "says"),
     [
         (("--executor", "dask:nonsense://x"), "no scheduler answers"),
-        (("--executor", "cloud"), "wanted local or dask:ADDRESS"),
+        (("--executor", "cloud"), "expected local or dask:ADDRESS"),
         (("--executor", "dask:tcp://127.0.0.1:1", "--jobs", "2"), "only to local workers"),
     ],
 )

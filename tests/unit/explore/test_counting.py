@@ -7,7 +7,7 @@ import pytest
 
 from chainsim import wall_clock
 from chainsim.checks.base import CheckResult, Finding
-from chainsim.explore.sweep import chunks, failures, outcome
+from chainsim.explore.sweep import chunks, strategies, failures, outcome
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Found, Outcome
 from chainsim.explore.sweep.pools import Here
@@ -31,7 +31,8 @@ def scripted(monkeypatch):
         runs.append(seed)
         return Outcome(seed=seed, digest=str(seed), found=found.get(seed, ()), kinds=(str(seed),))
 
-    monkeypatch.setattr(chunks, "run_scenario", run)
+    monkeypatch.setattr(strategies, "run_scenario", run)
+    monkeypatch.setattr(strategies, "parts_of", lambda _job, seed: [("swarm", seed)])
     monkeypatch.setattr(wall_clock, "now_ns", lambda: len(runs) * 10**9)
     return found
 
@@ -116,7 +117,9 @@ def test_the_repeat_of_a_single_seed_follows_another_run_to_expose_leaked_state(
     def digests(**settings):
         leaked = iter("ab")
         monkeypatch.setattr(
-            chunks, "run_scenario", lambda *_, **__: Outcome(seed=0, digest=next(leaked), found=())
+            strategies,
+            "run_scenario",
+            lambda *_, **__: Outcome(seed=0, digest=next(leaked), found=()),
         )
         return chunks.run_chunk(a_job(**settings), 0, 1).digests
 

@@ -27,7 +27,7 @@ def base(tmp_path: Path) -> str:
 
 
 def asked(base: str, *more: str) -> tuple[str, ...]:
-    return ("explore", base, "--seeds", "1", "--kinds", "crash", *more)
+    return ("explore", base, "--seeds", "1", "--kinds", "slow", *more)
 
 
 @pytest.mark.slow

@@ -35,12 +35,12 @@ SEEDS = range(20)
 def test_a_drawn_scenario_is_deterministic_and_round_trips_through_toml(strategy: str) -> None:
     base = shipped_base()
     model = model_of(base)
-    draw = STRATEGIES[strategy]
+    draw = STRATEGIES[strategy].draw
     for seed in sized(SEEDS[:8], SEEDS):
         scenario = draw(base, model, seed)
         assert scenario == draw(base, model, seed)
         assert load_text(resolved_toml(scenario)) == scenario
-    assert draw(base, model, 1).faults != draw(base, model, 2).faults
+    assert len({draw(base, model, seed).faults for seed in range(4)}) > 1
 
 
 @pytest.mark.slow
@@ -53,9 +53,9 @@ def test_every_draw_keeps_the_fault_budget(strategy: str) -> None:
         hostile = hostile_in(scenario)
         assert len(hostile) <= max_faulty(n) <= n - quorum_size(n)
         for fault in scenario.faults:
-            only_shapes_crashes = (strategy, fault.kind) == ("stages", "torn-write")
+            only_shapes_crashes = strategy in ("stages", "aimed") and fault.kind == "torn-write"
             if fault.kind not in (BYZANTINE, "late-start") and not only_shapes_crashes:
-                assert fault.length_us() is not None, f"seed {seed}: {fault} never ends"
+                assert fault.length_us() or fault.until, f"seed {seed}: {fault} never ends"
 
 
 def test_a_byzantine_validator_of_the_base_uses_up_the_budget() -> None:

@@ -181,7 +181,7 @@ def test_worst_is_lowest_for_work_done_and_highest_for_waits() -> None:
         ("--no-evidence", "need --worst"),
         ("--worst time_down --attacker v1 --attacker v2", "1 attacker among v1, v2, not 2"),
         ("--worst time_down --attacker v11", '--attackers: there is no "v11"; did you mean'),
-        ("--worst time_down --attackers 0", "wanted 1 to 512 or validators' ids, got 0"),
+        ("--worst time_down --attackers 0", "expected 1 to 512 or validators' ids, got 0"),
         ("--attacker v1", "need --worst METRIC"),
         ("--worst time_down --attackers 2", "allows 1 attacker, not 2"),
         ("--worst time_down --sizes 7", "leave out --sizes"),
