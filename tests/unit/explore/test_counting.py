@@ -7,7 +7,7 @@ import pytest
 
 from chainsim import wall_clock
 from chainsim.checks.base import CheckResult, Finding
-from chainsim.explore.sweep import chunks, strategies, failures, outcome
+from chainsim.explore.sweep import chunks, failures, outcome, strategies
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Found, Outcome
 from chainsim.explore.sweep.pools import Here

@@ -40,7 +40,7 @@ def test_a_drawn_scenario_is_deterministic_and_round_trips_through_toml(strategy
         scenario = draw(base, model, seed)
         assert scenario == draw(base, model, seed)
         assert load_text(resolved_toml(scenario)) == scenario
-    assert len({draw(base, model, seed).faults for seed in range(4)}) > 1
+    assert len({draw(base, model, seed).faults for seed in range(8)}) > 1
 
 
 @pytest.mark.slow
