@@ -6,6 +6,8 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
 from tests.docs.pages import ROOT
 
 FOLDERS = (
@@ -38,6 +40,7 @@ def absent(path: Path, text: str) -> list[str]:
     return sorted(name for name in cited if not any((at / name).exists() for at in places))
 
 
+@pytest.mark.slow
 def test_every_cited_page_exists() -> None:
     found = {
         str(path.relative_to(ROOT)): missing

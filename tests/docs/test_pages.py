@@ -266,6 +266,7 @@ def test_settings_page_lists_every_consensus_setting() -> None:
     assert sorted(shown) == sorted({*Consensus.__struct_fields__} - {"protocol"})
 
 
+@pytest.mark.slow
 def test_transcript_check_detects_stale_output(tmp_path: Path) -> None:
     stale = "```console\n$ echo 7 | chainsim --version\nchainsim 0\n```\n"
     today = replayed(stale, tmp_path)

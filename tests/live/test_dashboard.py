@@ -312,6 +312,7 @@ def test_the_dashboard_shows_node_states_in_ascii_without_colour(tmp_path: Path)
         person.ends()
 
 
+@pytest.mark.slow
 def test_live_without_a_terminal_prints_events_as_plain_lines(
     tmp_path: Path, chainsim: Chainsim
 ) -> None:
@@ -341,6 +342,7 @@ def test_an_invalid_speed_option_exits_2(
     assert (done.returncode, words in done.stderr) == (2, True)
 
 
+@pytest.mark.slow
 def test_drawing_takes_about_a_tenth_of_the_time_at_max_speed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -24,6 +24,8 @@ from chainsim.trace.records import NodeChanged
 from tests.live.leftovers import left
 from tests.live.person import ROOT, Person
 
+pytestmark = pytest.mark.slow
+
 DEADLINE_S = 120
 SCENARIO = """
 name = "small"
@@ -128,7 +130,6 @@ def wait_for_a_block(process: subprocess.Popen[str]) -> None:
     raise AssertionError("no block is decided")
 
 
-@pytest.mark.slow
 def test_a_real_process_run_passes_its_checks_and_leaves_only_its_run_folder(
     begin, tmp_path, capsys
 ) -> None:
@@ -156,7 +157,6 @@ def test_a_real_process_run_passes_its_checks_and_leaves_only_its_run_folder(
         assert (end.value.code, words in errors) == (code, True), errors
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGKILL, -9)])
 def test_the_processes_end_with_their_parent(begin, tmp_path, number: int, code: int) -> None:
     run = begin("run", "./pair.toml", "--real", "--json")
@@ -168,7 +168,6 @@ def test_the_processes_end_with_their_parent(begin, tmp_path, number: int, code:
     assert left(tmp_path / "tmp") == []
 
 
-@pytest.mark.slow
 def test_a_process_that_dies_ends_the_run(begin, tmp_path) -> None:
     run = begin("run", "./pair.toml", "--real")
     network = children(run)
@@ -180,7 +179,6 @@ def test_a_process_that_dies_ends_the_run(begin, tmp_path) -> None:
     assert left(tmp_path / "tmp") == []
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not hasattr(psutil, "RLIMIT_FSIZE"), reason="needs Linux")
 def test_a_real_run_exits_70_naming_the_folder_if_a_write_fails(begin, tmp_path) -> None:
     run = begin("run", "./pair.toml", "--real")
@@ -192,7 +190,6 @@ def test_a_real_run_exits_70_naming_the_folder_if_a_write_fails(begin, tmp_path)
     assert left(tmp_path / "tmp") == []
 
 
-@pytest.mark.slow
 def test_a_real_run_applies_every_fault_family_and_passes_all_checks(begin, tmp_path) -> None:
     unreal = '{ kind = "lost-fsync", node = "v3", at = "0s" },\n]\nconsensus'
     (tmp_path / "faults.toml").write_text(FAULTS.replace("]\nconsensus", unreal))
@@ -210,7 +207,6 @@ def test_a_real_run_applies_every_fault_family_and_passes_all_checks(begin, tmp_
     assert left(tmp_path / "tmp") == []
 
 
-@pytest.mark.slow
 def test_the_dashboard_kills_a_real_process(begin, tmp_path) -> None:
     command = ("-m", "chainsim", "run", "./endless.toml", "--real", "--live")
     with Person(tmp_path, *command, TMPDIR=str(tmp_path / "tmp")) as person:
@@ -226,7 +222,6 @@ def test_the_dashboard_kills_a_real_process(begin, tmp_path) -> None:
     assert left(tmp_path / "tmp") == []
 
 
-@pytest.mark.slow
 def test_suspending_all_processes_is_reported_without_failing_a_check(begin) -> None:
     """View changes and delays caused by the suspension don't count against the validators."""
     run = begin("run", "./small.toml", "--real", "--json", "--set", "workload[0].stop=4s")

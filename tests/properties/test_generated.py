@@ -58,6 +58,7 @@ def test_timeout_mutant_gets_the_same_verdict_with_negligible_loss() -> None:
         assert violation("loss", scenario, run(scenario)) == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", sized([12, 19], [2, 12, 19]))
 def test_scaling_time_by_ten_multiplies_finality_by_ten(seed: int) -> None:
     scenario = generate(seed)
@@ -69,6 +70,7 @@ def test_scaling_time_by_ten_multiplies_finality_by_ten(seed: int) -> None:
     assert after == pytest.approx(10 * before, rel=0.01)
 
 
+@pytest.mark.slow
 def test_run_that_reaches_the_event_cap_is_not_judged() -> None:
     scenario = generate(9)
     capped = run(scenario, max_events=0)

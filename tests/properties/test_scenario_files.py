@@ -159,6 +159,7 @@ def test_shipped_file_with_a_typo_round_trips_or_raises_scenario_errors(
     check("\n".join(lines))
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(70, 200))
 @given(
     st.one_of(

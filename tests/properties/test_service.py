@@ -5,8 +5,9 @@ import pytest
 from tests.cases import sized
 from tests.properties.service import fault_free, littles_law, quorum_loss
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_periods_without_a_quorum_are_those_that_follow_from_the_faults():
     found = [quorum_loss(seed) for seed in range(12)]
     assert [measured for measured, _ in found] == [expected for _, expected in found]
@@ -19,7 +20,6 @@ def test_fault_free_runs_below_capacity_are_fully_available():
     assert {result.metrics["availability_ppm"] for result in results} == {1_000_000}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", sized([1], [1, 3, 4]))
 def test_open_requests_equal_throughput_times_mean_finality(seed):
     sampled, reported = littles_law(seed, count=80)

@@ -8,6 +8,7 @@ from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
@@ -70,6 +71,7 @@ def styled(draw: st.DrawFn, columns: dict[str, list[str]], faces: list[int], cod
 FACES = st.lists(st.integers(1, 30_000).map(lambda n: n * 100_000), min_size=1, max_size=4)
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(25, 60), deadline=None)
 @given(st.data(), FACES, st.sampled_from(["PKR", "EUR", BOND]))
 def test_register_in_any_style_is_read_correctly_or_refused(
@@ -90,6 +92,7 @@ def test_register_in_any_style_is_read_correctly_or_refused(
     assert holdings(scenario) == {(a, asset): 100 * n for a, n in zip(accounts, faces, strict=True)}
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(20, 40), deadline=None)
 @given(st.data(), FACES, st.sampled_from(["Price", "Bid Price per 100", "Yield (%)", "Bid Rate"]))
 def test_bid_book_in_any_style_is_read_correctly_or_refused(

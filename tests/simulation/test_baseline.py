@@ -59,6 +59,7 @@ def attacked(*overrides: str) -> Scenario:
     return load_text(BASE, overrides=overrides)
 
 
+@pytest.mark.slow
 def test_baseline_figures_equal_those_of_two_separate_runs() -> None:
     scenario = attacked()
     alone = replace(scenario, expect=replace(scenario.expect, beside=None))
@@ -87,6 +88,7 @@ def test_baseline_figures_equal_those_of_two_separate_runs() -> None:
     assert "beside_finality_p99_ppm" not in disturbed.metrics
 
 
+@pytest.mark.slow
 def test_a_harmless_fault_fails_an_expectation_of_slower_finality_than_the_baseline() -> None:
     metric = '[[expect.metric]]\nname = "{}"\nop = "{}"\nvalue = {}\n'
     costs = metric.format("beside_finality_p99_ppm", ">=", 3_000_000)
@@ -102,6 +104,7 @@ def test_a_harmless_fault_fails_an_expectation_of_slower_finality_than_the_basel
     assert failing[0].got.endswith("/s")
 
 
+@pytest.mark.slow
 def test_json_and_text_output_show_the_run_and_its_baseline(tmp_path: Path) -> None:
     path = tmp_path / "attacked.toml"
     path.write_text(BASE)

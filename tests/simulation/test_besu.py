@@ -95,6 +95,7 @@ def test_invalid_qbft_settings_are_refused_with_their_place(settings, message):
         scenario(*settings)
 
 
+@pytest.mark.slow
 def test_full_blocks_wait_for_the_block_period():
     result = run(
         "consensus.besu={blockperiodseconds=5, requesttimeoutseconds=10}",
@@ -128,6 +129,7 @@ def test_idle_chain_has_empty_blocks_and_takes_a_request_at_the_next_period():
     assert blocks == [(about(10), 0), (about(20), 0), (about(24), 1)]
 
 
+@pytest.mark.slow
 def test_validators_linked_only_through_a_hub_decide_past_checkpoints_with_gossip():
     result = run(HUB, "workload[0].stop=30s")
     assert block_gaps(result) == [about(1)] * 29
@@ -156,6 +158,7 @@ def test_returning_validators_climb_to_the_first_round_longer_than_the_outage(fa
     assert (outage.cause, outage.length_us) == (ROUNDS_APART, about(511))
 
 
+@pytest.mark.slow
 def test_early_round_change_resumes_within_three_status_intervals():
     assert last_outage(run(f"faults=[{BOTH_RETURN}]", EARLY, RESEND)).length_us < 3 * SECOND
 
@@ -181,6 +184,7 @@ def test_partition_without_a_quorum_lasts_until_the_next_round(transport):
     assert max(block_gaps(run(*settings, RESEND))) < 260 * SECOND
 
 
+@pytest.mark.slow
 def test_restarting_all_validators_ends_the_wait_and_is_noted_as_unsafe():
     result = run(f"faults=[{ONE_RETURNS}, {RESTART}]")
     assert result.chain[5].batch.time_us == about(402)
@@ -198,6 +202,7 @@ def test_cap_bounds_the_round_of_a_dead_proposer_and_needs_the_early_round_chang
     assert not run(*capped, "duration=6m", exit_code=4).chain[5:]
 
 
+@pytest.mark.slow
 def test_shipped_restart_forks_only_if_rounds_are_forgotten():
     def agrees(*settings):
         result = build(load("besu-restart-forks", ["consensus.signatures=fast", *settings])).run()

@@ -96,6 +96,7 @@ def test_validator_with_a_wrong_clock_misses_each_of_its_turns(by):
     assert result.exit_code == 0
 
 
+@pytest.mark.slow
 def test_quorum_that_needs_a_slow_clock_decides_only_its_blocks():
     # v2 starts round 0 one period after its own block, and proposes again in round 3.
     result = run(skew("-3s", '{kind="crash", node="v3", at="11s"}'), "workload[0].stop=60s")
@@ -103,6 +104,7 @@ def test_quorum_that_needs_a_slow_clock_decides_only_its_blocks():
     assert per_block(result, 5, 6) == by_hand(2 + 4 + 8 + 16, 3)
 
 
+@pytest.mark.slow
 def test_commits_that_arrive_after_round_0_cost_a_round_for_each_block():
     # Three hops take 1.2 s > T. ROUND-CHANGE, PROPOSAL, PREPARE and COMMIT follow the time-out.
     result = run(*FAR, "workload[0].stop=15s")
@@ -118,6 +120,7 @@ def test_validator_that_leaves_each_round_too_early_is_sent_each_block():
     assert (result.chain[3].batch.proposer, result.exit_code) == ("v3", 0)
 
 
+@pytest.mark.slow
 def test_transaction_slower_than_the_build_limit_violates_liveness():
     result = run(
         "validators=1",
@@ -134,6 +137,7 @@ def test_transaction_slower_than_the_build_limit_violates_liveness():
     assert "max_build_percent" in failed.findings[0].what
 
 
+@pytest.mark.slow
 def test_bottleneck_names_the_build_limit_if_it_cuts_blocks_short():
     simulation = build(load_text(BASE, overrides=(*HEAVY, "consensus.qbft.max_build_percent=10")))
     measured = Utilisation(simulation, SECOND, 7 * SECOND)

@@ -124,6 +124,7 @@ PROVEN = {
 """Behaviour -> (node, further scenario text, kind of evidence)."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("behaviour", PROVEN)
 def test_a_validator_that_sends_conflicting_messages_is_proven_guilty(behaviour: str) -> None:
     node, more, kind = PROVEN[behaviour]
@@ -135,6 +136,7 @@ def test_a_validator_that_sends_conflicting_messages_is_proven_guilty(behaviour:
     assert run.result.exit_code == ExitCode.OK, run.why()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "behaviour",
     [
@@ -153,6 +155,7 @@ def test_behaviours_without_conflicting_signatures_yield_no_evidence(behaviour: 
     assert Run(byzantine(behaviour, node, "chance = 1.0")).proven() == {}
 
 
+@pytest.mark.slow
 def test_twins_sign_conflicting_messages_without_breaking_a_check() -> None:
     run = Run(byzantine("twins", "v0", 'groups = [["v1"], ["v2", "v3"]]'))
     signed: dict[tuple[object, ...], set[bytes]] = {}
@@ -164,6 +167,7 @@ def test_twins_sign_conflicting_messages_without_breaking_a_check() -> None:
     assert run.result.exit_code == ExitCode.OK, run.why()
 
 
+@pytest.mark.slow
 def test_a_delaying_primary_is_replaced_only_if_it_exceeds_the_time_out() -> None:
     just_under = Run(byzantine("delay-proposals")).result
     assert just_under.metrics["view_changes"] == 0

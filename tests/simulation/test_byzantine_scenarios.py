@@ -21,6 +21,8 @@ from tests.mutants.views import patient_backups
 from tests.mutants.votes import quorum_2f
 from tests.simulation import weakened
 
+pytestmark = pytest.mark.slow
+
 Patch = AbstractContextManager[None]
 
 FAST = "consensus.signatures=fast"
@@ -60,7 +62,6 @@ ONLY_HERE = [row for row in GUARDS if row[0] == "wrong-allotment"]
 """The behaviours that ``test_byzantine.py`` doesn't run against a weakened protocol."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "guard", "notices"), sized(ONLY_HERE, GUARDS))
 def test_a_byzantine_scenario_fails_without_its_guard(
     name: str, guard: Callable[[], Patch], notices: str

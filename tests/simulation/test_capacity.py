@@ -67,6 +67,7 @@ def test_overloaded_run_names_its_bottleneck(protocol, settings, expected) -> No
     assert " ".join(row.bottleneck.settings).startswith(named)
 
 
+@pytest.mark.slow
 def test_blocks_that_leaders_keep_small_name_the_time_out() -> None:
     settings = ("consensus.protocol=qbft", "consensus.block_max_txs=200", "cpu.execute=3ms")
     settings += ("consensus.request_timeout=1s", "consensus.block_interval=100ms")
@@ -74,6 +75,7 @@ def test_blocks_that_leaders_keep_small_name_the_time_out() -> None:
     assert row.bottleneck.settings == ("consensus.request_timeout",)
 
 
+@pytest.mark.slow
 def test_full_blocks_and_a_slow_spare_validator_are_no_bottleneck() -> None:
     slow = 'faults=[{kind="slow",node="v3",at="0s",factor=500}]'
     row = measure(network((slow, f"{RATE}=40/s")), ())
@@ -81,12 +83,14 @@ def test_full_blocks_and_a_slow_spare_validator_are_no_bottleneck() -> None:
     assert row.bottleneck.resource == "none"
 
 
+@pytest.mark.slow
 def test_backlog_grows_by_the_excess_over_the_capacity() -> None:
     row = measure(network((*CASES["block-size"].settings, f"{RATE}=50/s")), ())
     assert row.backlog is not None
     assert row.backlog.growth_per_hour / 3600 == pytest.approx(50 - 10 / 0.3, rel=0.2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rate", "grows"), [("20/s", False), ("60/s", True)])
 def test_backlog_of_random_arrivals_grows_only_above_the_capacity(rate: str, grows: bool) -> None:
     settings = (*CASES["block-size"].settings, "workload[0].arrivals=random", f"{RATE}={rate}")

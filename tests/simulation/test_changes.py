@@ -1,5 +1,7 @@
 """The differences from the run without faults, with amounts that follow from the scenario."""
 
+import pytest
+
 from chainsim.results.changes.values import Cause
 from tests.simulation.market_day import HOUR, down, leg, outage, pay, run, script, step, trade
 
@@ -23,6 +25,7 @@ def test_outage_without_a_deadline_only_delays_money():
     assert delays == {"b": (10_000, 3), "c": (10_000, 2)}
 
 
+@pytest.mark.slow
 def test_coupon_of_an_expired_trade_goes_back_to_its_deadline():
     workloads = f"{script(*trade('9h', '11h', '12h'))}, {COUPONS}"
     changes = run(workloads, outage("10h", "13h"), duration="60h").beside.changes
@@ -74,6 +77,7 @@ def test_queued_payment_that_expires_for_lack_of_an_absent_partys_money_names_th
     assert receipts(changes) == [("PAYMENT_QUEUE", "settled", "expired", absent)]
 
 
+@pytest.mark.slow
 def test_trade_that_a_party_settles_without_faults_is_shown_as_settled():
     proposal, _ = trade("9h", "10h", "12h")
     steps = (step("10h", "c", "DVP_ACCEPT", 'id = "t"'), step("11h", "c", "DVP_SETTLE", 'id = "t"'))

@@ -21,6 +21,8 @@ from nodes.mempool import Mempool
 from scenarios.loader import load
 from tests.cases import sized
 
+pytestmark = pytest.mark.slow
+
 SLOT = 25
 """The slot that goes wrong, in the two files that name one."""
 SEEDS = sized([1], [1, 2])
@@ -182,7 +184,6 @@ def test_missed_two_view_changes_fails_without_retransmission() -> None:
 # -- chaotic-start -----------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_requests_sent_before_any_validator_starts_are_executed(seed: int) -> None:
     run = TracedRun("chaotic-start", seed)

@@ -91,6 +91,7 @@ def test_a_replica_catches_up_over_more_epochs_than_one_proof_holds() -> None:
     assert findings(faults, *limits) == ""
 
 
+@pytest.mark.slow
 def test_a_gap_in_an_observers_proofs_is_reported_although_checkpoints_follow(monkeypatch) -> None:
     def finish_late(self: Observer, round_: Round, finish=Observer._finish_round) -> None:
         if round_.target.sequence >= 36:
@@ -101,6 +102,7 @@ def test_a_gap_in_an_observers_proofs_is_reported_although_checkpoints_follow(mo
     assert re.search(r"not verified checkpoint 2 or a later one for 3\d\.", findings("", *load))
 
 
+@pytest.mark.slow
 def test_a_distant_observer_verifies_checkpoints_while_blocks_are_pruned_within_its_round() -> None:
     far = '[[faults]]\nkind = "link"\nat = "0s"\nto = "watcher"\nlatency = "200ms"\n'
     fast = 'workload[0].rate="20/s"', 'workload[0].stop="7s"', 'duration="9s"'

@@ -150,6 +150,7 @@ def test_protocol_that_never_replaces_its_leader_misses_its_declared_bound() -> 
     assert 4_000_000 < liveness.findings[0].at_us < 7_000_000  # undeclared: 15 s after the crash
 
 
+@pytest.mark.slow
 def test_correct_raft_that_a_half_connected_node_stalls_is_not_judged() -> None:
     deaf = 'kind = "link"; to = "primary"; loss = 1.0; at = "2s"'
     liveness = check(build(scenario(deaf)).run(), "liveness")
@@ -157,22 +158,26 @@ def test_correct_raft_that_a_half_connected_node_stalls_is_not_judged() -> None:
     assert "may disrupt elections" in liveness.detail
 
 
+@pytest.mark.slow
 def test_raft_whose_time_outs_are_too_short_for_its_network_fails_after_a_longer_bound() -> None:
     liveness = check(build(scenario(latency="700ms")).run(), "liveness")
     assert liveness.findings[0].at_us > 25 * 2 * 4 * 700_000
 
 
+@pytest.mark.slow
 def test_declared_bound_is_enforced_on_a_slow_network() -> None:
     stalled = scenario(protocol=f"{__name__}:GivesUpAfterOneTerm", latency="700ms")
     stalled = replace(stalled, faults=scenario(crash('"v0", "v1", "v2"') + '; for = "1s"').faults)
     assert check(build(stalled).run(), "liveness").findings[0].at_us < 30_000_000
 
 
+@pytest.mark.slow
 def test_declared_bound_is_extended_while_a_fault_slows_the_links() -> None:
     slow = 'kind = "link"; from = ["v0", "v1", "v2"]; latency = "700ms"; at = "0s"; for = "60s"'
     assert build(scenario(slow, protocol="PromptRaft")).run().exit_code == 0
 
 
+@pytest.mark.slow
 def test_retransmissions_that_saturate_the_links_do_not_hide_a_stall() -> None:
     text = SCENARIO.format(n=3, protocol=f"{__name__}:OnlyRetransmits", latency="5ms")
     result = build(load_text(text, overrides=["network.bandwidth=30kbit/s"])).run()
@@ -180,6 +185,7 @@ def test_retransmissions_that_saturate_the_links_do_not_hide_a_stall() -> None:
     assert check(result, "liveness").findings[0].category == "deadlock"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bandwidth", ["100Mbit/s", "30kbit/s"])
 def test_a_flood_that_reaches_the_cap_on_messages_before_its_deadline_fails(
     bandwidth: str, monkeypatch
@@ -201,6 +207,7 @@ def test_yearly_downtime_of_three_raft_validators_needs_two_down_and_one_electio
     assert 200_000 < failover.gap_us < 2_000_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["random", "swarm", "pct"])
 def test_draws_for_ordered_raft_stay_within_its_model(strategy: str) -> None:
     scenarios = draws("OrderedRaft", strategy, 40)
@@ -218,12 +225,14 @@ def test_byzantine_strategies_are_refused_for_raft(strategy: str) -> None:
         draws("Raft", strategy, 1)
 
 
+@pytest.mark.slow
 def test_twins_of_an_opaque_protocol_act_and_break_nothing() -> None:
     outcomes = [run_scenario(it, memoise=True) for it in draws(OPAQUE_PBFT, "twins", 3)]
     assert any("fault:byzantine" in it.coverage for it in outcomes)
     assert not any(it.found for it in outcomes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["Raft", "OrderedRaft"])
 def test_sweep_of_correct_raft_judges_every_run_and_finds_nothing(protocol: str) -> None:
     outcomes = [run_scenario(it, memoise=True) for it in draws(protocol, "swarm", sized(4, 12))]

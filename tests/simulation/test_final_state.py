@@ -20,12 +20,14 @@ def status_of_v0(faults: str, protocol: str = "pbft") -> NodeStatus:
     return msgspec.msgpack.decode(encoded, type=NodeStatus)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_validator_is_idle_only_if_nothing_blocks_it(protocol: str) -> None:
     assert status_of_v0("", protocol).idle
     assert not status_of_v0(HALF_DOWN, protocol).idle
 
 
+@pytest.mark.slow
 def test_plain_text_of_a_protocol_is_quoted_as_a_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Replica, "waits_for", lambda _: "nothing but a vote")
     status = status_of_v0("")

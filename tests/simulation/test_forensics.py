@@ -16,6 +16,8 @@ from scenarios.loader import load, load_text
 from tests.cases import sized
 from tests.simulation.runs import BASE, Run
 
+pytestmark = pytest.mark.slow
+
 EXPECT = '\n[expect]\nsafety = "violated"\nliveness = "ignore"\n'
 SIZES = (4, 5, 6, 7)
 SEEDS = (1, 2, 3, 4)

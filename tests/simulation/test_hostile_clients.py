@@ -23,6 +23,8 @@ from tests.cases import sized
 from tests.simulation import weakened
 from tests.simulation.runs import MALLORY, Run
 
+pytestmark = pytest.mark.slow
+
 FEW = ("consensus.block_max_txs=4",)
 """A network that a single client can keep busy."""
 
@@ -46,7 +48,6 @@ def assert_honest_clients_unaffected(run: Run) -> None:
 RATES = {"flood": sized("400/s", "1000/s"), "malformed": "200/s"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ATTACKS)
 def test_honest_clients_are_served_promptly_during_each_attack(kind: str) -> None:
     settings = FEW if kind == "flood" else ()
@@ -147,7 +148,6 @@ def nothing_is_passed_on() -> AbstractContextManager[None]:
     return swapped((Requests, "forward", lambda self, request: None))
 
 
-@pytest.mark.slow
 def test_without_request_numbers_the_same_number_is_paid_twice() -> None:
     with weakened.no_filter_of_repeats():
         assert "exactly-once" in attacked("double-spend", 'rate = "50/s"').broken()
@@ -161,7 +161,6 @@ def test_without_fair_selection_a_flood_delays_honest_clients() -> None:
     assert run.result.metrics["finality_max"] > 800_000
 
 
-@pytest.mark.slow
 def test_without_limits_one_request_keeps_validators_busy() -> None:
     with size_does_not_matter():
         run = attacked("malformed", 'rate = "200/s"', seed=3)

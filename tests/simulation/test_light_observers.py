@@ -45,6 +45,7 @@ def failures(result: RunResult) -> list[Any]:
     return [line for line in (*result.checks, *result.expectations) if not line.ok]
 
 
+@pytest.mark.slow
 def test_rule_29_an_observer_follows_three_reconfigurations_despite_false_proofs() -> None:
     simulation, result, records = as_shipped()
     assert result.ok, failures(result)
@@ -154,6 +155,7 @@ def _left_out(self: false_proofs.FalseProofs, answer: ReceiptProof) -> Message:
     return self._left_out(answer)
 
 
+@pytest.mark.slow
 def test_rule_29_an_observer_receives_only_headers_and_proofs() -> None:
     moved = [record for record in as_shipped()[2] if isinstance(record, MessageMoved)]
     kinds = {m.type for m in moved if m.node == "auditor" and m.what == "delivered"}

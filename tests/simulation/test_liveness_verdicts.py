@@ -43,6 +43,7 @@ def run(*extra, **settings):
     return summary.exit_code, verdict(summary), categories
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
     [
@@ -68,6 +69,7 @@ OUTAGE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("duration", sized(["10s"], ["10s", "21m", "2h"]))
 def test_recovery_delayed_by_doubled_round_timers_passes_and_is_explained_at_any_run_length(
     duration,
@@ -115,6 +117,7 @@ def test_a_payment_at_the_very_end_of_a_long_idle_time_is_awaited():
     assert run(rate="1/m", stop="61001ms", duration="61001ms")[0] == 0
 
 
+@pytest.mark.slow
 def test_many_missed_expect_within_deadlines_do_not_hide_another_liveness_finding():
     faults = """{ kind = "crash", node = "v0", at = "0s" },
         { kind = "mangle", type = "new-view", drop = true, at = "1s", for = "8s" }"""
@@ -134,6 +137,7 @@ def test_overload_names_the_saturated_resource_and_passes(protocol, resource):
     assert f"the {resource} of v" in line
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("extra", ["", *SCARCE.values()])
 def test_a_halted_chain_is_a_deadlock_with_or_without_saturation(extra):
     crash = '{ kind = "crash", node = "v0", at = "2.5s" }'

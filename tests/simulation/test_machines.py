@@ -90,6 +90,7 @@ def test_cores_do_not_speed_up_a_single_signature() -> None:
         assert Run(*alone, f"cpu.cores={cores}").latency_us == pytest.approx(22_000, abs=10)
 
 
+@pytest.mark.slow
 def test_cores_that_are_half_used_are_half_busy_and_delay_no_request() -> None:
     load = ('workload[0].rate="200/s"', 'consensus.block_interval="1us"', 'validators=[{id="v0"}]')
     run = Run(*load, 'validators[0].cpu={cores=4,verify="10ms"}', period=(SECOND, 2 * SECOND))
@@ -101,6 +102,7 @@ def test_cores_that_are_half_used_are_half_busy_and_delay_no_request() -> None:
 # Links
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("transport", TRANSPORTS)
 @pytest.mark.parametrize(("kbit", "payload"), [(500, 0), (4000, 3000)])
 def test_downlink_limits_all_senders_together(transport, kbit, payload) -> None:
@@ -135,11 +137,13 @@ def test_downlink_as_fast_as_the_uplink_does_not_delay_a_lone_message() -> None:
     assert arrival_us('network.downlink="250kbit"') == 4
 
 
+@pytest.mark.slow
 def test_time_on_a_downlink_extends_the_liveness_deadlines() -> None:
     run = Run(*SHORT, 'network.downlink="160kbit"', "clients.payload_bytes=60000")
     assert run.latency_us > 2 * 3 * SECOND  # the request, then the proposal
 
 
+@pytest.mark.slow
 def test_service_timeline_names_an_overloaded_downlink() -> None:
     timeouts = ('consensus.request_timeout="2s"', 'consensus.view_change_timeout="2s"')
     run = Run(*timeouts, 'workload[0].rate="200/s"', 'network.downlink="100kbit"')
@@ -163,6 +167,7 @@ def test_slow_validators_delay_a_result_only_if_the_client_needs_them(slow) -> N
     assert Run(quorum, f"validators[2].{slow}", f"validators[3].{slow}").latency_us > SECOND
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "named"),
     [
@@ -223,6 +228,7 @@ def test_replies_outside_the_safe_and_live_range_are_refused(replies, message) -
         load_text(BASE, "machines", (SEVEN, f"clients.replies={replies}"))
 
 
+@pytest.mark.slow
 def test_client_that_hears_too_few_validators_is_cut_off_and_no_alarm() -> None:
     cuts = (f'{{kind="link",from="{v}",to="dealer-a",loss=1.0,at="0s",for="60s"}}' for v in VS[2:])
     case = (*SHORT, 'workload[0].rate="20/s"', f"faults=[{','.join(cuts)}]")
@@ -236,6 +242,7 @@ def test_client_that_hears_too_few_validators_is_cut_off_and_no_alarm() -> None:
 # Block size
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(("limit", "payload", "count"), [(14_000, 1000, 10), (1, 0, 1)])
 def test_block_that_reaches_its_bytes_is_full(protocol, limit, payload, count) -> None:
@@ -252,6 +259,7 @@ def test_block_that_reaches_its_bytes_is_full(protocol, limit, payload, count) -
         assert identify(run.utilisation).settings[0] == "consensus.block_max_bytes"
 
 
+@pytest.mark.slow
 def test_block_max_bytes_lifts_the_default_limit_that_payloads_reach() -> None:
     large = (*BURST, "clients.payload_bytes=10000")
     assert max(map(len, Run(*large).blocks)) == 256 * 1024 // 10_120

@@ -41,6 +41,7 @@ def epochs(records: list[Record], node: str) -> list[str]:
     ]
 
 
+@pytest.mark.slow
 def test_rule_27_added_and_removed_validators_vote_only_in_their_epochs() -> None:
     simulation, records = run("add-and-remove-validator")
     for node in ("v0", "v1", "v2", "v3", "exchange-b"):
@@ -58,6 +59,7 @@ def test_rule_27_added_and_removed_validators_vote_only_in_their_epochs() -> Non
     assert len(heads) == 1
 
 
+@pytest.mark.slow
 def test_rule_29_active_clients_learn_the_current_committee() -> None:
     simulation, _ = run("add-and-remove-validator")
     planned = Counter(submission.party for submission in simulation.plan)
@@ -70,6 +72,7 @@ def test_rule_29_active_clients_learn_the_current_committee() -> None:
     assert {client.committee.epoch for client in busy} == {2}
 
 
+@pytest.mark.slow
 def test_rule_25_a_validator_with_a_lost_disk_votes_again_under_a_new_key() -> None:
     simulation, records = run("key-rotation")
     keys = simulation.keys
@@ -98,6 +101,7 @@ def test_rule_25_a_validator_with_a_lost_disk_never_votes_without_a_new_key() ->
     assert not [record for record in after if record.type in VOTES]
 
 
+@pytest.mark.slow
 def test_rule_26_proactive_recovery_rotates_all_keys_within_the_fault_budget() -> None:
     simulation, records = run("proactive-recovery")
     assert len(epochs(records, "v0")) == 5
@@ -118,6 +122,7 @@ def test_rule_26_proactive_recovery_rotates_all_keys_within_the_fault_budget() -
     assert not [at_us for at_us in ordered if down[0] < at_us < down[1]]
 
 
+@pytest.mark.slow
 def test_rule_26_a_vote_signed_with_a_rotated_key_is_rejected() -> None:
     simulation, _ = run("proactive-recovery")
     stolen = simulation.keys.validator("v1")

@@ -92,6 +92,7 @@ def test_the_python_table_has_major_units(summary: RunSummary) -> None:
     assert (found["allotment"][2], found["trade"][2]) == (Decimal("1.5"), Decimal("1000.000001"))
 
 
+@pytest.mark.slow
 def test_the_terminal_and_the_report_show_tax_and_both_legs(summary: RunSummary) -> None:
     console = Console(width=80, record=True)
     print_summary(console, summary)

@@ -247,6 +247,7 @@ def test_a_brief_copy_keeps_a_stated_time_that_equals_the_usual_default():
     assert load_text(brief_toml(scenario)).workload == scenario.workload
 
 
+@pytest.mark.slow
 def test_trades_without_times_settle_before_the_close():
     trades = 'kind = "dvp", rate = "30/m", series = "B31", between = ["east", "west"], units = 1'
     summary = run(DAYS, f"{{ {trades} }}", settings=['duration="200s"'])
@@ -275,6 +276,7 @@ def test_yearly_downtime_counts_the_opening_hours_of_business_days():
     assert part.availability == pytest.approx(1 - part.hours_per_year / (260 * 6))
 
 
+@pytest.mark.slow
 def test_costs_scale_the_open_part_of_a_run_to_the_opening_hours():
     scenario = market('{ kind = "transfers", rate = "20/m" }', settings=['duration="400s"'])
     costs = measure(scenario, horizon_of(scenario, None, None, None))

@@ -26,6 +26,7 @@ GOLD_SALE = """
 min_order = "2500 GOLD", start = "1h", close = "64h", settle_after = "9h" }"""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_backlog_executes_in_the_order_of_the_plan(protocol):
     steps = script(
@@ -39,6 +40,7 @@ def test_backlog_executes_in_the_order_of_the_plan(protocol):
     assert not broken(result)
 
 
+@pytest.mark.slow
 def test_wait_of_a_held_step_counts_from_its_planned_time():
     result = run(CHAIN, outage("8h", "12h"))
     requests, held = result.measures.tables.requests, rows(result, "TRANSFER")[1]
@@ -48,6 +50,7 @@ def test_wait_of_a_held_step_counts_from_its_planned_time():
     assert (parts.held_us // HOUR, sum(parts)) == (2, requests.wait_us(held))
 
 
+@pytest.mark.slow
 def test_step_that_opts_out_is_sent_at_its_planned_time():
     steps = script(pay("9h", "a", "b"), pay("10h", "b", "c", more=", wait = false"))
     assert rows(run(steps, outage("8h", "12h")), "TRANSFER")[1].offered_us == 10 * HOUR
@@ -72,12 +75,14 @@ def test_others_go_on_when_their_patience_with_a_client_ends(patience, hour):
     assert not broken(result)
 
 
+@pytest.mark.slow
 def test_client_that_is_down_only_during_an_outage_is_not_absent():
     result = run(CHAIN, outage("8h", "12h"), down("a", "8h", "11h"))
     assert not result.measures.tables.requests.deferred
     assert executed(result, "TRANSFER") == [("a", "OK"), ("b", "OK")]
 
 
+@pytest.mark.slow
 def test_client_on_a_very_slow_link_does_not_hold_up_the_market():
     slow = '{ kind = "link", from = "a", latency = "10m", at = "539m", until = "550m" }'
     result = run(script(pay("9h", "a", "c"), pay("541m", "c", "b")), slow)
@@ -96,6 +101,7 @@ def test_refusal_that_has_nothing_to_do_with_the_absent_party_is_final():
     assert [it for it, _ in executed(run(steps, down("a", "8h", "15h")), "TRANSFER")] == ["b", "a"]
 
 
+@pytest.mark.slow
 def test_settlement_is_sent_again_when_the_vault_is_back():
     result = run(GOLD_SALE, down("vault", "23h", "85h"), duration="95h")
     assert executed(result, "OFFER_SETTLE") == [("cb", "E_STALE_ATTEST"), ("cb", "OK")]
@@ -103,6 +109,7 @@ def test_settlement_is_sent_again_when_the_vault_is_back():
     assert not broken(result)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("absent", "sold"), [("a", {"c": 30_000}), ("a c", {})])
 def test_auction_is_allotted_without_the_bids_of_absent_dealers(absent, sold):
     auction = """{ kind = "auction", id = "x", series = "B", target = "300.00 EUR", cash = "main", \
@@ -129,6 +136,7 @@ def test_no_business_is_done_before_an_absent_central_bank_opens_the_day():
     assert executed(result, "DAY_OPEN", "TRANSFER") == [("cb", "OK"), ("cb", "OK"), ("a", "OK")]
 
 
+@pytest.mark.slow
 def test_released_backlog_does_not_overflow_the_clients_queue():
     queued = (step("9h", "c", "PAYMENT_QUEUE", leg("c", "b", "1.00 EUR")) for _ in range(90))
     settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
@@ -143,6 +151,7 @@ def test_dropped_transaction_is_never_green():
     assert (outcome.tone, outcome.concerns) == ("warning", ("dropped",))
 
 
+@pytest.mark.slow
 def test_step_that_is_held_at_the_end_is_open_and_misses_its_value_date():
     result = run(CHAIN, outage("8h"), duration="25h")
     assert "held" in outcome_of(result).concerns

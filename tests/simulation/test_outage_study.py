@@ -8,12 +8,14 @@ from scenarios.workload import WORKLOADS
 from tools.acceptance.outages import Draw, measure
 
 
+@pytest.mark.slow
 def test_listed_changes_and_races_agree_with_the_tables() -> None:
     result = measure(Draw("tight-cash", "quorum", "raft", 1))
     assert result["confirmed"]["race"]
     assert not any(result["objections"].values()), result
 
 
+@pytest.mark.slow
 def test_calculation_objects_when_steps_lose_their_order(monkeypatch: pytest.MonkeyPatch) -> None:
     for workload in WORKLOADS.values():
         monkeypatch.setattr(workload, "ordering", lambda *_: "none")

@@ -43,6 +43,7 @@ def test_a_rate_close_to_the_capacity_leaves_no_backlog(protocol) -> None:
     assert load.backlog(load.stop_us) < rate // 2
 
 
+@pytest.mark.slow
 def test_a_burst_on_64_kbit_links_is_served_near_the_rate_of_the_links(protocol) -> None:
     """Four copies of each request and a reply take 0.16 s; votes take about as long again."""
     load = Load(protocol, 'network.bandwidth = "64kbit"', 10, 9, grace=30, validators=5)

@@ -8,6 +8,7 @@ from tools.acceptance import published
 from tools.acceptance.command import ROOT
 
 
+@pytest.mark.slow
 def test_bft_smart_latencies_on_aws_are_predicted_within_three_percent() -> None:
     predicted = published.bft_smart_ms()
     assert predicted == pytest.approx(published.BFT_SMART_MS, rel=0.03)

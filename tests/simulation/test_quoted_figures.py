@@ -60,6 +60,7 @@ def test_downtime_of_clients_alone_is_in_the_longest_wait_but_not_in_finality():
     assert "p99 wait" in [figure.metric.short for figure in summary.shown("row")]
 
 
+@pytest.mark.slow
 def test_the_main_workload_has_its_own_rates_beside_one_that_stretches_the_load():
     text = """schema = 1\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"
     [[workload]]\nkind = "days"
@@ -83,6 +84,7 @@ def test_an_outage_that_never_ends_may_exceed_a_longer_one_that_did():
     assert str(summary.measured["longest_recovery"]) == "at least 5 s"
 
 
+@pytest.mark.slow
 def test_trades_that_an_outage_ends_before_they_are_agreed_are_in_the_closing_line():
     """Of four trades, those proposed at 2 s and 3 s expire, and the later two are proposed late."""
     trades = 'series="BOND", between=["dealer-a","dealer-b"], start="2s", stop="6s", deadline="5s"'
@@ -97,6 +99,7 @@ def test_trades_that_an_outage_ends_before_they_are_agreed_are_in_the_closing_li
     assert "; the ledger refused 10 transactions" in verdict(summary)
 
 
+@pytest.mark.slow
 def test_a_bound_on_finality_is_met_if_the_load_runs_until_the_end_and_all_is_served():
     summary = run("", 'expect.finality_p99 = "1s"', rate="50/s", stop="3s", duration="3s")
     assert summary.transactions.open
@@ -131,6 +134,7 @@ def test_a_leader_that_crashes_just_after_its_proposal_causes_no_outage(more):
     assert (summary.finality_us.max, impaired(summary)) == (about(10 * SECOND), [])
 
 
+@pytest.mark.slow
 def test_a_long_outage_leads_the_closing_line_with_all_of_its_time_without_a_quorum():
     starts = (f'{{ kind = "late-start", node = "v{n}", at = "{30 * n}s" }}' for n in (1, 2, 3))
     summary = run(", ".join(starts), *besu(2, 4), rate="10/m", stop="125s", duration="130s")
@@ -148,6 +152,7 @@ def test_a_run_without_a_verdict_on_liveness_is_not_green():
     assert verdict(summary).startswith("liveness is not judged: ")
 
 
+@pytest.mark.slow
 def test_a_slow_network_is_up():
     summary = run("", 'cpu.execute = "100ms"', rate="20/s", stop="5s")
     figures = summary.figures
@@ -164,6 +169,7 @@ def test_a_crash_with_amnesia_lasts_to_the_end_unless_the_validator_rejoins(more
     assert ("rejoins = true" in verdict(summary)) == (until_us is None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", [besu(2, 4), ()], ids=["besu", "pbft"])
 @pytest.mark.parametrize("is_cut_off", [True, False])
 def test_a_full_observer_is_listed_and_named_if_it_ends_behind(protocol, is_cut_off):

@@ -40,11 +40,13 @@ def quiet(*settings: str) -> Scenario:
     return load_text(QUIET, overrides=(*RAFT, *settings))
 
 
+@pytest.mark.slow
 def test_quick_meets_its_expectations_under_raft() -> None:
     result = build(load("quick", RAFT), memoise=True).run()
     assert [it.name for it in (*result.checks, *result.expectations) if not it.ok] == []
 
 
+@pytest.mark.slow
 def test_drawn_faults_raise_no_alarm_and_progress_is_judged() -> None:
     base = load("explore-base", RAFT)
     for seed in range(3):
@@ -83,6 +85,7 @@ def test_rule_14_entry_that_the_leader_sent_and_then_lost_was_not_committed() ->
     assert result.chain[1].batch.requests == ()
 
 
+@pytest.mark.slow
 def test_idle_time_is_skipped_while_a_validator_is_cut_off_and_finality_stays_equal() -> None:
     fault = 'faults=[{kind="isolate", node="v0", at="10s", for="220s"}]'
     recorder, skips = Recorder(), []
@@ -94,6 +97,7 @@ def test_idle_time_is_skipped_while_a_validator_is_cut_off_and_finality_stays_eq
         assert skipping[name] == simulated[name]
 
 
+@pytest.mark.slow
 def test_ledger_that_removes_a_validator_is_reported_and_is_no_violation() -> None:
     settings = (*RAFT, "workload[1].stop=14s", "duration=26s")
     result = build(load("revoked-validator-leaves", settings), memoise=True).run()

@@ -29,6 +29,7 @@ def test_each_regression_scenario_passes_all_checks(path: Path) -> None:
     assert outcome.height, "a run in which nothing happens shows nothing"
 
 
+@pytest.mark.slow
 def test_a_saved_regression_fails_only_while_its_mutant_is_applied(tmp_path: Path) -> None:
     fork = Planted("tests.mutants", 2)
     with planted(fork):

@@ -82,6 +82,7 @@ def test_a_timer_loop_without_delay_ends_the_run(monkeypatch: pytest.MonkeyPatch
         assert "the timer batch of v0 fires without end" in run_scenario(scenario).found[0].detail
 
 
+@pytest.mark.slow
 def test_qbft_variants_are_drawn_only_for_a_shipped_base_without_rules() -> None:
     def variants(name: str, *settings: str) -> list[Any]:
         base = load(name, ("consensus.protocol=qbft", *settings))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from chainsim.planning.bottleneck import identify
 from chainsim.planning.utilisation import Utilisation
 from chainsim.results.summary import FaultLine, NodeLine, Term
@@ -27,6 +29,7 @@ request_timeout = "6s"
 """
 
 
+@pytest.mark.slow
 def test_window_is_the_bottleneck_although_a_spare_downlink_is_saturated():
     simulation = build(load_text(SLOW_MEMBER, overrides=["validators[3].downlink=280kbit"]))
     measured = Utilisation(simulation, SECOND, 21 * SECOND)

@@ -20,6 +20,7 @@ from tests.cases import sized
 Make = Callable[..., Cluster]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("n", "per_decision"), [(4, 24), (7, 84), *sized([], [(10, 180)])])
 def test_fault_free_message_counts_match_the_pbft_formulas(
     cluster: Make, n: int, per_decision: int
@@ -51,6 +52,7 @@ def test_sovereign_day_has_the_same_digest_with_and_without_memoisation() -> Non
     assert plain.digest == memoised.digest
 
 
+@pytest.mark.slow
 def test_another_seed_has_another_digest() -> None:
     assert len({build(load("explore-base", seed=seed)).run().digest for seed in (1, 2)}) == 2
 

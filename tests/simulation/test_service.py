@@ -33,6 +33,7 @@ def impaired(summary):
     return [period for period in summary.service.periods if period.state != "serving"]
 
 
+@pytest.mark.slow
 def test_a_city_blackout_lowers_availability_even_if_the_clients_are_down_too():
     summary = run(
         '{ kind = "crash", node = "city:karachi", at = "32m", for = "4h" }',
@@ -49,6 +50,7 @@ def test_a_city_blackout_lowers_availability_even_if_the_clients_are_down_too():
     assert "no service for 4 h from 32 min (no quorum: v0, v1, v2, v3 are down)" in verdict(summary)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_waiting_for_a_long_block_interval_is_no_outage(protocol):
     settings = f'consensus.protocol = "{protocol}"', 'consensus.block_interval = "15s"'
@@ -56,6 +58,7 @@ def test_waiting_for_a_long_block_interval_is_no_outage(protocol):
     assert summary.settlement.market["availability_ppm"] == 1_000_000
 
 
+@pytest.mark.slow
 def test_a_crash_of_the_primary_costs_a_retransmission_and_a_time_out():
     [period] = impaired(run('{ kind = "crash", node = "v0", at = "5s" }', stop="12s"))
     assert (period.state, period.cause) == ("changing-leader", "v0 is down")
@@ -78,6 +81,7 @@ def with_a_far_validator(tmp_path, protocol, fault):
     )  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("protocol", "down_ms"), [("pbft", 1000), ("qbft", 550), ("raft", 1100)])
 def test_a_change_of_leader_is_an_outage_although_a_far_link_could_explain_its_length(
     tmp_path, protocol, down_ms
@@ -88,6 +92,7 @@ def test_a_change_of_leader_is_an_outage_although_a_far_link_could_explain_its_l
     assert period.length_us == pytest.approx(1000 * down_ms, rel=0.3)
 
 
+@pytest.mark.slow
 def test_a_leader_that_returns_before_its_time_out_was_down_meanwhile(tmp_path):
     fault = '{ kind = "pause", node = "v0", at = "3s", for = "300ms" }'
     [period] = impaired(with_a_far_validator(tmp_path, "pbft", fault))
@@ -95,6 +100,7 @@ def test_a_leader_that_returns_before_its_time_out_was_down_meanwhile(tmp_path):
     assert period.until_us == pytest.approx(3_350_000, abs=50_000)
 
 
+@pytest.mark.slow
 def test_an_outage_that_ends_after_the_duration_has_its_real_length():
     faults = '{ kind = "crash", node = "v0", at = "4s" }'
     summary = run(faults, 'consensus.request_timeout = "30s"', stop="6s", duration="20s")
@@ -103,6 +109,7 @@ def test_an_outage_that_ends_after_the_duration_has_its_real_length():
     assert "unrecovered" not in summary.settlement.market
 
 
+@pytest.mark.slow
 def test_full_disks_lose_the_quorum_and_the_attempted_rounds_are_counted():
     faults = '{ kind = "full", nodes = ["v2", "v3"], at = "5s" }'
     summary = run(faults, 'consensus.protocol = "qbft"', stop="8s", n=5)
@@ -151,6 +158,7 @@ def test_lost_replies_are_a_stall_although_blocks_are_decided():
     assert 19 * SECOND < period.length_us < 29 * SECOND
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "cause"),
     [

@@ -94,6 +94,7 @@ def cases():
             yield case, protocol, transport
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("case", "protocol", "transport"), list(cases()))
 def test_skipping_keeps_chain_finality_and_traffic(case, protocol, transport) -> None:
     settings = f'consensus.protocol = "{protocol}"', f'network.transport = "{transport}"'
@@ -120,6 +121,7 @@ def test_time_is_not_skipped_where_the_result_could_differ(case: str) -> None:
     assert world.skipper.skipped_messages == 0
 
 
+@pytest.mark.slow
 def test_an_idle_year_takes_no_more_events_than_an_idle_hour() -> None:
     world = build(scenario()).world
     world.run(3600 * SECOND, stop=lambda: False)
@@ -129,6 +131,7 @@ def test_an_idle_year_takes_no_more_events_than_an_idle_hour() -> None:
     assert world.messages().sent["status"] - sent == 365 * 86_400 // 32 * 4 * 3
 
 
+@pytest.mark.slow
 def test_a_light_observer_stops_at_the_same_poll_when_its_trust_expires() -> None:
     def stops(skip_idle: bool) -> list[Reached]:
         found: list[Reached] = []
@@ -164,6 +167,7 @@ def test_the_digest_depends_on_neither_the_trace_level_nor_pauses(validators, tm
     assert not [it for it in records if gap.since_us < it.at_us < gap.at_us]
 
 
+@pytest.mark.slow
 def test_a_fault_from_the_dashboard_in_skipped_time_gives_the_digest_of_its_file() -> None:
     live = LiveRun(scenario(), Recorder)
     live.advance(300 * SECOND, NEVER_NS)
@@ -175,6 +179,7 @@ def test_a_fault_from_the_dashboard_in_skipped_time_gives_the_digest_of_its_file
     assert live.leave().digest == outcome(live.scenario)[0].digest
 
 
+@pytest.mark.slow
 def test_a_cluster_that_is_changed_in_skipped_time_reproduces() -> None:
     cluster = Cluster(scenario())
     cluster.run_for("300s")
@@ -186,6 +191,7 @@ def test_a_cluster_that_is_changed_in_skipped_time_reproduces() -> None:
     assert cluster.reproduces()
 
 
+@pytest.mark.slow
 def test_costs_include_the_skipped_traffic_and_work() -> None:
     given = scenario(SKIPPED["isolation"])
     fast, slow = costs.measure(given), costs.measure(replace(given, skip_idle=False))
@@ -193,6 +199,7 @@ def test_costs_include_the_skipped_traffic_and_work() -> None:
     assert fast.work == slow.work
 
 
+@pytest.mark.slow
 def test_a_run_of_an_earlier_release_replays_with_its_idle_time(tmp_path: Path) -> None:
     digest = outcome(replace(scenario(), skip_idle=False))[0].digest
     assert digest != outcome(scenario())[0].digest
@@ -202,6 +209,7 @@ def test_a_run_of_an_earlier_release_replays_with_its_idle_time(tmp_path: Path) 
     assert replay(scenario(), tmp_path).equal
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_a_back_off_of_an_hour_violates_liveness(protocol: str) -> None:
     """v3 misses a block, and no later request makes it ask before its next STATUS."""

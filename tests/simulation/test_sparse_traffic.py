@@ -16,6 +16,7 @@ def alarms(run: Run) -> dict[str, str]:
     return {check.name: check.detail for check in run.result.checks if not check.ok}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("network", [SLOW, JITTERY], ids=["slow", "jittery"])
 def test_time_outs_that_still_have_to_grow_are_no_livelock(network: tuple[str, ...]) -> None:
     runs = [Run("", n=6, seed=seed, settings=(*SPARSE, *network)) for seed in range(3)]
@@ -23,6 +24,7 @@ def test_time_outs_that_still_have_to_grow_are_no_livelock(network: tuple[str, .
     assert [alarms(run) for run in runs] == [{}] * 3
 
 
+@pytest.mark.slow
 def test_liveness_check_reports_time_outs_that_fail_to_grow_on_a_slow_network() -> None:
     with planted(Planted("tests.mutants.further", 308)):
         detail = alarms(Run("", settings=(*SPARSE, *SLOW)))["liveness"]

@@ -58,6 +58,7 @@ body = { source = "bank/main", target = "mof/cash", amount = "5.00 PKR" }
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_all_that_was_due_in_an_outage_is_paid_when_it_ends(seed):
     owed = build(load_text(OUTAGE, seed=seed), memoise=True).run().owed

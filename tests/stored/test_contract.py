@@ -25,6 +25,7 @@ def test_released_commands_fields_and_signatures_still_exist(release: Path) -> N
     assert sorted(set(released) - set(names())) == []
 
 
+@pytest.mark.slow
 def test_public_api_page_shows_only_public_names() -> None:
     shown = {f"{module}.{name}" for module, main_names in MODULES.items() for name in main_names}
     assert "chainsim.run" in shown
@@ -48,6 +49,7 @@ def test_old_path_of_a_moved_module_imports_the_new_module(package: str) -> None
         assert module.__name__ == module.__spec__.name == f"{package}.{new}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", sorted({command for each in OUTPUTS for command in each}))
 def test_json_csv_and_api_results_keep_their_released_fields(chainsim, command: str) -> None:
     released = {field for each in OUTPUTS for field in each.get(command, "").split()}

@@ -74,6 +74,7 @@ async def lose_the_quorum(network: Network, expected: dict) -> None:
     assert body.startswith(f"not {expected['health'].splitlines()[1]}: ")
 
 
+@pytest.mark.slow
 def test_health_of_a_released_deployment_without_a_quorum_is_503(tmp_path: Path) -> None:
     operate(tmp_path, lose_the_quorum, restored("8c7a066", "pbft", tmp_path))
 
@@ -85,6 +86,7 @@ async def lose_v3(network: Network, expected: dict) -> None:
     assert await http_get(network.services["v0"], "/health") == expected["health"]
 
 
+@pytest.mark.slow
 def test_health_of_a_released_deployment_names_a_validator_that_is_down(tmp_path: Path) -> None:
     operate(tmp_path, lose_v3, restored("835668c", "snapshot", tmp_path))
 

@@ -7,6 +7,7 @@ import shutil
 from pathlib import Path
 
 import msgspec
+import pytest
 
 from chainsim import __version__
 from chainsim.explore.sweep.journal import Header, Line
@@ -21,6 +22,7 @@ def preserved_fields(stored: dict, loaded: msgspec.Struct) -> dict:
     return {key: fields[key] for key in stored}
 
 
+@pytest.mark.slow
 def test_every_released_scenario_file_loads(release: Path, tmp_path: Path) -> None:
     unpack(release / "scenarios.tar.xz", tmp_path)
     files = sorted(tmp_path.rglob("*.toml"))
@@ -37,6 +39,7 @@ def test_a_released_sweep_journal_decodes_without_loss(release: Path) -> None:
     assert preserved_fields(stored, msgspec.json.decode(line, type=Line).chunk) == stored
 
 
+@pytest.mark.slow
 def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, release: Path) -> None:
     (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")
     stored = journal.read_bytes()

@@ -160,6 +160,7 @@ def test_a_stored_request_file_takes_effect_once_and_its_copy_is_the_same_reques
     operate(tmp_path, work)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sample", SAMPLES)
 def test_a_stored_block_archive_alone_exports_the_complete_chain(
     chainsim, tmp_path: Path, commit: str, sample: str
@@ -207,6 +208,7 @@ def test_a_stored_successor_definition_applies_and_its_pending_payment_is_paid_o
     collected(chainsim)
 
 
+@pytest.mark.slow
 def test_the_retired_chain_of_a_stored_successor_exports(
     chainsim, tmp_path: Path, commit: str
 ) -> None:

@@ -126,6 +126,7 @@ def test_charts_of_a_diverging_stored_run_come_from_its_recording(tmp_path: Path
     assert any("enters view 1" in moment.text for moment in observed.timeline.moments)
 
 
+@pytest.mark.slow
 def test_a_stored_run_exports_as_a_perfetto_trace(chainsim: Chainsim, tmp_path: Path) -> None:
     done = chainsim("report", copied(FORK, tmp_path), "--format", "perfetto")
     assert done.returncode == 0, done.stderr
@@ -150,6 +151,7 @@ def test_replay_verifies_a_stored_run_or_says_why_it_cannot(chainsim: Chainsim, 
     assert "first at milestone " in done.stdout
 
 
+@pytest.mark.slow
 def test_replay_of_a_diverging_stored_run_prints_the_new_result_and_exits_5(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -158,6 +160,7 @@ def test_replay_of_a_diverging_stored_run_prints_the_new_result_and_exits_5(
     assert "safety: violated" in done.stdout
 
 
+@pytest.mark.slow
 def test_forensics_names_the_culprits_of_a_stored_fork(chainsim: Chainsim, tmp_path: Path) -> None:
     """The fork lies before the first difference, so the logs up to there prove it."""
     done = chainsim("forensics", copied(FORK, tmp_path), "--json")
@@ -170,6 +173,7 @@ def test_forensics_names_the_culprits_of_a_stored_fork(chainsim: Chainsim, tmp_p
         assert chainsim("verify", proof["evidence"]).returncode == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [BESU, LATER_BESU])
 def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
     chainsim: Chainsim, tmp_path: Path, name: str
@@ -247,6 +251,7 @@ def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
     assert code == (2 if run in EXTERNALS else summary_of(run)["exit_code"])  # it needs --exec
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["shrink", "when"])
 def test_the_shrink_and_when_commands_refuse_a_stored_run_whose_violation_is_expected(
     chainsim: Chainsim, tmp_path: Path, command: str

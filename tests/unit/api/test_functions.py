@@ -23,6 +23,7 @@ from tests.unit.cli.conftest import SMALL, environment
 from tests.unit.external.test_runs import SCENARIO, command
 
 
+@pytest.mark.slow
 def test_every_kind_of_source_gives_the_digest_of_the_command_line(cli, small):
     done = cli("run", small, "--json", "--seed", "9", "--set", "network.loss=0.1")
     for source in (small, Path("small.toml"), SMALL, tomllib.loads(SMALL), chainsim.load(small)):
@@ -87,6 +88,7 @@ def test_unsaved_run_leaves_no_files(tmp_path, monkeypatch):
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 def test_vary_has_the_figures_of_the_csv_and_the_given_values(cli, small, monkeypatch):
     monkeypatch.setattr("os.cpu_count", lambda: 1)
     done = cli("run", small, "--vary", "expect.min_height=1,99", "--seeds", "2", "--csv")
@@ -97,6 +99,7 @@ def test_vary_has_the_figures_of_the_csv_and_the_given_values(cli, small, monkey
     assert (found.exit_code, found.verdict) == (1, "2 of 4 runs fail")
 
 
+@pytest.mark.slow
 def test_sweep_has_the_digest_of_explore_and_saves_its_failure(cli, small):
     options = ("--seeds", "2:4", "--kinds", "slow", "--fail-late", "--no-shrink", "--json")
     late = {"expect.within": "1ms", "explore.min_faults": 0, "explore.max_faults": 0}
@@ -108,6 +111,7 @@ def test_sweep_has_the_digest_of_explore_and_saves_its_failure(cli, small):
     assert chainsim.open_run(found.table["run_dir"][0]).exit_code == 4
 
 
+@pytest.mark.slow
 def test_sweep_with_worst_lists_attacks_whose_files_give_their_figures(small):
     only = {"kinds": ["byzantine"], "behaviours": ["delay-proposals"], "shrink": False}
     found = chainsim.sweep(small, seeds=1, worst="finality_p50", no_evidence=True, **only)
@@ -118,6 +122,7 @@ def test_sweep_with_worst_lists_attacks_whose_files_give_their_figures(small):
     assert again.summary.figures["finality_p50"] == attack.effect.value
 
 
+@pytest.mark.slow
 def test_functions_work_in_an_event_loop_off_the_main_thread():
     async def cell():
         return chainsim.run(SMALL).ok, chainsim.sweep(SMALL, seeds=1).report.runs
@@ -138,6 +143,7 @@ def test_script_without_a_main_guard_runs_once_with_workers(small):
     assert (done.stdout, done.stderr) == (b"start\n0 of 2 runs fail\n", b"")
 
 
+@pytest.mark.slow
 def test_importing_the_package_and_help_load_neither_the_api_nor_pandas():
     program = (
         "import sys, chainsim.cli\ntry: chainsim.cli.main(['--help'])\n"
@@ -150,6 +156,7 @@ def test_importing_the_package_and_help_load_neither_the_api_nor_pandas():
     assert all(hasattr(chainsim, name) for name in chainsim.__all__)
 
 
+@pytest.mark.slow
 def test_external_command_runs_only_in_the_call_that_names_it():
     first = chainsim.run(SCENARIO, command=command(), out="runs")
     assert first.ok

@@ -15,6 +15,7 @@ from tests.unit.cli.conftest import ROOT, SMALL
 TABLES = ("transactions", "postings", "balances", "obligations", "outages", "checks")
 
 
+@pytest.mark.slow
 def test_tables_are_equal_when_fresh_stored_and_exported(cli):
     fresh = chainsim.run("euro-retail-bond", {"consensus.signatures": "fast"}, out="runs")
     stored = chainsim.open_run(fresh.folder)

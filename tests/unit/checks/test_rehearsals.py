@@ -21,6 +21,7 @@ LAPSES: dict[str, Edit] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expected", LAPSES)
 def test_a_lapse_is_reported_even_if_all_requests_become_final(
     expected: str, monkeypatch: pytest.MonkeyPatch
@@ -36,6 +37,7 @@ def test_a_lapse_is_reported_even_if_all_requests_become_final(
     assert any(expected in what for what in said)
 
 
+@pytest.mark.slow
 def test_rehearsals_raise_no_alarm_and_leave_the_run_unchanged(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -44,6 +44,7 @@ def reported() -> dict[str, dict[str, str]]:
     return found
 
 
+@pytest.mark.slow
 def test_folder_runs_every_file_and_seed_and_fails_if_one_does(chainsim, folder):
     done = chainsim("run", folder, "--seeds", "2", *JUNIT)
     assert done.returncode == 1
@@ -57,6 +58,7 @@ def test_folder_runs_every_file_and_seed_and_fails_if_one_does(chainsim, folder)
     }
 
 
+@pytest.mark.slow
 def test_each_seed_gives_the_digest_of_a_single_run(chainsim, small):
     runs = json.loads(chainsim("run", small, "--seeds", "2", "--json").stdout)["runs"]
     single = json.loads(chainsim("run", small, "--seed", "6", "--json").stdout)
@@ -109,6 +111,7 @@ def test_report_has_a_failure_only_if_the_run_fails(chainsim, small, wanted, cod
     assert ("failure" in cases.values()) == bool(code)
 
 
+@pytest.mark.slow
 def test_strict_makes_vary_fail_if_a_row_does(chainsim, small):
     vary = ("run", small, "--vary", "expect.min_height=1,99")
     assert chainsim(*vary).returncode == 0

@@ -18,6 +18,7 @@ from nodes.ledger.state import State
 from tools.acceptance.speed import TARGETS
 
 
+@pytest.mark.slow
 def test_explore_row_derives_its_rates_from_cpu_time() -> None:
     found = row("explore", others.exploring(2), 1_000_000)
     assert (found.count, found.unit) == (2, "seeds")
@@ -27,11 +28,13 @@ def test_explore_row_derives_its_rates_from_cpu_time() -> None:
     assert int(found.detail["median_deliveries"]) > 0
 
 
+@pytest.mark.slow
 def test_twins_benchmark_counts_its_work_in_schedules() -> None:
     found = row("twins", others.twins(3), 1_000_000)
     assert (found.count, found.unit) == (3, "schedules")
 
 
+@pytest.mark.slow
 def test_benchmark_fails_when_a_run_violates_a_property(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         outcome, "unexpected", lambda *_: (outcome.Found("agreement", "safety", ""),)

@@ -22,6 +22,7 @@ def brief(summary: RunSummary) -> str:
     return stream.getvalue()
 
 
+@pytest.mark.slow
 def test_terminal_gets_the_short_summary_unless_verbose(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -31,6 +31,7 @@ def runs(chainsim: Chainsim, originals: list[Path]) -> list[str]:
     return [shutil.copytree(run, f"runs/{run.name}") for run in originals]
 
 
+@pytest.mark.slow
 def test_compare_exits_0_for_identical_runs(chainsim: Chainsim, runs: list[str]) -> None:
     done = chainsim("compare", runs[0], runs[1])
     assert done.returncode == 0
@@ -118,6 +119,7 @@ def test_compare_does_not_truncate_changes_at_80_columns(
     assert [change for change in changes if change not in shown] == []
 
 
+@pytest.mark.slow
 def test_compare_html_has_full_digests_and_marks_differing_rows(
     chainsim: Chainsim, runs: list[str]
 ) -> None:
@@ -188,6 +190,7 @@ def test_compare_starts_with_user_impact_and_changed_settings(
     assert done.stdout.startswith("Users were served alike. The runs differ in network.jitter")
 
 
+@pytest.mark.slow
 def test_compare_html_draws_both_runs_in_each_chart(chainsim: Chainsim, runs: list[str]) -> None:
     labels = ("--label", "calm", "--label", "shaky <b>")
     asked = ("compare", runs[0], runs[2], *labels, "-o", "both.html")

@@ -47,6 +47,7 @@ def test_trades_option_simulates_the_requested_daily_volume(chainsim: Chainsim) 
     assert (costs["trades_per_day"], costs["sustained"]) == (10_008, True)
 
 
+@pytest.mark.slow
 def test_traffic_equals_the_message_sizes_of_one_block_per_transfer() -> None:
     """PBFT with four validators and fast signatures, which must be priced as real ones."""
     scenario = load_text(SMALL, overrides=["consensus.status_interval=1h"])
@@ -167,6 +168,7 @@ def test_costs_rejects_an_invalid_trade_rate(chainsim: Chainsim, trades: str) ->
     assert "--trades must be between" in done.stderr
 
 
+@pytest.mark.slow
 def test_each_validator_has_its_own_traffic_and_the_primary_sends_the_most() -> None:
     settings = ['workload=[{kind="transfers", rate="20/s", stop="2s"}]', "validators=4"]
     costs = measure(load("quick", [*settings, 'cities=["karachi"]', "expect={}"]))

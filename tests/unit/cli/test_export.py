@@ -99,6 +99,7 @@ def bean_check(journal: Path) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
 
 
+@pytest.mark.slow
 def test_bean_check_accepts_the_journal_and_rejects_one_paisa_more(
     run: Path, chainsim: Chainsim
 ) -> None:
@@ -122,6 +123,7 @@ def test_bean_check_accepts_the_journal_and_rejects_one_paisa_more(
         assert words in checked.stderr
 
 
+@pytest.mark.slow
 def test_journal_is_valid_for_unusual_account_and_asset_names(tmp_path: Path) -> None:
     """Beancount allows fewer characters, and includes sub-accounts in an account's balance."""
     parts = ("a", "A", "free", "Free", "reserved", "a.b", "a+b", "a_b-", "9")
@@ -374,6 +376,7 @@ def everything(folder: Path) -> bytes:
     return found
 
 
+@pytest.mark.slow
 def test_goaml_reports_leak_neither_to_the_run_folder_nor_to_other_firms(
     run: Path, chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -35,6 +35,7 @@ CONTROL_CHARACTERS = re.compile(
 )
 
 
+@pytest.mark.slow
 def test_untrusted_text_is_sanitised_in_terminal_html_and_csv(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:

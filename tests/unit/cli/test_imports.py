@@ -55,6 +55,7 @@ def final_balances(chainsim: Chainsim, text: str, *settings: str) -> list[list[s
     return list(csv.reader(Path("out/balances.csv").read_text("utf-8").splitlines()))[1:]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["out/balances.csv", "out/chain.xlsx"])
 def test_exported_balances_round_trip_with_frozen_and_emptied_accounts(
     chainsim: Chainsim, file: str
@@ -73,6 +74,7 @@ def test_imported_freeze_blocks_payments_until_its_authority_lifts_it(chainsim: 
     assert held == [["free", "10000"], ["frozen", "2345"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quote", ["Price\nCrédit,100,98.38", "Yield\nCrédit,100,8.38"])
 def test_auction_settles_for_a_new_dealer_and_a_non_competitive_bid(
     chainsim: Chainsim, quote: str

@@ -53,6 +53,7 @@ def test_other_zipped_workbooks_are_measured_before_loading(part: str, content: 
         sheets(data.getvalue())
 
 
+@pytest.mark.slow
 def test_an_xls_file_with_a_stray_cell_is_refused() -> None:
     book, data = xlwt.Workbook(), BytesIO()
     book.add_sheet("Notes").write(65_000, 250, "x")
@@ -92,6 +93,7 @@ def test_deeply_nested_toml_is_refused(chainsim: Chainsim, line: str) -> None:
     assert (done.returncode, "nested too deeply" in done.stderr) == (2, True)
 
 
+@pytest.mark.slow
 def test_a_damaged_summary_or_chain_is_refused(chainsim: Chainsim) -> None:
     assert chainsim("run", "small.toml").returncode == 0
     [run] = Path("runs").glob("small-*")
@@ -112,6 +114,7 @@ def test_a_damaged_summary_or_chain_is_refused(chainsim: Chainsim) -> None:
         assert chainsim("forensics", str(run)).returncode in (0, 2)
 
 
+@pytest.mark.slow
 def test_a_journal_that_is_not_utf8_is_refused(chainsim: Chainsim) -> None:
     sweep = ("explore", "small.toml", "--seeds", "1", "--jobs", "1")
     chainsim(*sweep)

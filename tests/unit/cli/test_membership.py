@@ -46,6 +46,7 @@ def summary(tmp_path_factory: pytest.TempPathFactory) -> RunSummary:
     return run_recorded(load("add-and-remove-validator"), runs, "off")
 
 
+@pytest.mark.slow
 def test_summary_records_when_validators_joined_and_left(summary: RunSummary) -> None:
     assert {node.id: node.came_and_went for node in summary.nodes} == {
         "v0": "left after height 90",

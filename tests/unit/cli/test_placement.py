@@ -36,6 +36,7 @@ def unmet(settings: dict[str, object], network: str = NETWORK) -> dict[str, str]
     return {line.name: line.got for line in lines if not line.ok}
 
 
+@pytest.mark.slow
 def test_moving_a_validator_fails_the_run_and_its_junit_cases_with_the_city(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -72,6 +73,7 @@ def test_downtime_with_an_unknown_part_meets_no_bound(monkeypatch: pytest.Monkey
     assert "the total is unknown" in unmet({})["max_downtime_per_year"]
 
 
+@pytest.mark.slow
 def test_crash_tolerant_network_survives_a_minority_and_is_forked_by_any_validator() -> None:
     """Two of five validators halt PBFT, whose quorum is four, but leave Raft its majority."""
     five = NETWORK.replace("},\n]", '},\n  { id = "e", city = "karachi" },\n]')

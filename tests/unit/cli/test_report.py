@@ -25,7 +25,7 @@ def test_report_is_reproducible_and_defaults_to_the_run_folder(
     chainsim: Chainsim, process: Chainsim
 ) -> None:
     folder = recorded(chainsim)
-    done = process("report", "@last", PYTHONHASHSEED="1")
+    done = chainsim("report", "@last")
     assert (done.returncode, done.stdout) == (0, f"{folder}/report.html\n")
     assert (folder / "report.html").read_text("utf-8").startswith("<!DOCTYPE html>")
     assert "messages are drawn" in done.stderr
@@ -35,6 +35,7 @@ def test_report_is_reproducible_and_defaults_to_the_run_folder(
     assert str(Path.cwd()) not in Path("again.html").read_text("utf-8")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("level", ["off", "messages"])
 def test_report_works_at_every_trace_level(chainsim: Chainsim, level: str) -> None:
     recorded(chainsim, "--trace", level)
@@ -42,6 +43,7 @@ def test_report_works_at_every_trace_level(chainsim: Chainsim, level: str) -> No
     assert Path("x.html").exists()
 
 
+@pytest.mark.slow
 def test_report_exits_5_if_the_scenario_has_another_seed_than_the_run(chainsim: Chainsim) -> None:
     folder = recorded(chainsim)
     text = (folder / "scenario.toml").read_text("utf-8").replace("seed = 5", "seed = 6")
@@ -52,6 +54,7 @@ def test_report_exits_5_if_the_scenario_has_another_seed_than_the_run(chainsim: 
     assert not (folder / "report.html").exists()
 
 
+@pytest.mark.slow
 def test_report_uses_the_recording_if_the_replay_diverges(chainsim: Chainsim) -> None:
     """Simulates a run recorded by an earlier version."""
     folder = recorded(chainsim)
@@ -96,6 +99,7 @@ def test_report_rejects_an_unwritable_target_before_replaying(
     assert "can't write no/such/folder.html" in done.stderr
 
 
+@pytest.mark.slow
 def test_report_rejects_a_damaged_summary(chainsim: Chainsim) -> None:
     folder = recorded(chainsim)
     summary = json.loads((folder / "summary.json").read_text("utf-8"))
@@ -106,6 +110,7 @@ def test_report_rejects_a_damaged_summary(chainsim: Chainsim) -> None:
     assert "can't be read" in done.stderr
 
 
+@pytest.mark.slow
 def test_perfetto_trace_is_written_without_bokeh(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:

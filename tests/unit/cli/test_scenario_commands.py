@@ -83,6 +83,7 @@ def test_show_toml_output_loads_as_an_equal_scenario(tmp_path: Path) -> None:
     assert loader.load_text(text) == loader.load(str(path), ["seed=9"])
 
 
+@pytest.mark.slow
 def test_list_json_has_all_shipped_scenarios_introductory_first() -> None:
     code, text = invoke("list", "--json")
     assert code == 0

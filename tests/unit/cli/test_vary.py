@@ -17,13 +17,14 @@ from chainsim.api.results import Variation
 from chainsim.cli import output
 from chainsim.cli.variation_table import COSTS, tables
 from chainsim.planning.setting_labels import headings, labels
-from chainsim.planning.variation import Row, Search, grid, measure, parse_limit
+from chainsim.planning.variation import MAX_RUNS, Row, Search, grid, measure, parse_limit
 from chainsim.report import variation_chart
 from chainsim.report.variation_chart import draw
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from scenarios import loader
 from scenarios.metrics import METRICS
+from tests.cases import sized
 from tests.unit.cli.conftest import SMALL, Chainsim
 
 CSV = (
@@ -109,6 +110,7 @@ def test_measure_counts_validator_messages_and_signatures() -> None:
     assert 0 < row.agreement_bytes < row.bytes_sent
 
 
+@pytest.mark.slow
 def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
     chainsim: Chainsim, small: str
 ) -> None:
@@ -143,6 +145,7 @@ def test_vary_table_shortens_labels_and_never_figures(width: int) -> None:
     assert first != second
 
 
+@pytest.mark.slow
 def test_vary_csv_has_a_row_per_setting_and_seed(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -199,6 +202,7 @@ at = "1500ms"
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expected", ["recovers", "stalls", "ignore"])
 def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path: Path) -> None:
     row = measure(loader.load_text(f'{SMALL}liveness = "{expected}"\n{DEAD}'), ("seed=5",))
@@ -212,6 +216,7 @@ def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path
     assert "still open" in (tmp_path / "chart.svg").read_text()
 
 
+@pytest.mark.slow
 def test_vary_reports_an_expected_safety_violation_as_unsafe() -> None:
     row = measure(loader.load("liars-fool-a-client"), ())
     assert (row.exit_code, row.verdict) == (0, "UNSAFE")
@@ -222,6 +227,7 @@ def test_vary_reports_an_idle_run_as_not_judged() -> None:
     assert measure(loader.load_text(idle), ()).verdict == "not judged"
 
 
+@pytest.mark.slow
 def test_vary_reports_faults_that_had_no_effect(chainsim: Chainsim, small: str) -> None:
     """Otherwise the table would suggest that the network tolerated them."""
     fault = '[{kind="byzantine",behaviour="equivocate",node="v3"}]'
@@ -229,6 +235,7 @@ def test_vary_reports_faults_that_had_no_effect(chainsim: Chainsim, small: str) 
     assert "did nothing in 1 of 2 runs: byzantine v3 (never led)" in done.stdout
 
 
+@pytest.mark.slow
 def test_vary_csv_has_one_seed_column_when_the_seed_is_varied(
     chainsim: Chainsim, small: str
 ) -> None:
@@ -260,6 +267,8 @@ def test_limit_reports_bottleneck_load_and_seeds_in_every_format(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("chainsim.planning.steady_load.MIN_REQUESTS", 40)
+    monkeypatch.setattr("chainsim.planning.steady_load.SETTLING", 2)
+    monkeypatch.setattr("chainsim.planning.variation.MAX_RUNS", sized(3, MAX_RUNS))
     search = ("run", small, "--set", "cpu.execute=100ms", "--limit", "finality_p99 <= 2s")
     search += ("--vary", "workload[0].rate=8/s..11/s")
     monkeypatch.setattr("chainsim.api.capacity.measure", remembering(measure))
@@ -275,6 +284,7 @@ def test_limit_reports_bottleneck_load_and_seeds_in_every_format(
     assert (overloaded["bottleneck_settings"], bool(overloaded["failure"])) == ("cpu.execute", True)
 
 
+@pytest.mark.slow
 def test_terminal_gets_one_table_and_the_rest_with_verbose(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -290,6 +300,7 @@ def test_terminal_gets_one_table_and_the_rest_with_verbose(
     assert narrow[0].split() == ["protocol", "verdict", "p99"]
 
 
+@pytest.mark.slow
 def test_interrupted_search_prints_its_bounds_and_exits_with_130(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -40,6 +40,7 @@ def label_style(app: App, name: str) -> str:
     return next(one[0][1] for one in rows if one[0][0].strip() == name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "scenario",
     [small(), outage(), outage(""), load("coupon-day-partition", ["consensus.signatures=fast"])],
@@ -74,6 +75,7 @@ def test_newly_declared_figure_is_shown(monkeypatch: pytest.MonkeyPatch) -> None
     assert "NOVEL    answer 42" in screen(App(live(), 1_000), 200, 60)
 
 
+@pytest.mark.slow
 def test_large_run_reads_its_tables_rarely_but_is_exact_when_paused(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -93,6 +95,7 @@ def test_large_run_reads_its_tables_rarely_but_is_exact_when_paused(
     arrive(app.run)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("scenario", "style", "start"),
     [

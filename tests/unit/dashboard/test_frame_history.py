@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from chainsim.dashboard import scenario_file
 from chainsim.dashboard.app import App
 from chainsim.dashboard.screen import MAX_FRAMES, FrameHistory
@@ -29,6 +31,7 @@ def go(app: App, text: str) -> list[str]:
     return screen(app, 100, 30).splitlines()
 
 
+@pytest.mark.slow
 def test_rewinding_immediately_shows_the_nearest_cached_frame() -> None:
     app, shown = watched(500_000, 1_500_000, 3_000_000)
     first, *rest = go(app, "1.4")
@@ -45,6 +48,7 @@ def test_rewinding_ignores_cached_frames_of_another_size() -> None:
     assert "as it was" not in screen(app, 120, 30)
 
 
+@pytest.mark.slow
 def test_injecting_or_undoing_a_fault_drops_outdated_frames() -> None:
     app, shown = watched(500_000, 1_500_000, 3_000_000)
     go(app, "0.5")

@@ -108,6 +108,7 @@ def test_saved_scenario_reproduces_the_digest_of_every_live_fault(label: str) ->
     assert result.digest != baseline().digest
 
 
+@pytest.mark.slow
 def test_simultaneous_live_faults_are_reproduced_by_the_saved_scenario() -> None:
     run = live()
     faults = FaultSwitch(run)
@@ -125,6 +126,7 @@ def test_simultaneous_live_faults_are_reproduced_by_the_saved_scenario() -> None
     assert result.digest == alone.digest
 
 
+@pytest.mark.slow
 def test_node_crashed_by_the_scenario_can_be_restarted_live() -> None:
     run = live()
     until(run, 1_500_000)
@@ -134,6 +136,7 @@ def test_node_crashed_by_the_scenario_can_be_restarted_live() -> None:
     assert finish(run).digest == unwatched(run.scenario).digest
 
 
+@pytest.mark.slow
 def test_node_that_lost_its_disk_cannot_be_restarted() -> None:
     run = live()
     until(run, 2_500_000)
@@ -147,6 +150,7 @@ def test_node_that_lost_its_disk_cannot_be_restarted() -> None:
         FaultSwitch(run).switch(CRASH, "v2")
 
 
+@pytest.mark.slow
 def test_reconnecting_a_node_ends_the_scenarios_partition() -> None:
     cut = '[[faults]]\nkind = "partition"\ngroups = [["v0", "v1"], ["v2", "v3"]]\n'
     run = live(small(cut, 'at = "2500ms"\nfor = "3s"'))
@@ -159,6 +163,7 @@ def test_reconnecting_a_node_ends_the_scenarios_partition() -> None:
     assert result.digest == alone.digest
 
 
+@pytest.mark.slow
 def test_rewinding_returns_to_the_exact_event_or_time() -> None:
     run = live()
     until(run, 2_000_000)
@@ -177,6 +182,7 @@ def test_rewinding_returns_to_the_exact_event_or_time() -> None:
     assert finish(run).digest == unwatched(run.scenario).digest
 
 
+@pytest.mark.slow
 def test_undoing_a_live_fault_restores_the_original_digest() -> None:
     run = live()
     faults = FaultSwitch(run)
@@ -190,6 +196,7 @@ def test_undoing_a_live_fault_restores_the_original_digest() -> None:
     assert finish(run).digest == baseline().digest
 
 
+@pytest.mark.slow
 def test_more_than_f_live_byzantine_nodes_drop_the_safety_expectation() -> None:
     run = live()
     faults = FaultSwitch(run)
@@ -206,6 +213,7 @@ def test_more_than_f_live_byzantine_nodes_drop_the_safety_expectation() -> None:
     assert (result.digest, result.exit_code) == (alone.digest, alone.exit_code)
 
 
+@pytest.mark.slow
 def test_honest_set_is_recomputed_when_a_live_fault_changes_the_primary() -> None:
     byzantine = (
         '[[faults]]\nkind = "byzantine"\nbehaviour = "silent"\nnode = "primary"\nat = "3800ms"'
@@ -235,6 +243,7 @@ def test_event_log_records_the_start_of_a_view_change() -> None:
     assert any(record.event == "view-change-started" for record in started)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "second"), [("silent", "equivocate"), ("crash", "amnesia")])
 def test_live_fault_is_ended_only_by_choosing_the_same_fault(first: str, second: str) -> None:
     run = live()

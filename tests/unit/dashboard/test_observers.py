@@ -63,6 +63,7 @@ def press(app: App, *keys: str) -> None:
         arrive(app.run)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("more", ["", JOINS])
 def test_dashboard_lists_validators_and_full_observers(more: str) -> None:
     run = live(small(OBSERVERS, more))
@@ -91,6 +92,7 @@ def test_observer_does_not_affect_the_quorum_margin() -> None:
     assert label(text, "OUT") == "joiner (observer) DOWN"
 
 
+@pytest.mark.slow
 def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
     app = App(live(small(OBSERVERS, SPLIT)), 1_000)
     until(app.run, 3_500_000)
@@ -99,6 +101,7 @@ def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
     assert label(text, "OUT") == "v0, v1, v2, v3, joiner (observer) CUT OFF"
 
 
+@pytest.mark.slow
 def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
     app = reconfiguring_app(16_000_000)
     press(app, "c", "down", "down", "down", "c")  # v0, which has left, and v3
@@ -113,6 +116,7 @@ def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
     assert label(screen(app, 80, 24), "QUORUM").startswith("3 of 4 take part")
 
 
+@pytest.mark.slow
 def test_seeking_shows_the_committee_of_the_target_time() -> None:
     app = reconfiguring_app(14_500_000)
     for at_us, members, primary in (
@@ -133,6 +137,7 @@ def test_seeking_shows_the_committee_of_the_target_time() -> None:
         assert label(text, "QUORUM").startswith(f"{members} of {members} take part")
 
 
+@pytest.mark.slow
 def test_current_committee_is_shown_while_all_nodes_are_down() -> None:
     app = reconfiguring_app(16_000_000)
     press(app, *("c", "down") * 5)
@@ -142,6 +147,7 @@ def test_current_committee_is_shown_while_all_nodes_are_down() -> None:
     assert label(text, "QUORUM").startswith("HALTED: 3 must take part, 0 do")
 
 
+@pytest.mark.slow
 def test_dashboard_tracks_view_changes_separately_per_committee() -> None:
     again = '[[faults]]\nkind = "crash"\nnode = "v0"\nat = "3500ms"\nfor = "1s"'
     app = App(live(small(OBSERVERS, JOINS, again)), 1_000)
@@ -152,6 +158,7 @@ def test_dashboard_tracks_view_changes_separately_per_committee() -> None:
     assert "5/5 entered" in screen(app, 120, 40)
 
 
+@pytest.mark.slow
 def test_run_can_be_rewound_after_a_former_observer_loses_fsyncs() -> None:
     app = five_member_app()
     press(app, "up", "f", "l")
@@ -162,6 +169,7 @@ def test_run_can_be_rewound_after_a_former_observer_loses_fsyncs() -> None:
     assert app.run.now_us == 3_700_000
 
 
+@pytest.mark.slow
 def test_byzantine_count_warning_covers_later_committees() -> None:
     app = five_member_app()
     press(app, "down", "b", "q", "up", "up", "f", "l")  # v1, and joiner of the second committee
@@ -170,6 +178,7 @@ def test_byzantine_count_warning_covers_later_committees() -> None:
     assert unwatched(app.run.scenario).digest == result.digest
 
 
+@pytest.mark.slow
 def test_byzantine_behaviour_is_refused_for_a_former_observer() -> None:
     app = five_member_app()
     press(app, "up", "b", "q")

@@ -146,6 +146,7 @@ def test_pbft_search_with_one_timeout_enters_view_1() -> None:
     assert later, "a replica entered view 1"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "byzantine", "views", "check"),
     [
@@ -194,6 +195,7 @@ def test_unreachable_quorum_is_reported_as_a_deadlock() -> None:
 # -- limits ------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("early_limits")
 def test_search_stops_at_the_memory_or_time_limit_with_partial_coverage() -> None:
     done, _ = search(plain=True)

@@ -194,6 +194,7 @@ def hunted(plan: Plan, mutants: list[Mutant], journal: Journal) -> list[str]:
     return watched.titles
 
 
+@pytest.mark.slow
 def test_a_campaign_sweeps_every_mutant_once_before_it_sweeps_any_twice(tmp_path: Path) -> None:
     path = tmp_path / "runs" / "hunts.jsonl"
     chosen = [MUTANTS[2], MUTANTS[21]]

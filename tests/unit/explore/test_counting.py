@@ -82,12 +82,14 @@ def test_a_missed_expect_within_deadline_does_not_hide_a_later_liveness_finding(
     assert [each.category for each in found] == ["no-quorum", "late"]
 
 
+@pytest.mark.slow
 def test_a_time_limit_ends_within_one_run_and_resumes_to_the_same_digest(scripted, tmp_path):
     assert [swept(tmp_path, 20, limit_s=2.5).runs for _ in range(2)] == [3, 6]
     done = swept(tmp_path, 20)
     assert (done.resumed, done.digest) == (6, swept(tmp_path / "fresh", 20).digest)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments", [("--vary", "seed=1,2"), ("--stop-on-failure",)])
 def test_the_time_limit_covers_all_rows_saving_and_shrinking(
     chainsim, tmp_path, monkeypatch, arguments

@@ -54,6 +54,7 @@ for = "1s"
 """
 
 
+@pytest.mark.slow
 def test_accepting_a_proof_of_the_wrong_checkpoint_violates_the_specification() -> None:
     (number,) = [n for n, m in further.MUTANTS.items() if "proof may be of another" in m.name]
     faults = MADE_UP.replace("150ms", "750ms").replace("chance = 1.0", "chance = 0.0")
@@ -65,6 +66,7 @@ def test_accepting_a_proof_of_the_wrong_checkpoint_violates_the_specification() 
     assert run_scenario(scenario, further=(SPECIFICATION,)).found == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "faults", "seed", "check"),
     [

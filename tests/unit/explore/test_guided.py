@@ -127,6 +127,7 @@ def test_a_full_corpus_evicts_the_scenario_with_the_fewest_new_states(
     assert all(first.seed == 3 or second.seed == 0 for first, second in varied), "novelty leads"
 
 
+@pytest.mark.slow
 def test_mutated_scenarios_load_and_keep_the_fault_budget() -> None:
     base = shipped_base()
     model = model_of(base)
@@ -148,6 +149,7 @@ def test_mutated_scenarios_load_and_keep_the_fault_budget() -> None:
     assert leaving
 
 
+@pytest.mark.slow
 def test_mutating_a_scenario_varies_which_message_fields_a_byzantine_validator_falsifies() -> None:
     byzantine = ByzantineFault(node="v1", behaviour="wrong-field", changes=("commit.epoch=next",))
     scenario = msgspec.structs.replace(quick_base(), faults=(byzantine,))

@@ -59,6 +59,7 @@ def test_a_specification_only_failure_is_saved_replayed_and_shrunk(
         assert json.loads(likely.stdout)["check"] == SPECIFICATION
 
 
+@pytest.mark.slow
 def test_a_sweep_without_the_specification_says_so_in_its_output(
     chainsim: Chainsim, base: str
 ) -> None:
@@ -71,6 +72,7 @@ def test_a_sweep_without_the_specification_says_so_in_its_output(
     assert "the specification is of PBFT" in " ".join(refused.stderr.split())
 
 
+@pytest.mark.slow
 def test_a_resumed_sweep_keeps_its_original_spec_setting(chainsim: Chainsim, base: str) -> None:
     def sweep(*more: str) -> tuple[int, bool]:
         (found,) = json.loads(chainsim(*asked(base, "--json", *more)).stdout)["sweeps"]

@@ -33,6 +33,7 @@ def explore(chainsim, *arguments):
     return result.returncode, json.loads(result.stdout)["sweeps"][0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_saved_scenario_and_its_script_give_the_same_blocks(seed):
     drawn = ledger(BASE, seed)
@@ -78,6 +79,7 @@ def test_every_field_of_every_transaction_gets_several_values(kind):
     pytest.fail(f"no generator varies {sorted(wanted)}")
 
 
+@pytest.mark.slow
 def test_market_sets_every_envelope_field_and_dates_fall_on_closed_days():
     seen = {name for seed in range(8) for name in run_on_ledger(ledger(BASE, seed)).coverage}
     assert {"field:reference", "field:approvals"} < set(optional_fields()) <= seen
@@ -139,6 +141,7 @@ def test_faults_are_refused_for_the_ledger_alone(chainsim):
     assert (result.returncode, "draws no faults" in result.stderr) == (2, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["ledger", "random"])
 def test_endless_loop_is_a_failure_that_names_its_place(chainsim, monkeypatch, strategy):
     def spin(*_):

@@ -64,6 +64,7 @@ def trace(scenario: Scenario, begin: Any = None) -> list[Record]:
     return records
 
 
+@pytest.mark.slow
 def test_reseeding_changes_the_trace_only_after_the_given_time() -> None:
     scenario = STRATEGIES["random"].draw(quick_base(), FaultModel(byzantine=1_000_000), 1)
     at_us = 150_000
@@ -125,6 +126,7 @@ def test_likelihood_rejects_a_run_that_does_not_violate_the_check() -> None:
         likelihood(failing(), "money", Here(), points=2, tries=1)
 
 
+@pytest.mark.slow
 def test_an_interrupted_likelihood_curve_keeps_its_finished_points() -> None:
     class OneByOne(Here):
         """Runs the first task and leaves the others pending."""

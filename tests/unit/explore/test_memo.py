@@ -141,6 +141,7 @@ def test_a_byzantine_validators_wrong_state_roots_never_enter_the_memo(
     assert first, "it was the first to execute a block at least once"
 
 
+@pytest.mark.slow
 def test_a_sweep_shares_execution_with_a_mutant_as_without(monkeypatch: pytest.MonkeyPatch) -> None:
     asked: list[Place] = []
     monkeypatch.setattr(ExecutionMemo, "recall", lambda self, place, batch: asked.append(place))

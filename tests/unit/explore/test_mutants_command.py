@@ -36,6 +36,7 @@ def test_an_inapplicable_mutant_is_listed_with_its_reason(chainsim: Chainsim) ->
     assert row["note"] == "nothing to break yet"
 
 
+@pytest.mark.slow
 def test_a_surviving_mutant_exits_1(chainsim: Chainsim) -> None:
     asked = ("mutants", "--only", "30", "--seeds", "1", "--strategy", "random")
     done = chainsim(*asked, COLUMNS="200")
@@ -94,6 +95,7 @@ def test_a_mutant_survives_if_its_detecting_checks_are_disabled(chainsim: Chains
     assert other.returncode == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "says"),
     [

@@ -6,6 +6,7 @@ from collections import Counter
 from functools import cache
 from typing import get_args
 
+import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.generate.model import model_of
@@ -35,6 +36,7 @@ def sample() -> list[Scenario]:
     return draws(load("explore-base"), 150)
 
 
+@pytest.mark.slow
 def test_every_kind_of_node_is_hit_by_faults_in_a_tenth_of_the_seeds() -> None:
     assert {kind for kind, _ in NAMES} == set(get_args(Kind)), "a kind of node has no generator"
     assert sorted(NAMES.values()) == sorted(NODE_KINDS)

@@ -18,6 +18,7 @@ from tests.cases import sized
 from tests.unit.explore.support import shipped_base
 
 
+@pytest.mark.slow
 def test_some_seeds_combine_power_cuts_torn_writes_and_frequent_compaction() -> None:
     base = shipped_base()
     drawn = [random(base, model_of(base), seed) for seed in range(300)]
@@ -29,6 +30,7 @@ def test_some_seeds_combine_power_cuts_torn_writes_and_frequent_compaction() -> 
         assert kinds.count("power-loss") >= 2
 
 
+@pytest.mark.slow
 def test_a_model_without_power_loss_draws_no_outages() -> None:
     base = shipped_base()
     model = FaultModel(kinds=("torn-write", "crash"))

@@ -39,6 +39,7 @@ def test_a_released_base_scenario_without_an_explore_table_keeps_its_fault_model
     assert job_digest(a_job(base=released)) == job_digest(a_job(base=base))
 
 
+@pytest.mark.slow
 def test_renaming_a_base_keeps_the_drawn_faults_and_the_verdict():
     bases = shipped_base(), load("explore-base", ["name=explore-money"])
     for seed in range(10):
@@ -135,6 +136,7 @@ def test_a_base_whose_quorum_depends_on_the_seed_is_explored_for_safety_only():
     assert explorable(base_with(7, *own)).expect.liveness == "recovers"
 
 
+@pytest.mark.slow
 def test_drawn_scenarios_load_even_if_the_base_is_short_and_rotates_a_key():
     base = base_with(4, fault("rotate-key", "v1"), settings=["duration=300ms"])
     for seed in range(15):

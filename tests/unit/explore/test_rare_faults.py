@@ -43,6 +43,7 @@ def others(scenario: Scenario) -> list[Fault]:
     return [fault for fault in scenario.faults if fault.kind not in RARE]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", DRAWING)
 def test_rare_faults_leave_the_other_draws_of_a_seed_unchanged(strategy: str) -> None:
     for seed in range(sized(15, 40)):
@@ -55,6 +56,7 @@ def test_rare_faults_leave_the_other_draws_of_a_seed_unchanged(strategy: str) ->
         assert not any(party.id == INTRUDER for party in without.genesis.parties)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", DRAWING)
 def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) -> None:
     with chance(1_000_000):
@@ -67,6 +69,7 @@ def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) ->
     assert load_text(resolved_toml(scenario)) == scenario
 
 
+@pytest.mark.slow
 def test_only_a_minority_of_seeds_has_rare_faults() -> None:
     with_some = sum(
         len(others(s)) < len(s.faults) for s in (drawn("random", i) for i in range(300))

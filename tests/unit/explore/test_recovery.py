@@ -45,6 +45,7 @@ def compacts(fault: Fault) -> bool:
     return after("checkpoint-stable")(fault) and getattr(fault.when, "sequence", None) is not None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("event", ["checkpoint-stable", "state-transferred", "epoch-entered"])
 def test_crashes_are_drawn_directly_after_each_rare_event(event: str) -> None:
     assert len(having(after(event))) >= 3
@@ -69,6 +70,7 @@ def isolates_for_long(fault: Fault) -> bool:
     return fault.kind == "isolate" and (fault.for_ or 0) >= 1_500_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wanted", [replays, damages_the_log, isolates_for_long, compacts])
 def test_the_faults_that_expose_recovery_mutants_are_drawn(wanted: Wanted) -> None:
     assert having(wanted)

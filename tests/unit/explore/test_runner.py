@@ -78,12 +78,14 @@ def test_chunks_that_finish_out_of_order_are_merged_in_seed_order() -> None:
     assert facts(sweep(job, 3, 9, Backwards(), jobs=3)) == facts(sweep(job, 3, 9, Here()))
 
 
+@pytest.mark.slow
 def test_a_thread_pool_gives_the_same_sweep_as_the_inline_executor() -> None:
     job = a_job()
     with ThreadPoolExecutor(1) as executor:
         assert facts(sweep(job, 3, 6, executor)) == facts(sweep(job, 3, 6, Here()))
 
 
+@pytest.mark.slow
 def test_a_resumed_sweep_equals_an_uninterrupted_one(tmp_path: Path) -> None:
     job = a_job(mutant=COMMIT_BUG)
     whole = uncut()
@@ -191,6 +193,7 @@ def test_a_zero_time_limit_runs_no_seeds() -> None:
     assert (found.runs, found.failures) == (0, 0)
 
 
+@pytest.mark.slow
 def test_chunks_lie_on_fixed_boundaries_so_that_a_longer_sweep_shares_them() -> None:
     seeds: list[tuple[int, int]] = []
 
@@ -203,6 +206,7 @@ def test_chunks_lie_on_fixed_boundaries_so_that_a_longer_sweep_shares_them() -> 
     assert seeds == [(3, 1), (4, 4), (8, 1)]
 
 
+@pytest.mark.slow
 def test_a_seeds_outcome_has_the_digest_of_its_recorded_run(tmp_path: Path) -> None:
     from chainsim.explore.sweep.strategies import STRATEGIES
 
@@ -228,6 +232,7 @@ def test_an_exception_in_a_run_is_reported_with_its_location_and_exits_70() -> N
     assert report(a_job(), 0, {}, found).exit_code == 70
 
 
+@pytest.mark.slow
 def test_a_sweep_lists_the_events_that_never_occurred() -> None:
     from chainsim.explore.generate.model import FaultModel
 

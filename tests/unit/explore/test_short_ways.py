@@ -112,6 +112,7 @@ def test_an_event_triggered_fault_disables_cpu_lookahead() -> None:
     assert not went_ahead(simulation)
 
 
+@pytest.mark.slow
 def test_message_level_tracing_disables_cpu_lookahead() -> None:
     scenario = load_text(BUSY.format(seed=1, n=4, verify="150us"), "busy")
     recorder = Recorder("messages")
@@ -154,6 +155,7 @@ def test_an_applied_mutant_disables_the_fast_paths() -> None:
     assert not build(scenario).world.plain
 
 
+@pytest.mark.slow
 def test_cpu_lookahead_is_off_below_the_validator_threshold(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -34,6 +34,7 @@ EMPTY = '\nname = "faults"\nduration = "1s"\nvalidators = 4\n'
 MODEL = FaultModel(kinds=NETWORK_KINDS, sizes=(4, 5), min_faults=3, max_faults=5)
 
 
+@pytest.mark.slow
 def test_twins_and_pct_scenarios_shrink_to_valid_candidates() -> None:
     for strategy, n in (("twins", 5), ("pct", 5)):
         scenario = STRATEGIES[strategy].draw(quick_base(), FaultModel(sizes=(n,)), 4)
@@ -97,6 +98,7 @@ def test_shrinking_preserves_the_failure_category() -> None:
     assert (small.check, small.category, len(small.scenario.faults)) == ("liveness", "livelock", 2)
 
 
+@pytest.mark.slow
 def test_livelock_and_loss_of_quorum_are_different_failures() -> None:
     base = quick_base()
     gone = load_text('faults = [{ kind = "crash", nodes = ["v0", "v1"], at = "0s" }]' + EMPTY)
@@ -146,6 +148,7 @@ def test_shrinking_with_a_zero_time_limit_returns_the_scenario_unchanged_as_inco
     assert small.scenario == drawn
 
 
+@pytest.mark.slow
 def test_shrinking_keeps_enough_validators_for_the_byzantine_ones() -> None:
     model = FaultModel(sizes=(7,), byzantine=1_000_000, kinds=("byzantine", "crash"))
     scenarios = [STRATEGIES["random"].draw(quick_base(), model, seed) for seed in range(30)]
@@ -209,6 +212,7 @@ def _outcome(scenario: Scenario, check: str, category: str = "") -> Outcome:
     )
 
 
+@pytest.mark.slow
 def test_market_failure_shrinks_to_the_few_steps_that_cause_it() -> None:
     def settles_a_trade(scenario: Scenario) -> Outcome:
         settled = any((r.type, r.code) == ("DVP_SETTLE", "OK") for r in receipts_of(scenario))

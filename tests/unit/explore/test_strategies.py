@@ -110,6 +110,7 @@ def test_aligned_draws_drop_messages_in_successive_views() -> None:
     assert all(fault.view is None for fault in faults)  # type: ignore[attr-defined]
 
 
+@pytest.mark.slow
 def test_an_equivocators_target_groups_sometimes_overlap() -> None:
     base = shipped_base()
     model = FaultModel(sizes=(4, 7), behaviours=("equivocate",), byzantine=1_000_000)
@@ -126,6 +127,7 @@ def test_an_equivocators_target_groups_sometimes_overlap() -> None:
     assert apart > 10
 
 
+@pytest.mark.slow
 def test_swarm_uses_fewer_fault_kinds_per_run_than_random(monkeypatch) -> None:
     monkeypatch.setattr(timed, "draw_other_nodes", lambda _draw, _base, drawn: drawn)
     base = shipped_base()

@@ -61,6 +61,7 @@ def test_twice_reports_the_same_violations_as_a_single_sweep() -> None:
     assert facts(twice) == facts(sweep(first, 0, SEEDS, Here()))
 
 
+@pytest.mark.slow
 def test_a_digest_mismatch_is_added_to_a_chunks_failures() -> None:
     job = a_job(mutant=COMMIT_BUG, digests=True)
     chunk = run_chunk(job, 0, SEEDS)

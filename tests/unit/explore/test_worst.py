@@ -39,6 +39,7 @@ def search(chainsim: Chainsim, metric: str, *options: str, code: int = 0) -> Any
     return json.loads(done.stdout)["sweeps"][0]
 
 
+@pytest.mark.slow
 def test_search_improves_on_the_default_delay_and_its_file_gives_the_figure(
     chainsim: Chainsim,
 ) -> None:
@@ -57,6 +58,7 @@ def test_search_improves_on_the_default_delay_and_its_file_gives_the_figure(
     assert brief_toml(same) == brief_toml(quick_base())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("named", [("v2",), ("v5", "v3")])
 def test_named_attackers_are_the_only_ones_in_every_attack(named: tuple[str, ...]) -> None:
     base = load_text(QUICK, overrides=["validators=7"])
@@ -69,6 +71,7 @@ def test_named_attackers_are_the_only_ones_in_every_attack(named: tuple[str, ...
             attack = attacks.varied(attack, attack, stream) if attack.faults else attack
 
 
+@pytest.mark.slow
 def test_a_named_attacker_attacks_instead_of_the_leader(chainsim: Chainsim) -> None:
     options = ("--kinds", "crash", "--seeds", "1", "--no-shrink", "--attacker", "v2")
     worst = search(chainsim, "messages_dropped", *options)["worst"]
@@ -81,6 +84,7 @@ def test_a_named_attacker_attacks_instead_of_the_leader(chainsim: Chainsim) -> N
     assert list(found.attacks["attackers"]) == ["v2"]
 
 
+@pytest.mark.slow
 def test_no_evidence_excludes_an_equivocator(chainsim: Chainsim) -> None:
     options = ("--kinds", "byzantine", "--behaviours", "equivocate", "--seeds", "1")
     text = chainsim("explore", "./base.toml", "--worst", "finality_max", *options).stdout
@@ -89,6 +93,7 @@ def test_no_evidence_excludes_an_equivocator(chainsim: Chainsim) -> None:
     assert search(chainsim, "finality_max", *options, "--no-evidence")["worst"]["attacks"] == []
 
 
+@pytest.mark.slow
 def test_lower_bounds_and_unknown_figures_are_marked(chainsim: Chainsim) -> None:
     options = (*DELAYS, "--seeds", "1", "--set", "duration=400ms")
     [attack] = search(chainsim, "finality_max", *options)["worst"]["attacks"]
@@ -98,6 +103,7 @@ def test_lower_bounds_and_unknown_figures_are_marked(chainsim: Chainsim) -> None
     assert "not ranked: 1 run whose finality_mean is unknown" in text
 
 
+@pytest.mark.slow
 def test_vary_compares_the_worst_figures_in_a_table(chainsim: Chainsim) -> None:
     options = (*DELAYS, "--seeds", "1", "--no-shrink", "--vary", "seed=1,2")
     heading, *rows = chainsim(
@@ -109,6 +115,7 @@ def test_vary_compares_the_worst_figures_in_a_table(chainsim: Chainsim) -> None:
     assert " ".join(rows[0].split()) == f"1 1 0 {' '.join(texts)}"
 
 
+@pytest.mark.slow
 def test_a_violation_is_reported_and_saved_instead_of_ranked(chainsim: Chainsim) -> None:
     options = ("--kinds", "byzantine", "--behaviours", "equivocate", "--seeds", "1", "--no-shrink")
     with planted(Planted("tests.mutants", 2)):
@@ -130,6 +137,7 @@ def test_ctrl_c_while_shrinking_keeps_the_attacks(
     assert Path(attack["file"]).is_file()
 
 
+@pytest.mark.slow
 def test_proposals_do_not_depend_on_how_many_seeds_are_in_progress() -> None:
     def proposals(in_progress: int) -> list[object]:
         finder = Search(a_job(goal=Goal("finality_p50"), model=FaultModel(kinds=("link", "slow"))))
@@ -144,6 +152,7 @@ def test_proposals_do_not_depend_on_how_many_seeds_are_in_progress() -> None:
     assert proposals(1) == proposals(LAG)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 2])
 def test_attacks_hit_only_their_attackers_and_can_be_saved(count: int) -> None:
     base = load_text(QUICK.replace("validators = 4", "validators = 7"))

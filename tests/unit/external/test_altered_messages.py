@@ -68,6 +68,7 @@ def votes(packets: list[Packet], sender: str, kind: str, to: str) -> list[list[A
     return [json.loads(it.data)["signed"][0] for it in chosen]
 
 
+@pytest.mark.slow
 def test_given_change_alters_one_field_of_one_kind_for_the_receivers(tmp_path: Path) -> None:
     fields = 'node = "n4"\nreceivers = ["n2"]\ntypes = ["packet:prevote"]\nchanges = ["round=next"]'
     _, packets = run(example(tmp_path), fields)
@@ -77,6 +78,7 @@ def test_given_change_alters_one_field_of_one_kind_for_the_receivers(tmp_path: P
     assert votes(packets, "n4", "precommit", "n2") == votes(packets, "n4", "precommit", "n3")
 
 
+@pytest.mark.slow
 def test_leader_that_alters_its_proposal_also_votes_for_it(tmp_path: Path) -> None:
     fields = 'node = "n1"\ntypes = ["packet:propose"]\nchanges = ["value=another"]'
     _, packets = run(example(tmp_path), fields)
@@ -86,6 +88,7 @@ def test_leader_that_alters_its_proposal_also_votes_for_it(tmp_path: Path) -> No
     assert proposed[0] == proposed[1] == voted[1]
 
 
+@pytest.mark.slow
 def test_random_changes_forge_no_vote_of_another_validator_and_no_value(tmp_path: Path) -> None:
     protocol, falsified = example(tmp_path), 0
     for seed in range(4):
@@ -108,6 +111,7 @@ def test_child_that_declares_no_fields_only_repeats_its_own_messages(tmp_path: P
     assert set(heard) == set(true)
 
 
+@pytest.mark.slow
 def test_echo_repeats_each_vote_of_a_peer_under_the_attackers_own_name(tmp_path: Path) -> None:
     fields = 'node = "n4"\nreceivers = ["n2"]\ntypes = ["packet:precommit"]\nchanges = ["echo"]'
     _, packets = run(example(tmp_path), fields)
@@ -116,6 +120,7 @@ def test_echo_repeats_each_vote_of_a_peer_under_the_attackers_own_name(tmp_path:
     assert votes(packets, "n4", "precommit", "n2").count(last) == 1 + 3
 
 
+@pytest.mark.slow
 def test_far_round_moves_only_a_protocol_that_skips_rounds_on_one_signers_messages(
     tmp_path: Path,
 ) -> None:

@@ -50,6 +50,7 @@ def test_deciding_only_no_ops_is_neither_a_deadlock_nor_a_leader_change() -> Non
     assert last.from_us <= 300_000
 
 
+@pytest.mark.slow
 def test_overdue_request_states_since_when_it_waited_and_that_the_protocol_should_recover() -> None:
     crash = 'faults = [{ kind = "crash", node = "a", at = "1s" }]'
     result = build(scenario(more=crash), Recorder()).run()
@@ -59,6 +60,7 @@ def test_overdue_request_states_since_when_it_waited_and_that_the_protocol_shoul
     assert "not replaced it, although a correct protocol would have recovered" in finding.what
 
 
+@pytest.mark.slow
 def test_reply_waits_for_two_fsyncs_of_one_to_two_times_the_setting() -> None:
     sparse = 'workload=[{kind="transfers",rate="2/s",start="1s",stop="9s"}]'
     overrides = [setting(command()), sparse, 'disk.fsync="50ms"']
@@ -69,6 +71,7 @@ def test_reply_waits_for_two_fsyncs_of_one_to_two_times_the_setting() -> None:
     assert trips_us + 100_000 <= min(latencies) < 150_000 < max(latencies) <= trips_us + 205_000
 
 
+@pytest.mark.slow
 def test_trace_and_report_show_the_data_of_packets() -> None:
     Path("s.toml").write_text(SCENARIO)
     assert cli("run", "s.toml", "--exec", command(), "--trace", "messages") == 0
@@ -98,6 +101,7 @@ def test_default_sizes_for_crash_faults_are_often_even() -> None:
     assert 1 / 3 <= sum(n % 2 == 0 for n in sizes) / len(sizes) <= 2 / 3
 
 
+@pytest.mark.slow
 def test_failure_found_after_the_time_limit_is_saved(monkeypatch: pytest.MonkeyPatch) -> None:
     Path("s.toml").write_text(SCENARIO)
     runs, run = list[int](), Simulation.run
@@ -113,6 +117,7 @@ def test_failure_found_after_the_time_limit_is_saved(monkeypatch: pytest.MonkeyP
     assert list(Path("runs").glob("piped-*/summary.json"))
 
 
+@pytest.mark.slow
 def test_first_shrinking_step_cuts_idle_faults_and_all_after_the_violation() -> None:
     steps: list[shrinker.Step] = []
 
@@ -127,6 +132,7 @@ def test_first_shrinking_step_cuts_idle_faults_and_all_after_the_violation() -> 
     assert run_scenario(small.described()).digest == small.outcome.digest
 
 
+@pytest.mark.slow
 def test_unfinished_file_names_its_failure_and_the_command_that_continues(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

@@ -6,6 +6,8 @@ import shlex
 import sys
 from pathlib import Path
 
+import pytest
+
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.external import commands, setting
 from chainsim.trace.records import MessageMoved
@@ -33,6 +35,7 @@ for event in map(json.loads, sys.stdin):
 """
 
 
+@pytest.mark.slow
 def test_submission_after_a_decision_does_not_overtake_the_rest_of_the_answer(
     tmp_path: Path,
 ) -> None:

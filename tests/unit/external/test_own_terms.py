@@ -33,6 +33,7 @@ def forks(result: RunResult) -> list[str]:
     ]
 
 
+@pytest.mark.slow
 def test_kinds_split_the_count_of_packets_and_change_nothing_else() -> None:
     plain, named = run(""), run("", "kinds")
     sent = named.messages.sent
@@ -57,6 +58,7 @@ def test_no_ops_with_different_digests_are_a_fork_but_one_without_is_not() -> No
     assert all(r"a no-op with digest odd\x1b" in it and "with digest even" in it for it in found)
 
 
+@pytest.mark.slow
 def test_fork_names_index_tokens_and_nodes() -> None:
     token = "token [0-9a-f]{16}"
     pattern = (

@@ -69,6 +69,7 @@ def cli(*arguments: str) -> object:
     return end.value.code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", ["", "twice", "drop", "snapshot"])
 def test_repeated_lost_and_snapshotted_tokens_pass_all_checks(bug: str) -> None:
     outcome = run_scenario(scenario(bug, RESTART))
@@ -76,10 +77,12 @@ def test_repeated_lost_and_snapshotted_tokens_pass_all_checks(bug: str) -> None:
     assert outcome.height >= 5
 
 
+@pytest.mark.slow
 def test_restart_after_missing_sync_violates_agreement() -> None:
     assert "agreement" in checks(run_scenario(scenario("no-sync", RESTART)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_torn", [False, True])
 def test_crash_keeps_a_prefix_of_unsynced_writes_only_if_the_disk_tears(
     is_torn: bool, monkeypatch: pytest.MonkeyPatch
@@ -105,21 +108,25 @@ def test_crash_keeps_a_prefix_of_unsynced_writes_only_if_the_disk_tears(
     assert bool(kept) == is_torn
 
 
+@pytest.mark.slow
 def test_lost_leader_that_is_never_replaced_violates_liveness() -> None:
     crash = 'faults = [{ kind = "crash", node = "primary", at = "300ms" }]'
     assert checks(run_scenario(scenario(more=crash))) == {"liveness"}
 
 
+@pytest.mark.slow
 def test_token_that_was_never_submitted_violates_validity() -> None:
     assert checks(run_scenario(scenario("invent"))) == {"validity"}
 
 
+@pytest.mark.slow
 def test_twins_of_the_sequencer_violate_agreement() -> None:
     groups = 'groups = [["b"], ["c", "d"]]'
     twins = f'faults = [{{ kind = "byzantine", node = "a", behaviour = "twins", {groups} }}]'
     assert "agreement" in checks(run_scenario(scenario("byzantine", twins)))
 
 
+@pytest.mark.slow
 def test_run_in_a_reused_child_has_the_same_digest() -> None:
     loaded = scenario(more=RESTART)
     assert run_scenario(loaded).digest == run_scenario(loaded).digest != ""
@@ -175,6 +182,7 @@ def test_child_and_grandchild_end_when_chainsim_is_killed(tmp_path: Path) -> Non
     os.close(fifo)
 
 
+@pytest.mark.slow
 def test_stored_run_starts_its_command_only_when_named(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -210,6 +218,7 @@ def test_worker_may_start_the_command_that_its_parent_allows() -> None:
         assert workers.submit(run_scenario, loaded).result().digest == run_scenario(loaded).digest
 
 
+@pytest.mark.slow
 def test_digest_on_ordered_links_depends_on_neither_trace_level_nor_dashboard(
     tmp_path: Path,
 ) -> None:

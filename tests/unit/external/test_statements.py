@@ -39,6 +39,7 @@ def liveness(bug: str, more: str) -> tuple[CheckResult, int]:
     return raft.check(result, "liveness"), nodes["a"].executed - nodes["d"].executed
 
 
+@pytest.mark.slow
 def test_follower_left_behind_in_an_idle_cluster_is_named_as_not_judged() -> None:
     verdict, lag = liveness("no-poll", ISOLATED)
     statement = f"catching up is not judged for d ({lag} blocks behind): no block was decided"
@@ -47,12 +48,14 @@ def test_follower_left_behind_in_an_idle_cluster_is_named_as_not_judged() -> Non
     assert any(statement in note for note in verdict.notes)
 
 
+@pytest.mark.slow
 def test_follower_that_catches_up_leaves_the_verdict_unqualified() -> None:
     verdict, lag = liveness("", ISOLATED)
     assert (verdict.ok, verdict.judged, lag) == (True, True, 0)
     assert "not judged" not in " ".join((verdict.detail, *verdict.notes))
 
 
+@pytest.mark.slow
 def test_sweep_does_not_mention_pbft(capsys: pytest.CaptureFixture[str]) -> None:
     cli(
         "explore", "explore-base", "--exec", command(), "--seeds", "1", "--jobs", "1", "--no-shrink"

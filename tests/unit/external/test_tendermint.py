@@ -41,6 +41,7 @@ def test_sweep_of_correct_tendermint_finds_nothing(strategy: str) -> None:
     assert any(it.height for it in outcomes)
 
 
+@pytest.mark.slow
 def test_restarted_first_leader_that_repeats_its_term_is_no_view_change() -> None:
     restart = 'faults=[{ kind = "restart", node = "v0", at = "1s", downtime = "10ms" }]'
     result = build(load("explore-twins", overrides=[setting(command()), restart])).run()

@@ -102,6 +102,7 @@ def test_filters_select_node_index_and_period(
     assert 'unknown validator "e"; choose from a, b, c, d' in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_idle_polls_are_folded(capsys: pytest.CaptureFixture[str]) -> None:
     late = 'workload=[{kind="transfers",rate="10/s",start="2s",stop="2100ms"}]'
     folder = record(scenario("invent", overrides=(late,)))
@@ -116,6 +117,7 @@ def test_damaged_timeline_is_refused(fork: str, capsys: pytest.CaptureFixture[st
     assert "is unreadable" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_timeline_over_its_limit_keeps_the_violation_and_says_that_it_is_cut(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -137,6 +139,7 @@ def test_failing_child_leaves_a_timeline_that_ends_in_its_last_event(
     )
 
 
+@pytest.mark.slow
 def test_twins_have_a_lane_each_in_timeline_and_report(capsys: pytest.CaptureFixture[str]) -> None:
     loaded = scenario("byzantine", overrides=(SHORT, TWINS, 'duration="1s"'))
     folder = record(loaded)
@@ -183,12 +186,14 @@ def test_built_in_protocol_has_causes_in_virtual_time_and_an_equal_replay(
         assert 5_000 <= step.at_us - cause.at_us < 50_000
 
 
+@pytest.mark.slow
 def test_added_notes_leave_a_replay_equal_and_reach_the_timeline(
     fork: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert "note: submitted" in timeline(capsys, fork, "--exec", command("skip", "note"))
 
 
+@pytest.mark.slow
 def test_run_of_a_release_that_hashed_notes_verifies() -> None:
     loaded = replace(scenario("", "note"), skip_idle=False)
 
@@ -202,6 +207,7 @@ def test_run_of_a_release_that_hashed_notes_verifies() -> None:
     assert cli("replay", old.run_dir, "--verify", "--exec", command("", "note")) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("noise", "warning"),
     [("random-note", "notes are not deterministic"), ("random-effect", "is not deterministic")],

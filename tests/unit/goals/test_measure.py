@@ -162,6 +162,7 @@ def test_exhaustive_measurement_searches_one_and_two_views_of_four_validators(
     assert all("depth" not in result for result in found.values())
 
 
+@pytest.mark.slow
 def test_exhaustive_search_of_view_0_with_one_equivocator_finds_no_violation() -> None:
     found = measure.exhaustive("view 0, one equivocator", "60s")
     assert (found["complete"], found["violations"]) == (True, 0)

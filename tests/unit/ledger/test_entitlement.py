@@ -292,6 +292,7 @@ def test_forced_transfer_of_coupons_to_an_already_paid_account_is_refused() -> N
     assert story.got("exchange-b/main") == 175 + 35
 
 
+@pytest.mark.slow
 def test_trade_pending_over_two_record_dates_gives_the_buyer_both_coupons() -> None:
     story = Story()
     story.agree()

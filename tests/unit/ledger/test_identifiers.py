@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import string
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from stdnum import isin as isin_oracle
@@ -18,6 +19,7 @@ bodies = st.text(ALPHABET, min_size=9, max_size=9)
 digits = st.text(string.digits, min_size=2, max_size=2)
 
 
+@pytest.mark.slow
 @given(stems, digits)
 def test_lei_validation_agrees_with_stdnum(stem: str, check: str) -> None:
     assert valid_lei(stem + check) == lei_oracle.is_valid(stem + check)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from itertools import product
 
+import pytest
+
 from nodes.ledger.market_records import Lot
 from nodes.ledger.settlement.netting import resolve
 from scenarios.rng import Stream
@@ -24,6 +26,7 @@ def feasible_sets(lots: list[Lot], free: dict[tuple[str, str], int]) -> list[set
     return found
 
 
+@pytest.mark.slow
 def test_resolution_of_random_queues_is_feasible_and_contains_every_feasible_set() -> None:
     stream, partial = Stream(1, "queues"), 0
     for _ in range(1_000):

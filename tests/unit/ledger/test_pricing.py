@@ -73,6 +73,7 @@ def quantlib_bond(series: Series) -> ql.FixedRateBond:
     return ql.FixedRateBond(0, 100.0, dates, [series.coupon_e4 / 1e6], day_count)
 
 
+@pytest.mark.slow
 @settings(max_examples=EXAMPLES)
 @given(bond_terms(), st.integers(1, 300_000))
 def test_bond_prices_and_yields_match_quantlib(terms: tuple[Series, date], yield_e4: int) -> None:
@@ -165,6 +166,7 @@ def test_bond_maturing_off_its_issue_anniversary_is_invalid(maturity: date) -> N
     assert "whole years" in term_problems(series)[0]
 
 
+@pytest.mark.slow
 @settings(max_examples=EXAMPLES)
 @given(sukuk_terms(), st.integers(1, 300_000))
 def test_sukuk_prices_and_yields_match_quantlib(terms: tuple[Series, date], yield_e4: int) -> None:
@@ -231,6 +233,7 @@ def test_bill_prices_and_yields_match_quantlib(
     assert bills.accrued_e4(series, settlement) == 0
 
 
+@pytest.mark.slow
 @settings(max_examples=EXAMPLES)
 @given(bond_terms(), st.lists(st.integers(0, 20 * 366), max_size=40))
 def test_payment_and_record_dates_match_quantlib(

@@ -229,6 +229,7 @@ def compare(seed: int) -> None:
     check_quote(series, stream)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "seeds",
     [range(100), *sized([], [range(100, 1_000)])],

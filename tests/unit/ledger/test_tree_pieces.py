@@ -34,6 +34,7 @@ def solve(puzzle: Puzzle, source: StateTree) -> list[str]:
     return asked
 
 
+@pytest.mark.slow
 @given(maps, maps)
 def test_rule_22_state_transfer_rebuilds_the_target_from_any_starting_tree(
     own: dict[bytes, bytes], wanted: dict[bytes, bytes]
@@ -45,6 +46,7 @@ def test_rule_22_state_transfer_rebuilds_the_target_from_any_starting_tree(
     assert dict(puzzle.tree().items()) == wanted
 
 
+@pytest.mark.slow
 @given(maps, st.dictionaries(keys, st.none() | st.binary(max_size=4), max_size=12))
 def test_tree_diff_contains_exactly_the_changed_entries(
     before: dict[bytes, bytes], changes: dict[bytes, bytes | None]

@@ -143,6 +143,7 @@ def reinstall(desk: Market) -> None:
         desk.ledger.install(old.height, desk.time_us, *old.trees)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_ledger_settles_what_a_retry_of_everything_settles(
     monkeypatch: pytest.MonkeyPatch, seed: int
@@ -222,6 +223,7 @@ def test_blocks_and_days_that_touch_nothing_that_waits_retry_nothing(work: Count
     assert (totals[0]["shortfall"], totals[0]["_put_to_sleep"]) == (3, 3)
 
 
+@pytest.mark.slow
 def test_new_payment_in_a_gridlock_is_ruled_out_near_the_ends_of_the_lines(
     work: Counter[str],
 ) -> None:
@@ -233,6 +235,7 @@ def test_new_payment_in_a_gridlock_is_ruled_out_near_the_ends_of_the_lines(
     assert max(work["drop"], work["_strike"]) < 20 * payments
 
 
+@pytest.mark.slow
 def test_candidates_of_many_payers_settle_like_the_whole_queue() -> None:
     stream, nettings = Stream(1, "lines"), 0
     for _ in range(40):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from chainsim.runs.build import build
 from nodes.block import Block
 from nodes.store_file import _leading
@@ -12,6 +14,7 @@ def _chain(seed: int) -> list[Block]:
     return list(build(load("quick", ["consensus.signatures=fast"], seed)).run().chain)[:6]
 
 
+@pytest.mark.slow
 def test_rule_11_only_blocks_that_lead_to_the_stable_state_are_kept() -> None:
     """A validator that diverged and then installed the quorum's state has blocks of both chains."""
     own, others = _chain(1), _chain(2)

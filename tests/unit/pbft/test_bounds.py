@@ -119,6 +119,7 @@ values = st.one_of(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(100, 300), deadline=None)
 @given(st.sampled_from(MESSAGES), st.data())
 def test_rule_32_no_message_raises_out_of_handle(message: Message, data: st.DataObject) -> None:

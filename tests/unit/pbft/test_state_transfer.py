@@ -267,6 +267,7 @@ def test_rule_22_state_transfer_completes_with_one_responsive_source(bench: Tran
     assert bench["r3"].roots == bench["r0"].roots
 
 
+@pytest.mark.slow
 def test_rule_22_transfer_switches_to_a_newer_state_if_peers_pruned_the_target(
     bench: TransferBench,
 ) -> None:
@@ -291,6 +292,7 @@ def test_rule_22_transfer_switches_to_a_newer_state_if_peers_pruned_the_target(
     assert [i.header.height for i in host.installed] == [100]
 
 
+@pytest.mark.slow
 def test_rule_22_transfer_abandons_a_state_that_only_one_slow_source_serves() -> None:
     """r1 alone still has the old state, and sends a piece of it now and then."""
     bench = TransferBench(limits=Limits(piece_bytes=32))
@@ -440,6 +442,7 @@ def test_rule_22_installed_state_survives_losing_later_vote_log_writes(
     assert host.replica.status() == (0, True, 80, 80)
 
 
+@pytest.mark.slow
 def test_rule_25_a_lost_store_file_is_fetched_again_and_the_key_stays(
     bench: TransferBench,
 ) -> None:
@@ -458,6 +461,7 @@ def test_rule_25_a_lost_store_file_is_fetched_again_and_the_key_stays(
     assert host.height == 84
 
 
+@pytest.mark.slow
 def test_rule_22_replica_a_thousand_blocks_behind_catches_up_without_executing_any() -> None:
     bench = TransferBench(checkpoint_interval=100, window=200, block_max_txs=1)
     bench.crash("r3")
@@ -488,6 +492,7 @@ def test_rule_22_replica_a_thousand_blocks_behind_catches_up_without_executing_a
     assert bench.sent["state"] < 20
 
 
+@pytest.mark.slow
 def test_rule_22_compaction_keeps_the_block_file_bounded_and_bootable(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -210,6 +210,7 @@ def test_rule_20_time_outs_keep_doubling_while_one_client_starves() -> None:
     assert bench["r2"].replica.core.timeouts.doublings >= 3
 
 
+@pytest.mark.slow
 def test_rule_20_time_outs_stay_long_enough_on_a_slow_network() -> None:
     """Every message takes 3 s and a request over 9 s; view changes stop once time-outs adapt."""
     bench = SlowBench(4)

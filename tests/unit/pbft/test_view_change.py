@@ -509,6 +509,7 @@ def test_rule_33_two_view_changes_of_one_key_are_reported(bench: Bench) -> None:
     assert [(r.kind, r.culprit) for r in bench["r3"].reports] == [("conflicting-view-change", "r1")]
 
 
+@pytest.mark.slow
 def test_rule_17_status_masks_work_for_more_than_64_validators() -> None:
     """MessagePack's integers end at 64 bits."""
     bench = Bench(70)

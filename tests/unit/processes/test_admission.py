@@ -17,6 +17,8 @@ from chainsim.processes.deployed.orders import operation_of
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 from tests.unit.processes.test_collect import broken, judged
 
+pytestmark = pytest.mark.slow
+
 HASTY = SCENARIO.replace(
     "window = 4", 'window = 4, request_timeout = "200ms", view_change_timeout = "200ms"'
 )
@@ -72,7 +74,6 @@ async def test_collect_demands_no_progress_of_a_full_disk_that_has_room_for_the_
     assert broken(judged(network.root)) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("leaver", ["refused", "with its party's key", "observer"])
 async def test_a_former_validator_gets_blocks_only_as_a_listed_observer(
     tmp_path, nursery, autojump_clock, monkeypatch, leaver: str

@@ -120,6 +120,7 @@ def test_export_names_a_gap_and_still_gives_the_right_balances(root, capsys) -> 
     assert export(path, capsys, "beancount")[0] == 2
 
 
+@pytest.mark.slow
 async def test_a_late_validator_fills_its_archive_despite_a_peer_with_forged_blocks(
     network, autojump_clock, monkeypatch
 ) -> None:
@@ -142,6 +143,7 @@ async def test_a_late_validator_fills_its_archive_despite_a_peer_with_forged_blo
     assert not any(service.outdated for service in network.services.values())
 
 
+@pytest.mark.slow
 async def test_a_gap_across_a_key_rotation_is_read_around_and_filled(
     network, autojump_clock
 ) -> None:
@@ -194,6 +196,7 @@ async def test_collect_after_a_power_cut_gives_the_chain_and_raises_no_false_ala
     assert ("agreement" in judged, "durability" in judged) == (True, False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("peers_greet", [True, False], ids=["greeting", "certificates"])
 async def test_a_restored_backup_stops_for_good_and_its_key_is_retired(
     network, autojump_clock, played, logged, monkeypatch, peers_greet: bool

@@ -74,6 +74,7 @@ def rewrite(network, name: str, change) -> None:
     journal.close()
 
 
+@pytest.mark.slow
 async def test_collect_passes_after_killed_validators_and_a_timed_out_submit(
     network, autojump_clock
 ) -> None:
@@ -90,6 +91,7 @@ async def test_collect_passes_after_killed_validators_and_a_timed_out_submit(
     assert {(node.up, node.executed) for node in result.end.nodes.values()} == {(True, 5)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wait_s", [0.5, 60])
 async def test_collect_fails_liveness_if_a_request_has_no_result(
     network, autojump_clock, wait_s: float
@@ -99,6 +101,7 @@ async def test_collect_fails_liveness_if_a_request_has_no_result(
     assert judged(network.root).exit_code == 4
 
 
+@pytest.mark.slow
 async def test_collect_raises_no_alarm_while_a_payment_is_under_way(
     network, autojump_clock
 ) -> None:
@@ -131,6 +134,7 @@ async def test_collect_accepts_skew_within_the_clock_error_and_refuses_more(
         judged(network.root, error_ms=100)
 
 
+@pytest.mark.slow
 async def test_collect_passes_when_a_clock_is_set_back(network, autojump_clock) -> None:
     await network.start()
     network.set_clock("v2", -3600)
@@ -186,6 +190,7 @@ def test_collect_names_missing_folders_without_failing_a_check(copies: Path) -> 
     assert broken(judged(*paths)) == []
 
 
+@pytest.mark.slow
 def test_a_torn_journal_is_read_and_a_damaged_one_refused(copies: Path, tmp_path: Path) -> None:
     folder = Folder(shutil.copytree(copies / "old/v1", tmp_path / "v1"))
     paths = [folder.path if name == "v1" else copies / "old" / name for name in ACTORS]
@@ -235,6 +240,7 @@ def cut_before(folder: Path, kind: type, journal: int = -1) -> None:
         shorter.flush()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("names", ["v3", "v2 v3", "v0 v1"])
 def test_too_few_validator_traces_leave_availability_unknown(
     copies: Path, tmp_path: Path, names: str
@@ -249,11 +255,13 @@ def test_too_few_validator_traces_leave_availability_unknown(
     assert "✗" not in text
 
 
+@pytest.mark.slow
 def test_a_traced_quorum_gives_the_availability_of_all_traces(copies: Path) -> None:
     result = judged(*(copies / "new" / name for name in ACTORS[1:]))
     assert result.market["availability_ppm"] == judged(copies / "new").market["availability_ppm"]
 
 
+@pytest.mark.slow
 async def test_outdated_copies_of_validators_are_no_outage(network, autojump_clock, tmp_path):
     await network.start()
     old = [shutil.copytree(network.root / name, tmp_path / "old" / name) for name in ("v0", "v1")]
@@ -264,6 +272,7 @@ async def test_outdated_copies_of_validators_are_no_outage(network, autojump_clo
     assert sum(it.length_us for it in service.outages()) < 100_000
 
 
+@pytest.mark.slow
 async def test_an_outage_that_some_traces_prove_is_reported(network, autojump_clock) -> None:
     await network.start()
     await network.stop("v2", "v3")
@@ -273,6 +282,7 @@ async def test_an_outage_that_some_traces_prove_is_reported(network, autojump_cl
     assert (outage.length_us // 10**6, outage.explanation) == (12, "no quorum: v2, v3 are down")
 
 
+@pytest.mark.slow
 async def test_a_stopped_validator_keeps_its_height_and_only_a_killed_one_is_down(
     network, autojump_clock, tmp_path
 ) -> None:
@@ -285,6 +295,7 @@ async def test_a_stopped_validator_keeps_its_height_and_only_a_killed_one_is_dow
     assert re.search(r"v2 [a-z ]*1 0 ○ stopped v3 [a-z ]*✗ down", text), text
 
 
+@pytest.mark.slow
 async def test_a_resend_counts_as_a_repeat_and_another_body_as_refused(
     network, autojump_clock, tmp_path
 ) -> None:
@@ -304,6 +315,7 @@ async def test_a_resend_counts_as_a_repeat_and_another_body_as_refused(
     assert codes == ["OK", "REPEAT", "REPEAT", "E_DUP"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("journal", [0, -1])
 @pytest.mark.parametrize("lost", [Final, Submitted])
 def test_a_cut_party_journal_raises_no_alarm(copies: Path, tmp_path: Path, lost, journal) -> None:
@@ -317,6 +329,7 @@ def test_a_cut_party_journal_raises_no_alarm(copies: Path, tmp_path: Path, lost,
     assert "elsewhere" not in text
 
 
+@pytest.mark.slow
 async def test_a_retransmission_after_a_cut_is_no_clock_skew(network, autojump_clock) -> None:
     await network.start("v0", "v1")
     await network.pay(wait_s=0.5)

@@ -64,6 +64,7 @@ async def test_a_peer_without_an_admitted_key_is_refused(
     assert (await network.pay()).code == "OK"
 
 
+@pytest.mark.slow
 async def test_a_forged_epoch_proof_does_not_admit_its_keys(network, autojump_clock, v0) -> None:
     for _ in range(2):
         await network.pay()
@@ -85,12 +86,14 @@ async def test_a_connection_answered_by_the_wrong_node_is_refused(
     assert "connected to v1, but v0 answered" in logged.getvalue()
 
 
+@pytest.mark.slow
 async def test_a_connection_without_tls_is_refused(network, autojump_clock, v0) -> None:
     await (await network.connect("v0")).send_all(b"GET / HTTP/1.1\r\n\r\n")
     assert (await network.pay()).code == "OK"
     assert v0.endpoint.refused == {"tls": 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [8, (1 << 23) + 1], ids=["nonsense", "too long"])
 async def test_an_invalid_frame_closes_only_its_connection(
     network, autojump_clock, v0, size: int
@@ -118,6 +121,7 @@ async def test_a_thousand_idle_connections_do_not_block_a_client(
     assert logged.getvalue().count("connection-refused") <= 30
 
 
+@pytest.mark.slow
 async def test_a_flood_of_one_peer_delays_no_other(network, autojump_clock, v0) -> None:
     flooder = await connect_peer(network)
     request = msgspec.msgpack.decode(REQUEST)
@@ -127,6 +131,7 @@ async def test_a_flood_of_one_peer_delays_no_other(network, autojump_clock, v0) 
     assert v0.traffic.delivered["request"] > 10_000
 
 
+@pytest.mark.slow
 async def test_a_peer_that_reads_nothing_costs_bounded_memory(
     network, autojump_clock, v0, monkeypatch
 ) -> None:

@@ -159,6 +159,7 @@ async def get(service, path: str) -> str:
     return (await here.receive_some()).decode()
 
 
+@pytest.mark.slow
 async def test_health_and_metrics_report_the_loss_of_a_quorum(network, autojump_clock) -> None:
     await network.start()
     await network.pay()

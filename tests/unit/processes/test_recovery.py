@@ -95,6 +95,7 @@ async def test_a_successor_has_each_payment_once_and_passes_the_checks(
     assert [it for it in found.play(found.scenario, Recorder).result.checks if not it.ok] == []
 
 
+@pytest.mark.slow
 async def test_a_successor_from_a_stale_copy_is_refused_or_reported_as_a_loss(
     network, autojump_clock
 ) -> None:
@@ -145,6 +146,7 @@ def test_survivors_of_different_histories_are_refused() -> None:
     assert Salvage(stranger, one).chain.height == 0 < Salvage(spec, one).chain.height
 
 
+@pytest.mark.slow
 def test_a_simulated_run_is_recovered_with_the_balances_of_its_postings(tmp_path) -> None:
     crashes = ", ".join(f'{{ kind = "crash", node = "{name}", at = "2s" }}' for name in LOST)
     workload = 'workload = [{ kind = "transfers", rate = "10/s", stop = "3s" }]'
@@ -219,5 +221,6 @@ def _record(block):
     return SimpleNamespace(at_us=block.header.time_us, node="v0", sequence=block.header.height)
 
 
+@pytest.mark.slow
 def test_books_opened_from_an_inherited_state_agree_with_the_ledger() -> None:
     assert inherited_findings(2, 3) == []

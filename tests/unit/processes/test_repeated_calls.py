@@ -21,6 +21,8 @@ from tests.unit.processes.test_collect import collected
 from tests.unit.processes.test_recovery import destroy
 from tests.unit.processes.test_submissions import FIRST_RULES, cash, payment, send
 
+pytestmark = pytest.mark.slow
+
 
 def queueing(rupees: int, deadline: str = "+600s") -> tuple[str, ...]:
     body = f'source = "dealer-a/cash", target = "dealer-d/cash", amount = "{rupees}.00 PKR"'

@@ -33,6 +33,7 @@ def ready(network: Network, sender: str, *paths: Path) -> bytes:
     return RequestFile.read(network.folders[sender], paths).operation()
 
 
+@pytest.mark.slow
 async def test_a_signed_file_outlasts_other_requests_and_takes_effect_once(
     network, autojump_clock
 ) -> None:
@@ -48,6 +49,7 @@ async def test_a_signed_file_outlasts_other_requests_and_takes_effect_once(
     assert codes == ["OK", "E_DUP"]
 
 
+@pytest.mark.slow
 async def test_the_ledger_refuses_changed_and_expired_approvals(network, autojump_clock) -> None:
     signed = decode(ready(network, "sbp", written(network, "sbp", "CASH_BURN", BURN, "dealer-a")))
     autojump_clock.jump(VALID_US / 1e6 - 60)
@@ -71,6 +73,7 @@ async def test_an_edited_file_is_refused_before_sending(network, autojump_clock)
         ready(network, "sbp", path)
 
 
+@pytest.mark.slow
 async def test_copies_signed_in_parallel_upgrade_a_chain_under_the_first_rules(
     tmp_path, nursery, autojump_clock, monkeypatch
 ) -> None:
@@ -86,6 +89,7 @@ async def test_copies_signed_in_parallel_upgrade_a_chain_under_the_first_rules(
     assert (await network.submit("v0", ready(network, "v0", path, copy))).code == "OK"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("by_file", [False, True])
 async def test_a_party_rotates_its_key_in_its_own_folder(network, autojump_clock, by_file) -> None:
     await network.start()

@@ -45,6 +45,7 @@ def cash(network, account="dealer-a/cash") -> int:
     return network.services["v1"].validator.ledger.balance(account, "PKR")
 
 
+@pytest.mark.slow
 async def test_a_call_that_sent_nothing_is_not_reported_as_the_payment_before(
     network, autojump_clock
 ) -> None:
@@ -97,6 +98,7 @@ async def test_a_file_that_is_killed_again_and_again_pays_each_line_once(
     assert cash(network) == before - 100 * sum(range(1, 81))
 
 
+@pytest.mark.slow
 async def test_answers_are_current_and_confidential(network, autojump_clock) -> None:
     await network.start()
     before = cash(network)
@@ -112,6 +114,7 @@ async def test_answers_are_current_and_confidential(network, autojump_clock) -> 
     assert await ask(network, "balance", "dealer-a/cash") is None, "one validator is not enough"
 
 
+@pytest.mark.slow
 async def test_validators_at_different_heights_agree_on_an_earlier_one(
     network, autojump_clock, monkeypatch
 ) -> None:
@@ -135,6 +138,7 @@ async def test_validators_at_different_heights_agree_on_an_earlier_one(
     assert cash(network) == before - 400
 
 
+@pytest.mark.slow
 async def test_answers_to_an_earlier_question_are_ignored(
     network, autojump_clock, monkeypatch
 ) -> None:

@@ -57,6 +57,7 @@ async def test_a_party_is_told_of_a_recovery_and_then_of_its_request_that_was_le
     assert (await submit(party, *paying(1)))[0] == 0
 
 
+@pytest.mark.slow
 async def test_a_party_of_an_unrelated_network_is_told_that_the_genesis_differs(
     network, nursery, autojump_clock, monkeypatch, submit
 ) -> None:
@@ -66,6 +67,7 @@ async def test_a_party_of_an_unrelated_network_is_told_that_the_genesis_differs(
     assert "this folder and v0, v1, v2, v3 belong to different networks" in text
 
 
+@pytest.mark.slow
 async def test_each_result_of_a_file_is_printed_before_the_next_is_recorded(
     network, autojump_clock, monkeypatch, submit, tmp_path
 ) -> None:
@@ -83,6 +85,7 @@ async def test_each_result_of_a_file_is_printed_before_the_next_is_recorded(
     assert writes == [*(("OK:", n) for n in range(1, 6)), ("5 t", 5)]
 
 
+@pytest.mark.slow
 async def test_without_validators_a_receipt_comes_from_the_folder(
     network, autojump_clock, submit
 ) -> None:
@@ -181,6 +184,7 @@ accounts = [{ id = "dealer-a/cash", balance = ["2 USDC"] }]
 """
 
 
+@pytest.mark.slow
 async def test_a_tokens_amounts_are_read_and_shown_with_its_decimals(
     tmp_path, nursery, autojump_clock, monkeypatch, submit
 ) -> None:

@@ -129,6 +129,7 @@ def test_the_cause_compares_the_failed_validators_with_those_needed(
     assert words in cause(run(tmp_path, f"{REQUESTS}faults = [{{ {fault}, {BRIEFLY} }}]"))
 
 
+@pytest.mark.slow
 def test_the_cause_uses_the_quorum_and_the_tolerance_of_the_protocol(tmp_path: Path) -> None:
     fault = f'faults = [{{ kind = "crash", nodes = ["v0", "v1", "v2"], {BRIEFLY} }}]'
     observed = run(tmp_path, REQUESTS + fault, "validators=5", "consensus.protocol=raft")
@@ -147,6 +148,7 @@ def test_the_cause_names_a_failed_leader_that_precedes_the_loss_of_the_quorum(
     assert "Two of four validators were down (Treasury and west)" in words
 
 
+@pytest.mark.slow
 def test_the_cause_of_a_fork_is_the_number_of_cheats_and_not_the_halt(tmp_path: Path) -> None:
     faults = """
     [[faults]]
@@ -165,11 +167,13 @@ def test_the_cause_of_a_fork_is_the_number_of_cheats_and_not_the_halt(tmp_path: 
     )
 
 
+@pytest.mark.slow
 def test_the_cause_of_slow_service_names_the_overloaded_resource(tmp_path: Path) -> None:
     slow = ("workload[0].rate=30/s", "validators[0].cpu.execute=80ms", "cpu.execute=60ms")
     assert "could handle: the CPU of Treasury was" in cause(run(tmp_path, REQUESTS, *slow))
 
 
+@pytest.mark.slow
 def test_a_run_without_faults_says_that_nothing_went_wrong(tmp_path: Path) -> None:
     observed = run(tmp_path, REQUESTS)
     assert cause(observed) == "Nothing went wrong."
@@ -181,6 +185,7 @@ def market(tmp_path_factory: pytest.TempPathFactory) -> Observed:
     return run(tmp_path_factory.mktemp("runs"), MARKET, "duration=8s")
 
 
+@pytest.mark.slow
 def test_each_party_gets_the_sum_over_its_accounts_and_its_own_late_payments(
     market: Observed,
 ) -> None:
@@ -220,6 +225,7 @@ def test_the_parties_beyond_the_limit_share_a_row(market: Observed) -> None:
     assert (name, late[0], waited[1][:9]) == ("2 others", ["50.00 KES"], "1 request")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_the_first_screen_has_the_title_five_figures_and_names_as_text(market: Observed) -> None:
     from chainsim.report.page import page
@@ -234,6 +240,7 @@ def test_the_first_screen_has_the_title_five_figures_and_names_as_text(market: O
     assert html[html.index("<header") : html.index("</header>")].count("<data") == 5
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_what_the_faults_changed_is_listed_and_counts_for_each_party(tmp_path: Path) -> None:
     from chainsim.report.page import page

@@ -20,6 +20,7 @@ from scenarios.loader import load, load_text
 from tests.unit.report.conftest import recorded, scenario_text
 
 
+@pytest.mark.slow
 def test_collected_message_counts_match_the_summary(observed: Observed, summary: Any) -> None:
     messages = summary["messages"]
     assert observed.messages.sent.total() == len(observed.messages.flights) == messages["sent"]
@@ -101,6 +102,7 @@ def test_amounts_are_formatted_without_rounding(asset: str, minor: int, text: st
     assert ledger.readable(minor, asset, {"PIB": "PKR"}, {}) == text
 
 
+@pytest.mark.slow
 def test_a_series_that_a_transaction_defines_is_shown_in_major_units(tmp_path: Path) -> None:
     scenario = load("wrong-allotment")
     found = ledger.measures(recorded(tmp_path, scenario), scenario)
@@ -109,6 +111,7 @@ def test_a_series_that_a_transaction_defines_is_shown_in_major_units(tmp_path: P
     assert [text for _, text, _ in found.totals if "minor units" in text] == []
 
 
+@pytest.mark.slow
 def test_observe_refuses_a_summary_with_a_wrong_digest(folder: Path, tmp_path: Path) -> None:
     copy = tmp_path / "copy"
     shutil.copytree(folder, copy)
@@ -138,6 +141,7 @@ def stop_after(us: int) -> Any:
     return progress
 
 
+@pytest.mark.slow
 def test_an_interrupted_run_is_replayed_only_up_to_the_interruption(tmp_path: Path) -> None:
     scenario = load_text(scenario_text())
     summary = run_recorded(scenario, tmp_path, "milestones", stop_after(2_000_000))
@@ -149,6 +153,7 @@ def test_an_interrupted_run_is_replayed_only_up_to_the_interruption(tmp_path: Pa
     assert heights[-1][1] == next(node.height for node in summary.nodes if node.id == "v2")
 
 
+@pytest.mark.slow
 def test_ctrl_c_during_the_replay_raises_stopped(folder: Path) -> None:
     with pytest.raises(Stopped):
         observe(load(str(folder / "scenario.toml")), folder, stop_after(1_000_000))

@@ -85,6 +85,7 @@ def at(summary: Any, path: str) -> Any:
     return summary
 
 
+@pytest.mark.slow
 def test_every_number_on_the_page_equals_its_summary_value(reader: Reader, summary: Any) -> None:
     for path, found in reader.numbers.items():
         for value, _ in found:
@@ -110,6 +111,7 @@ def test_the_page_shows_each_declared_figure_under_its_labels(
     assert "_ppm" not in reader.ids["ledger"]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_a_new_figure_needs_only_its_declaration(
     observed: Observed, monkeypatch: pytest.MonkeyPatch
@@ -148,6 +150,7 @@ def test_the_page_opens_with_a_narrative_without_jargon(reader: Reader, observed
     assert "transactions.final" in reader.numbers
 
 
+@pytest.mark.slow
 def test_the_diagram_opens_at_the_first_fault_and_not_at_a_view_change(observed: Observed) -> None:
     spacetime = pytest.importorskip("chainsim.report.spacetime", reason="Bokeh draws the report")
     start, end = spacetime.diagram(observed).window
@@ -213,6 +216,7 @@ def test_a_report_page_with_the_maximum_number_of_messages_stays_below_5_mb(
     assert f"All {BUDGET:,} messages are drawn." in html
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_message_contents_over_the_size_limit_are_omitted_with_a_note(
     observed: Observed, monkeypatch: pytest.MonkeyPatch
@@ -232,6 +236,7 @@ def test_message_contents_over_the_size_limit_are_omitted_with_a_note(
     assert all(one["bytes"] for one in contents)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_a_qbft_page_uses_qbft_terms(tmp_path: Path) -> None:
     pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")

@@ -120,6 +120,7 @@ def test_even_load_gets_a_warning_only_if_it_misses_much_of_the_block_interval(
         assert not list(lock_warnings(scenario(*settings, f"workload[0].arrivals={stated}")))
 
 
+@pytest.mark.slow
 def test_no_shipped_scenario_locks_onto_the_block_timer() -> None:
     assert [name for name in shipped() if list(lock_warnings(load(name)))] == []
 

@@ -43,6 +43,7 @@ def rows(result: RunResult) -> dict[str, tuple[bool, str, str]]:
     return {row.name: (row.ok, row.wanted, row.got) for row in result.expectations}
 
 
+@pytest.mark.slow
 def test_a_run_and_its_resolved_file_have_one_digest() -> None:
     scenario = load_text(BASE + CRASH)
     first = build(scenario).run()
@@ -110,6 +111,7 @@ ADD = '[[faults]]\nkind = "add-validator"\nnode = "exchange-b"\nat = "1s"\n'
 REMOVE = '[[faults]]\nkind = "remove-validator"\nnode = "exchange-a"\nat = "4s"\n'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("changes", "ok", "wanted", "got"),
     [
@@ -160,6 +162,7 @@ def test_expected_violation_that_does_not_occur_fails_the_run() -> None:
     assert result.exit_code == ExitCode.EXPECTATION
 
 
+@pytest.mark.slow
 def test_harmless_amnesia_beyond_f_passes_only_with_safety_ignored() -> None:
     """Two of four validators lose their disks and stay down, so the chain stalls safely."""
     half = STALL.replace('"2s"', '"2s"\nmode = "amnesia"') + '[expect]\nliveness = "stalls"\n'
@@ -189,6 +192,7 @@ def test_unmet_expect_code_of_a_step_fails_the_run() -> None:
     assert result.exit_code == ExitCode.EXPECTATION
 
 
+@pytest.mark.slow
 def test_progress_callback_keeps_the_digest_and_can_interrupt_the_run() -> None:
     scenario = load_text(BASE + CRASH)
     alone = build(scenario).run()
@@ -238,6 +242,7 @@ def test_validator_with_amnesia_does_not_count_as_honest() -> None:
     assert build(load_text(BASE + amnesia)).context.honest == {"v1", "v2", "v3"}
 
 
+@pytest.mark.slow
 def test_run_succeeds_with_each_latency_distribution() -> None:
     for table in (
         "{ kind = 'uniform', low = '1ms', high = '9ms' }",
@@ -248,6 +253,7 @@ def test_run_succeeds_with_each_latency_distribution() -> None:
         assert run("", f"network.latency={table}").exit_code == ExitCode.OK
 
 
+@pytest.mark.acceptance
 def test_sovereign_day_passes_with_a_tied_cutoff() -> None:
     """Fourteen real bids, licensing, DvP, a crash and a partition; the smaller target's tie."""
     target = "workload[1].target=10130000000.00 PKR"
@@ -271,6 +277,7 @@ def without_the_crash(scenario: Scenario) -> Scenario:
     return load_text(resolved_toml(scenario), overrides=["faults=[]", "consensus.signatures=fast"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["primary-crash", "partition-heal", "slow-primary"])
 def test_shipped_scenario_fails_its_expectations_without_its_faults(name: str) -> None:
     assert (

@@ -43,6 +43,7 @@ def opening(at: str, day: str) -> str:
     return f'{{at={at},from="sbp",tx="DAY_OPEN",body={{date={day}}}}}'
 
 
+@pytest.mark.slow
 @given(
     holidays=st.sets(st.integers(1, 60)),
     day_us=st.sampled_from([7, 20_000_000, CLOCK_DAY_US]),

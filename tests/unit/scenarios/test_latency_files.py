@@ -87,6 +87,7 @@ def test_zero_in_a_list_of_pairs_is_a_latency_under_schema_1(tmp_path: Path) -> 
     assert (one_way_us(made, "a1", "b1"), len(made.warnings)) == (0, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_square", [True, False])
 def test_only_the_needed_cities_of_a_large_file_are_stored(tmp_path: Path, is_square: bool) -> None:
     span = range(80)

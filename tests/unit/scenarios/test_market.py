@@ -80,6 +80,7 @@ def test_feature_executes_the_kinds_that_it_is_registered_for(name: str):
         assert not never_succeed(kinds, scenario)
 
 
+@pytest.mark.slow
 def test_steps_mostly_succeed_without_near_misses_and_are_often_refused_with_them():
     def refused_percent(near_misses: str) -> int:
         scenario = money(f"workload[0].near_misses={near_misses}")
@@ -90,6 +91,7 @@ def test_steps_mostly_succeed_without_near_misses_and_are_often_refused_with_the
     assert refused_percent("0.6") > 40
 
 
+@pytest.mark.slow
 def test_no_request_is_one_that_the_ledger_leaves_unanswered():
     scenario = money("workload[0].near_misses=1", "workload[0].cycles=20")
     codes = {r.code for seed in range(8) for r in receipts_of(replace(scenario, seed=seed))}
@@ -126,6 +128,7 @@ def test_explicit_steps_in_a_file_plan_the_same_transactions(seed: int):
     assert planned(load_text(resolved_toml(spelt_out(scenario)))) == planned(scenario)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("genesis", ["cash", "market", "sovereign", None])
 def test_every_generated_step_is_read_back_from_a_script_unchanged(genesis: str | None):
     base = own(genesis) if genesis else money()
@@ -142,6 +145,7 @@ def test_near_miss_with_an_empty_list_is_read_back_from_a_file():
     assert planned(load_text(text)) == planned(base)
 
 
+@pytest.mark.slow
 def test_open_auction_settles_although_the_network_stalls_for_several_rounds():
     stall = 'faults=[{kind="isolate", nodes=["v0", "v1"], at="100ms", for="3s"}]'
     settings = ('workload[0].features=["auctions"]', "workload[0].near_misses=0")
@@ -155,6 +159,7 @@ def test_open_auction_settles_although_the_network_stalls_for_several_rounds():
     assert result.exit_code == 0
 
 
+@pytest.mark.slow
 def test_rotated_key_does_not_strand_its_client_after_a_change_of_committee():
     steps = (
         '[{at="2s", from="newcomer", tx="KEY_ROTATE", cosigners=["newcomer"], expect_code="OK"}]'

@@ -113,6 +113,7 @@ class TestDvp:
                 assert submission.party != body.counterparty
 
 
+@pytest.mark.slow
 def test_commodity_workload_attests_mints_and_redeems_daily() -> None:
     found = codes(BASE + GOLD + DAYS)
     assert found["VAULT_ATTEST"] == found["COMMODITY_MINT"] == {"OK": 4}

@@ -135,6 +135,7 @@ def test_expectation_for_another_sender_does_not_excuse_a_refusal() -> None:
     assert list(failing(result)) == ["workload[0] TRANSFER of dealer-a"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rate", "title", "refused"),
     [

@@ -109,6 +109,7 @@ def test_formatted_quantities_parse_back_unchanged(number: int) -> None:
     assert parse_bandwidth(show_bandwidth(number + 1)) == number + 1
 
 
+@pytest.mark.slow
 @given(ANYTHING, st.sampled_from(sorted(UNITS)))
 def test_any_input_parses_or_raises_unit_error(value: Any, unit: str) -> None:
     try:

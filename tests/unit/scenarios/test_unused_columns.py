@@ -58,6 +58,7 @@ PHRASE = st.lists(WORD, min_size=1, max_size=3).map(" ".join)
 FIGURE = st.sampled_from(["", "0", "7", "1,500", "2.500", "05.03.2024", "3/4/2021", "12 %"])
 
 
+@pytest.mark.slow
 @settings(max_examples=25, deadline=None, derandomize=True)
 @pytest.mark.parametrize("kind", CLEAN)
 @given(data=st.data())
@@ -79,6 +80,7 @@ def test_invented_columns_titles_and_notes_change_nothing_or_are_refused(
     assert meaning(changed) == meaning(loaded(kind, CLEAN[kind][2]))
 
 
+@pytest.mark.slow
 @settings(max_examples=40, deadline=None, derandomize=True)
 @given(
     name=st.tuples(st.sampled_from(["", "Total ", "Sum ", "Mean ", "Note: ", "* "]), PHRASE),
@@ -219,6 +221,7 @@ def test_bids_in_another_currency_than_their_series_name_both() -> None:
         loaded("bids", "Amount (EUR m),Price\n100,98")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", CLEAN)
 @pytest.mark.parametrize("unit", ["1", "in ("])
 def test_huge_cell_anywhere_is_ignored_or_refused_briefly(kind: str, unit: str) -> None:

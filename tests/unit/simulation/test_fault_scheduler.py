@@ -211,6 +211,7 @@ def test_properties_of_several_link_faults_combine() -> None:
     assert [at // MS for at, _, n in stage.received("b") if n == 0] == [50, 100]
 
 
+@pytest.mark.slow
 def test_losses_of_several_faults_add_up_with_the_networks() -> None:
     def lost(faults: list[Fault], loss_ppm: int = 0) -> int:
         network = links(latency=constant(1), loss=loss_ppm)

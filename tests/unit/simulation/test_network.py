@@ -89,6 +89,7 @@ def test_jitter_adds_an_exponential_share_of_the_latency() -> None:
     assert near(quantiles(constant(base), 100_000), wanted, 3)
 
 
+@pytest.mark.slow
 def test_jitter_is_added_to_a_latency_distribution() -> None:
     plain = quantiles(UniformLatency(low=50_000, high=50_100))
     jittered = quantiles(UniformLatency(low=50_000, high=50_100), 100_000)
@@ -161,6 +162,7 @@ def test_loss_is_about_as_configured_and_counted() -> None:
     assert counts.delivered == {"ping": COUNT - lost} == {"ping": len(stage.received("b"))}
 
 
+@pytest.mark.slow
 def test_duplicates_arrive_twice_with_a_latency_each() -> None:
     network = links(latency=UniformLatency(low=1000, high=9000), duplicate=100_000)
     arrivals = many(network)
@@ -171,6 +173,7 @@ def test_duplicates_arrive_twice_with_a_latency_each() -> None:
     assert len(gaps) > len(twice) // 2
 
 
+@pytest.mark.slow
 def test_probabilities_of_zero_and_one_are_exact() -> None:
     assert many(links(latency=constant(1), loss=1_000_000)) == []
     doubled = many(links(latency=constant(1), duplicate=1_000_000))
@@ -239,6 +242,7 @@ def test_naming_a_receiver_twice_sends_twice() -> None:
 RANDOM = links(latency=UniformLatency(low=1000, high=90_000), loss=300_000)
 
 
+@pytest.mark.slow
 def test_draws_depend_on_the_seed() -> None:
     assert many(RANDOM, seed=1) == many(RANDOM, seed=1)
     assert many(RANDOM, seed=1) != many(RANDOM, seed=2)

@@ -136,6 +136,7 @@ def test_a_restarted_receiver_is_reached_after_a_new_handshake() -> None:
     assert times_us == [1010 * MS, 4030 * MS]
 
 
+@pytest.mark.slow
 def test_look_ahead_and_tracing_keep_the_digest_under_loss() -> None:
     scenario = steady(16, 3)
     network = msgspec.structs.replace(scenario.network, transport="tcp", loss=30_000)
@@ -159,6 +160,7 @@ workload = [{{ kind = "transfers", rate = "400/s", stop = "4s" }}]
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("network", "setting"),
     [("loss = 0.05", "network.loss"), ('bandwidth = "1Mbit"', "network.bandwidth")],

@@ -66,6 +66,7 @@ def test_shipped_scenarios_conform_to_the_specification(name: str) -> None:
     assert int(found.detail.split()[0]) > 100
 
 
+@pytest.mark.slow
 def test_enabling_the_specification_changes_neither_digest_nor_other_verdicts() -> None:
     scenario = saved("8")
     plain, asked = run(scenario), run(scenario, SPECIFICATION)

@@ -16,6 +16,8 @@ from scenarios.schema import Scenario
 from tests.unit.cli.conftest import Chainsim, chainsim
 from tests.unit.testing.test_plugin import ROOT
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["chainsim"]
 
 HANGS = """
@@ -73,7 +75,6 @@ def replayable(chainsim: Chainsim, folder: Path, output: str) -> Scenario:
     return load(str(run / "scenario.toml"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("how", "options"),
     [
@@ -97,7 +98,6 @@ def test_killed_or_timed_out_test_leaves_a_replayable_run(
     assert len(script.steps) == 3  # type: ignore[attr-defined]
 
 
-@pytest.mark.slow
 def test_run_killed_with_its_watchdog_is_recovered_by_the_next_pytest_run(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -161,6 +161,7 @@ def test_byzantine_validator_is_excluded_from_checks_and_not_healed() -> None:
     assert ended == ["crash"], "heal leaves Byzantine faults active"
 
 
+@pytest.mark.slow
 def test_attacking_client_is_excluded_from_checks_and_cannot_submit() -> None:
     c = cluster(n=4)
     c.submit("a", client="dealer-a")
@@ -247,6 +248,7 @@ def busy(c: Cluster) -> None:
     c.run_for("7s")
 
 
+@pytest.mark.slow
 def test_saved_scenario_reproduces_the_digest_of_the_cluster(tmp_path: Path) -> None:
     c = cluster(n=4, seed=3)
     busy(c)
@@ -259,6 +261,7 @@ def test_saved_scenario_reproduces_the_digest_of_the_cluster(tmp_path: Path) -> 
     assert build(load(str(tmp_path / "kept.toml"))).run().exit_code == 0
 
 
+@pytest.mark.slow
 def test_partly_run_workload_is_saved_as_a_script_that_reproduces_the_run() -> None:
     c = cluster(scenario="quick", settings=["consensus.signatures=fast"], seed=4)
     c.run_for("2500ms")

@@ -66,6 +66,7 @@ def test_generated_faults_leave_an_honest_quorum_unless_crashes_alone_remove_it(
         assert ends_without_quorum(scenario) == (n - len(byzantine | permanent) < quorum_size(n))
 
 
+@pytest.mark.slow
 @given(scenarios(protocols=("qbft",)))
 @settings(max_examples=25)
 def test_scenarios_strategy_draws_valid_files_for_the_given_protocol(scenario):
@@ -99,6 +100,7 @@ def test_machine_settings_are_all_drawn_and_change_no_other_draw() -> None:
         assert any(f"{name}={digit}" in written for digit in "123456789"), name
 
 
+@pytest.mark.slow
 def test_observers_reconfiguration_client_faults_and_markets_are_all_generated() -> None:
     generated = [generate(seed) for seed in range(60)]
     for name, applies in sweep.ADDITIONS.items():

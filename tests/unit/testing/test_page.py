@@ -46,6 +46,7 @@ def test_guide_script_example_prints_the_documented_output() -> None:
     pytest.LineMatcher(printed.getvalue().splitlines()).fnmatch_lines(patterns(TEXT[0]))
 
 
+@pytest.mark.slow
 def test_guide_pytest_example_fails_with_the_documented_output(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(test_page=PYTHON[1])
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")

@@ -100,6 +100,7 @@ def test_failed_plain_assertion_saves_a_replayable_run(pytester: pytest.Pytester
     assert command(pytester.path, replay_line(result)).returncode == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -146,6 +147,7 @@ def test_replay_command_sets_pythonpath_for_a_protocol_in_the_test_file(
     assert command(pytester.path, line).returncode == 3
 
 
+@pytest.mark.slow
 def test_direct_change_to_the_simulation_prints_a_divergence_warning(
     pytester: pytest.Pytester,
 ) -> None:
@@ -216,6 +218,7 @@ def test_it(cluster):
 """
 
 
+@pytest.mark.slow
 def test_seeds_marker_creates_one_test_per_seed(pytester: pytest.Pytester) -> None:
     result = run(pytester, SEEDS)
     result.assert_outcomes(passed=4, failed=1)
@@ -240,6 +243,7 @@ def test_malformed_seeds_option_is_a_usage_error(pytester: pytest.Pytester, opti
     result.stderr.fnmatch_lines(["*expected N or N:M*"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "words"),
     [
@@ -264,17 +268,20 @@ def test_cluster_fixture_uses_the_seed_of_the_marker(cluster, chainsim_seed: int
 OWN_SEED = 'schema = 2\nname = "own-seed"\nseed = 77\nduration = "1s"\nvalidators = 4\n'
 
 
+@pytest.mark.slow
 def test_scenario_keeps_its_seed_unless_the_test_gives_one(cluster) -> None:  # type: ignore[no-untyped-def]
     assert cluster(scenario=OWN_SEED).scenario.seed == 77
     assert cluster(scenario=OWN_SEED, seed=1).scenario.seed == 1
     assert cluster(n=4).scenario.seed == 1
 
 
+@pytest.mark.slow
 @pytest.mark.seeds(2)
 def test_marker_overrides_the_seed_of_a_scenario(cluster, chainsim_seed: int) -> None:  # type: ignore[no-untyped-def]
     assert cluster(scenario=OWN_SEED).scenario.seed == chainsim_seed
 
 
+@pytest.mark.slow
 def test_importing_the_plugin_loads_only_the_import_aliases() -> None:
     code = """if True:
         import sys, chainsim.pytest_plugin

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import find, given, settings
 from hypothesis import strategies as st
 
@@ -11,6 +12,8 @@ from consensus.types import max_faulty
 from scenarios.faults import Fault
 from scenarios.loader import load_text, resolved_toml
 from tests.cases import sized
+
+pytestmark = pytest.mark.slow
 
 
 @given(st.sampled_from((4, 5, 7)).flatmap(lambda n: st.tuples(st.just(n), schedules(n))))
