@@ -16,7 +16,8 @@ from chainsim import wall_clock
 from chainsim.explore.generate.model import hostile_in
 from chainsim.explore.shrink.cuts import Cuts
 from chainsim.explore.shrink.passes import PASSES, Pass, size_of, spelt_out
-from chainsim.explore.sweep.outcome import Outcome, Runner, judges_of, run_scenario
+from chainsim.explore.sweep.outcome import Abandoned, Outcome, Runner, judges_of, run_scenario
+from chainsim.simulation.status import Progress
 from consensus.types import max_byzantine
 from scenarios.schema import Scenario, declared
 from scenarios.validation.rules import problems
@@ -27,6 +28,10 @@ OTHER_SEEDS: Final = 12
 seed."""
 RESEEDED: Final = ("fewer faults", "less work", "fewer validators", "simpler faults", "fewer nodes")
 """The passes for which other seeds are tried."""
+MAX_GROWTH: Final = 20
+MIN_MESSAGES: Final = 2_000
+"""A candidate is rejected once it has sent ``MAX_GROWTH`` times the messages of the first run,
+which count as at least this many. A flood of messages would otherwise use up all the time."""
 MAX_SEED: Final = 2**63
 
 
@@ -88,11 +93,16 @@ def shrink(
     ``run`` defaults to a run with the checks of a sweep. Raises ``NothingFails``.
     """
     start_ns = wall_clock.now_ns()
-    cuts = None if run else Cuts()
-    outcome = (run or _judged(scenario, check, cuts))(scenario)
-    failure = outcome.failure(check)
-    run = run or _judged(scenario, failure.check)
     until_ns = start_ns + int(limit_s * 1e9)
+    cuts, messages = None if run else Cuts(), [MIN_MESSAGES]
+    judged = partial(run_scenario, further=judges_of(scenario, check))
+    if cuts is not None:
+        judged = partial(
+            judged, listen=cuts.listen, progress=lambda it: messages.append(it.messages)
+        )
+    outcome = (run or judged)(scenario)
+    failure = outcome.failure(check)
+    run = run or _limited(judges_of(scenario, failure.check), MAX_GROWTH * max(messages), until_ns)
     work = Shrinker(scenario, outcome, lambda _, it: it.fails_like(failure), run, until_ns, tell)
     complete = work.minimise(cuts.candidates(scenario, failure.check) if cuts else ())
     return Shrunk(
@@ -108,9 +118,14 @@ def shrink(
     )
 
 
-def _judged(scenario: Scenario, check: str, cuts: Cuts | None = None) -> Runner:
-    listen = cuts.listen if cuts else None
-    return partial(run_scenario, further=judges_of(scenario, check), listen=listen)
+def _limited(further: tuple[str, ...], max_messages: int, until_ns: int) -> Runner:
+    """Runs candidates, and abandons one that exceeds ``max_messages`` or the time limit."""
+
+    def progress(so_far: Progress) -> None:
+        if so_far.messages > max_messages or wall_clock.now_ns() >= until_ns:
+            raise Abandoned
+
+    return partial(run_scenario, further=further, progress=progress)
 
 
 class Shrinker:
@@ -187,7 +202,13 @@ class Shrinker:
         if wall_clock.now_ns() >= self._until_ns:
             raise _OutOfTime
         self.runs += 1
-        outcome = self._run(candidate)
+        try:
+            outcome = self._run(candidate)
+        except Abandoned:
+            if wall_clock.now_ns() >= self._until_ns:
+                raise _OutOfTime from None
+            self._refused.add(key)
+            return False
         if self._on_progress is not None:
             self._on_progress(
                 Step(name, self.runs, len(candidate.faults), len(candidate.validators))

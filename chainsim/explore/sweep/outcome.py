@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 
 from chainsim.checks import SPECIFICATION, CheckResult
+from chainsim.checks.safety.claims import Claims
 from chainsim.explore.sweep.coverage import Coverage
 from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.watchdog import EndlessLoop, watchdog
@@ -17,6 +18,7 @@ from chainsim.external import ChildFailure
 from chainsim.results.expectations import tolerated
 from chainsim.results.outcome import outcome_of
 from chainsim.runs.build import Simulation, build
+from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of
 from scenarios.genesis import has_assets
@@ -46,6 +48,10 @@ OTHERS: Final = 3
 class NothingFails(Exception):
     """Raised when a failing run is required, as for shrinking, but the run passes or fails only
     checks other than the requested one."""
+
+
+class Abandoned(Exception):
+    """Raised by the ``progress`` callback of ``run_scenario`` to end a run without an outcome."""
 
 
 class Found(msgspec.Struct, frozen=True):
@@ -111,8 +117,9 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def worst(self) -> Found:
-        """The run's first violation of the most severe kind."""
-        return max(self.found, key=lambda found: SEVERITY[found.kind])
+        """The run's first violation of the most severe kind. A broken claim takes precedence,
+        because it is closer to the cause than the fork that follows from it."""
+        return max(self.found, key=lambda it: (SEVERITY[it.kind], it.check == Claims.name))
 
     @property
     def key(self) -> tuple[str, str, str, tuple[str, ...]]:
@@ -151,12 +158,13 @@ def run_scenario(
     further: tuple[str, ...] = (),
     begin: Callable[[Simulation], None] | None = None,
     metric: str = "",
+    progress: Callable[[Progress], None] | None = None,
 ) -> Outcome:
     """Run a scenario with all checks and return its outcome.
 
     An exception becomes the first violation, followed by those found before it. ``memoise`` and
     ``further`` go to ``build``. ``listen`` gets the recorder before the run; ``begin`` may advance
-    the simulation. ``metric`` names a figure to measure.
+    the simulation. ``metric`` names a figure to measure. Raises ``Abandoned`` if ``progress`` does.
     """
     kinds, validators = fault_kinds(scenario), len(scenario.validators)
     outcome = partial(Outcome, seed=scenario.seed, kinds=kinds, validators=validators)
@@ -170,10 +178,12 @@ def run_scenario(
             coverage = Coverage(scenario, recorder)
             if begin is not None:
                 begin(simulation)
-            result = simulation.run()
+            result = simulation.run(progress)
     except Exception as error:
         if simulation is not None:
             simulation.release_child()
+        if isinstance(error, Abandoned):
+            raise
         before = () if simulation is None else simulation.suite.so_far()
         return outcome(found=(broken(error), *unexpected(scenario, before)))
     simulation.discard()

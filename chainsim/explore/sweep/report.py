@@ -284,7 +284,8 @@ def _sweep(one: SweepReport, program: str, flag: str) -> RenderableType:
         elif group.run_dir:
             lines.append(_unbroken(f"  {program} shrink {group.run_dir}{flag}", "dim"))
         if group.run_dir and (flag or group.kind in ("safety", "liveness")):
-            lines.append(_unbroken(f"  {program} replay {group.run_dir} --timeline", "dim"))
+            which = "  # the run before shrinking" if group.shrunk else ""
+            lines.append(_unbroken(f"  {program} replay {group.run_dir} --timeline{which}", "dim"))
     if one.worst:
         lines += worst_lines(one.worst, program, flag)
     lines.append(Text(f"  {_speed(one)}", style="dim"))

@@ -15,12 +15,14 @@ from chainsim.explore.shrink.passes import PASSES, spelt_out, without_parts
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.sweep.outcome import (
     BROKEN,
+    Abandoned,
     Found,
     NothingFails,
     Outcome,
     run_scenario,
 )
 from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
+from chainsim.simulation.status import Progress
 from consensus.types import max_faulty
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
@@ -257,3 +259,36 @@ def test_remaining_faults_are_listed_without_their_defaults() -> None:
     many = msgspec.structs.replace(scenario, faults=scenario.faults * 11)
     assert remaining_lines(many)[21:] == ["  and 2 more"]
     assert remaining_lines(load_text(EMPTY)) == []
+
+
+@pytest.mark.parametrize(("flood", "step_ns", "complete"), [(10**6, 0, True), (1, 10**12, False)])
+def test_candidate_that_never_ends_is_abandoned_at_a_flood_or_the_time_limit(
+    monkeypatch, flood, step_ns, complete
+):
+    first, now_ns = quick_base(), [0]
+
+    def run(scenario, *, progress, **_):
+        if scenario != first:
+            now_ns[0] += step_ns
+            progress(Progress(0, 0, 0, flood))
+            pytest.fail("the candidate went on")
+        return Outcome(seed=1, found=(Found("agreement", "safety", "a fork"),))
+
+    monkeypatch.setattr(shrinker, "run_scenario", run)
+    monkeypatch.setattr(shrinker, "OTHER_SEEDS", 0)
+    monkeypatch.setattr(shrinker.wall_clock, "now_ns", lambda: now_ns[0])
+    small = shrink(first)
+    assert (small.scenario, small.complete) == (first, complete)
+
+
+def test_abandoned_run_has_no_outcome():
+    def progress(_so_far):
+        raise Abandoned
+
+    with pytest.raises(Abandoned):
+        run_scenario(load("quick", ["workload[0].rate=400/s"]), progress=progress)
+
+
+def test_broken_claim_is_reported_before_the_fork_that_follows():
+    found = Found("agreement", "safety", "a fork"), Found("claims", "safety", "a lost vote")
+    assert Outcome(seed=1, found=found).worst.check == "claims"
