@@ -1,4 +1,4 @@
-"""The rules and values of claims (``effects.Claim``): invariants that a protocol states itself."""
+"""Rules and value types for ``effects.Claim``, by which a protocol states its own invariants."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from consensus.errors import InvalidClaim
 Rule = Literal["same", "grows", "at-least", "at-most"]
 """How a value must compare with the one that is stored for its key.
 
-``same`` forbids another value and ``grows`` a smaller one; both store theirs. ``at-least`` forbids
-a smaller value and ``at-most`` a larger one; they store nothing.
+``same`` forbids another value and ``grows`` a smaller one; both then store the new value.
+``at-least`` forbids a smaller value and ``at-most`` a larger one; they store nothing.
 """
 Scope = Literal["node", "cluster"]
-"""Whether each node has a key to itself, or all nodes share it."""
+"""Whether a claim's key is private to each node, or shared by all nodes."""
 Value: TypeAlias = "int | float | str | bytes | tuple[Value, ...] | None"
 
 RULES: Final = get_args(Rule)
@@ -24,7 +24,7 @@ MAX_DEPTH: Final = 8
 
 
 def frozen(value: object, depth: int = 0) -> Value:
-    """``value`` with tuples in place of its lists. Raises ``InvalidClaim``."""
+    """Return a claim's value with lists as tuples. Raises ``InvalidClaim`` if it has no order."""
     if value is None or isinstance(value, (int, str, bytes)):
         return value
     if isinstance(value, float) and not isnan(value):
@@ -33,7 +33,7 @@ def frozen(value: object, depth: int = 0) -> Value:
         what = "NaN" if isinstance(value, float) else f"a value of type {type(value).__name__}"
         raise InvalidClaim(f"{what} has no order. Claim a number, a string, null or a list of them")
     if depth == MAX_DEPTH:
-        raise InvalidClaim(f"its lists are nested more than {MAX_DEPTH} deep. Claim a flat list")
+        raise InvalidClaim(f"the value is nested more than {MAX_DEPTH} deep. Claim a flat list")
     return tuple([frozen(item, depth + 1) for item in value])
 
 

@@ -11,13 +11,13 @@ class Conduct(msgspec.Struct, frozen=True, kw_only=True):
     """The behaviour of a protocol's honest validators. The defaults describe PBFT."""
 
     relays: bool = False
-    """Whether they pass on the votes of others, so that a quorum needs no direct links."""
+    """Whether validators relay others' votes, so that a quorum needs no direct links."""
     resends: bool = True
-    """Whether they send a lost proposal or vote again; if not, a loss can cost the view."""
+    """Whether validators resend a lost proposal or vote; if not, a loss can end the view."""
     remembers_votes: bool = True
-    """Whether their view and votes survive a restart."""
+    """Whether a validator's view and votes survive a restart."""
     joins_early: bool = True
-    """Whether they join a later view that f+1 validators ask for; if not, it takes a quorum."""
+    """Whether a validator joins a later view once f+1 ask for it; if not, it takes a quorum."""
     adapts_timeout: bool = True
     """Whether the first time-out of a block grows after slow blocks."""
     max_timeout_us: int | None = None
@@ -29,14 +29,14 @@ class Conduct(msgspec.Struct, frozen=True, kw_only=True):
     max_build_us: int | None = None
     """The execution time that fills a block; None: time doesn't limit its size."""
     max_lead_us: int | None = None
-    """The lead over their clock beyond which they reject a block, and up to which it delays the
-    next one; None: they postpone a block beyond the drift bound."""
+    """Validators reject a block whose time is ahead of their clock by more than this; a smaller
+    lead delays the next block. None: they postpone a block beyond the drift bound."""
     follows_besu: bool = False
-    """Whether they stand for Besu's validators, whose membership changes sooner."""
+    """Whether the validators model Besu's, in which membership changes take effect sooner."""
 
     def block_txs(self, max_txs: int, execute_us: int) -> int:
-        """The transactions in a full block, if each takes ``execute_us``. One that isn't finished
-        before the limit on building is left out."""
+        """The number of transactions in a full block, if each takes ``execute_us`` to execute. Both
+        ``max_txs`` and the time limit for building a block cap it."""
         if self.max_build_us is None or not execute_us:
             return max_txs
         return min(max_txs, (self.max_build_us - 1) // execute_us)
@@ -46,8 +46,8 @@ class Conduct(msgspec.Struct, frozen=True, kw_only=True):
         return min(first_us << doublings, self.max_timeout_us or first_us << doublings)
 
     def block_delay_us(self, interval_us: int, idle_us: int) -> int:
-        """The time from one block until the next is due, if work arrives ``idle_us`` after it.
-        Between empty blocks, paced blocks lie at multiples of the block interval."""
+        """The time from one block to the next, if a request arrives ``idle_us`` after the first.
+        With empty blocks and a strict interval, it is rounded up to a multiple of the interval."""
         if not (self.paces_full_blocks and self.empty_block_us and interval_us):
             return interval_us
         on_grid_us = -(-idle_us // interval_us) * interval_us
@@ -55,7 +55,7 @@ class Conduct(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def configured(parameters: Parameters) -> Conduct:
-    """The conduct that ``[consensus.qbft]`` selects; without that table, it is also PBFT's."""
+    """The validator behaviour that ``[consensus.qbft]`` selects; without that table, PBFT's."""
     options = parameters.qbft
     build_us = parameters.block_interval_us * (options.max_build_percent or 0) // 100
     lead_us = options.max_clock_lead_us

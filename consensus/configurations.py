@@ -33,7 +33,6 @@ class Configurations:
 
     @property
     def newest(self) -> Committee:
-        """The committee of the highest epoch that is known."""
         return self._committees[-1]
 
     def of_epoch(self, epoch: int) -> Committee | None:

@@ -121,8 +121,8 @@ class Ed25519Scheme:
         return _Ed25519Signer(seed, self._trusting)
 
     def vouch_to(self, verifier: Verifier) -> None:
-        """Let ``verifier`` accept, without computing, what this scheme's signers sign from now on.
-        It still verifies any other combination of key, payload and signature."""
+        """Let ``verifier`` accept this scheme's future signatures from its cache, to save time. It
+        still verifies any other combination of key, payload and signature."""
         assert isinstance(verifier, _Ed25519Verifier)
         self._trusting.append(verifier)
 

@@ -83,8 +83,8 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     prepared: Callable[[Any], Shown] | None = None
     """Extracts the sender's prepared slots from a view-change message; None if unknown."""
     justification: Callable[[Any], tuple[tuple[Message, ...], tuple[Vote, ...]]] | None = None
-    """The ``changes`` that a proposal carries, and the votes that prepared its batch. Those votes
-    must be of the highest view that ``prepared`` finds in them. Left out: not checked."""
+    """Extracts a proposal's view-change messages and the votes that prepared its batch, which must
+    be of the highest prepared view in those messages. If unset, this is not checked."""
     opens: Opens | None = None
     """Builds a new-view message from view-change messages; used by Byzantine behaviours."""
     others: tuple[type[Message], ...] = (FetchViewChange,)
@@ -124,7 +124,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     qbft_rules: bool = False
     """Whether the protocol has QBFT's messages and rules, so that checks can judge each step."""
     buffered: int = 0
-    """The limit on messages kept of one sender for later views and heights; 0: six windows."""
+    """The limit on early messages buffered per sender; 0 means six times the window."""
     fault_model: Tolerance = "byzantine"
     """The faults that the protocol tolerates. It selects the quorum (a majority for `crash`), the
     faults that sweeps draw, and the checks."""
@@ -143,7 +143,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def shows_votes(self) -> bool:
-        """The opposite of ``opaque``, under the four names that 0.4.0 gave it."""
+        """Whether the checks can read the protocol's votes: the opposite of ``opaque``."""
         return not self.opaque
 
     shows_messages = shows_timers = shows_checkpoints = shows_votes
@@ -201,7 +201,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def decoder(self) -> msgspec.msgpack.Decoder[Any]:
-        """The decoder for ``messages.read``. Raises ``TypeError`` if two types share a tag."""
+        """The decoder of the protocol's messages. Raises ``TypeError`` if two types share a tag."""
         return msgspec.msgpack.Decoder(self.message)
 
 

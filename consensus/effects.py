@@ -61,8 +61,8 @@ class Compact(Effect, frozen=True):
 
 
 class Buffer(Effect, frozen=True):
-    """Announce a write that no fsync covers until ``write`` itself follows as an effect. A torn
-    write may still leave it on the disk; in simulations only."""
+    """Announce a write that is buffered, and not synced until ``write`` follows as an effect. In a
+    simulation, a torn write at a crash may still leave it on the disk."""
 
     write: Persist | Compact
 
@@ -141,7 +141,7 @@ class Milestone(Effect, frozen=True):
 class Claim(Effect, frozen=True):
     """State an invariant for the check ``claims``; nothing else depends on it.
 
-    A claim takes effect when a message in its place would leave, and never if the node crashes
+    Like a message, a claim waits until earlier writes are durable, and is lost if the node crashes
     first. ``value`` is a ``consensus.claims.Value``. Raises ``InvalidClaim``.
     """
 
@@ -150,11 +150,13 @@ class Claim(Effect, frozen=True):
     rule: Rule = "same"
     scope: Scope = "node"
     waits_for_disk: bool = True
-    """False beside a message whose ``WAITS_FOR_DISK`` is false: the claim then counts at once."""
+    """If false, the claim counts at once, like a message whose ``WAITS_FOR_DISK`` is false."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.key, str):
-            raise InvalidClaim(f"the key {self.key!r} is no string. Join its parts, as in vote/4")
+            raise InvalidClaim(
+                f"the key {self.key!r} is not a string. Join its parts, as in vote/4"
+            )
         if self.rule not in RULES:
             raise InvalidClaim(f"unknown rule {self.rule!r}. Use one of {', '.join(RULES)}")
         if self.scope not in SCOPES:
@@ -169,7 +171,7 @@ class Report(Effect, frozen=True):
 
 
 class Compute(Effect, frozen=True):
-    """CPU work done while handling the event, in operations; the host prices them."""
+    """Reports the CPU operations used for an event; the host converts them to time."""
 
     signatures: int = 0
     verifications: int = 0

@@ -12,11 +12,11 @@ class Elapsed:
         self._reading_us = 0
 
     def peek(self, reading_us: int) -> int:
-        """The elapsed time at a clock reading, without advancing to it."""
+        """The elapsed time if the clock shows ``reading_us``, without recording that value."""
         return self.now_us + max(0, reading_us - self._reading_us)
 
     def at(self, reading_us: int) -> int:
-        """Advance to a new clock reading and return the elapsed time."""
+        """Record that the clock shows ``reading_us``, and return the elapsed time."""
         if reading_us > self._reading_us:
             self.now_us += reading_us - self._reading_us
         self._reading_us = reading_us

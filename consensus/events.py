@@ -62,13 +62,13 @@ class Submit(Event, frozen=True):
 
 
 class Installed(Event, frozen=True):
-    """To the replica, from its validator: the fetched state is in place (answers ``Install``)."""
+    """Tells a replica that its validator has installed the fetched state (answers ``Install``)."""
 
     certified: CertifiedState
 
 
 class Executed(Event, frozen=True):
-    """To the replica, from its validator: a block is executed (answers ``Deliver``).
+    """Tells a replica that its validator has executed a block (answers ``Deliver``).
 
     ``state`` is what a CHECKPOINT would vouch for after it (rule 9).
     """

@@ -1,8 +1,9 @@
 """The name, declaration and message types of a protocol that runs in another process.
 
-The name is ``exec:COMMAND`` until the command has answered its hello. The answer then becomes part
-of the name, as in ``exec+crash+ordered+5000000us:COMMAND``, so a reader of a stored scenario or run
-gets the declaration without starting anything. ``chainsim/external`` runs the process.
+The name is ``exec:COMMAND`` until the command has answered the ``hello`` handshake. The answer then
+becomes part of the name, as in ``exec+crash+ordered+5000000us:COMMAND``, so a reader of a stored
+scenario or run gets the declaration without starting anything. ``chainsim/external`` runs the
+process.
 """
 
 from __future__ import annotations
@@ -65,12 +66,12 @@ class Packet(Message, frozen=True, dict=True, tag="packet"):
 
     @lazy
     def mutable(self) -> Mapping[str, Path]:
-        """The names and places of the values in ``data`` that a Byzantine sender may alter. They
-        are no field, so declaring them changes nothing in a run with honest validators."""
+        """The name and path of each value in ``data`` that a Byzantine sender may alter. This is
+        not a struct field, so it doesn't affect runs with honest validators."""
         return {}
 
     def mutable_values(self) -> dict[str, Any]:
-        """The values of the mutable fields, without those that ``data`` lacks."""
+        """The current values, by name, of the fields that a Byzantine sender may alter."""
         values, document = {}, msgspec.json.decode(self.data) if self.mutable else None
         for name, path in self.mutable.items():
             with suppress(LookupError):
@@ -79,14 +80,14 @@ class Packet(Message, frozen=True, dict=True, tag="packet"):
 
     @lazy
     def wire_size(self) -> int:
-        """Bytes on the wire, as if the packet carried the requests instead of their tokens."""
+        """The wire size in bytes, counting the batches that the packet refers to by token."""
         return len(encode(self)) + self.payload_bytes
 
 
 @cache
 def packet_type(kind: str) -> type[Packet]:
-    """The class of the packets of one kind. A kind is no field, so it changes neither the size of
-    a packet nor its signature or random draws, and therefore nothing in a run."""
+    """The ``Packet`` subclass for an external protocol's message type ``kind``. The kind is not a
+    struct field, so it affects no packet's size or signature, and no random choice in a run."""
     if kind in ("", Packet.TYPE):
         return Packet
 
@@ -106,13 +107,13 @@ def field_at(document: Any, path: Iterable[str | int]) -> Any:
 
 
 def decision_text(batch_digest: Digest, own_digest: str) -> str:
-    """A decision in the protocol's terms, such as ``token 5f0c1e77a2b94d03 with digest b7``."""
+    """Format a decision for display, such as ``token 5f0c1e77a2b94d03 with digest b7``."""
     what = "a no-op" if batch_digest == NULL_DIGEST else f"token {token_of(batch_digest)}"
     return f"{what} with digest {own_digest}" if own_digest else what
 
 
 def token_of(batch_digest: Digest) -> str:
-    """The token that stands for a batch."""
+    """The short string by which an external protocol refers to a batch."""
     return batch_digest[:8].hex()
 
 
@@ -134,7 +135,7 @@ def name_of(
     links: Literal["datagram", "ordered"],
     progress_us: int,
 ) -> str:
-    """The protocol name of ``command`` with what its hello declared."""
+    """Build an external protocol's name, which encodes its command and its declared properties."""
     progress = f"+{progress_us}us" if progress_us else ""
     return f"exec+{fault_model}+{links}{progress}:{command}"
 

@@ -16,7 +16,7 @@ from consensus.types import NodeId
 
 
 class Idle(msgspec.Struct, frozen=True, kw_only=True):
-    """A node's declaration that it only repeats itself. Times are readings of its own clock."""
+    """A node's statement that it only repeats periodic messages. Times are on its own clock."""
 
     state: object
     """A comparable copy of the state that determines the node's repeated messages. Time is skipped
@@ -30,7 +30,7 @@ class Idle(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Skip(msgspec.Struct, frozen=True, kw_only=True):
-    """Tells an idle node what was left out, so that it can update its time stamps and counters."""
+    """Tells an idle node how much time was skipped, so it can update time stamps and counters."""
 
     length_us: int
     """The skipped time."""

@@ -13,18 +13,19 @@ class LeaderTimeout(NamedTuple):
 
     length_us: int
     setting: str
-    """The path of the scenario setting from which it derives."""
+    """The path of the scenario setting from which the time-out derives."""
 
     def outlasted_by(self, round_trip_us: int, fsync_us: int) -> Literal["", "round-trip", "disk"]:
-        """Names the main cause, round trip or disk, if a vote takes longer than the time-out; else
-        empty. A vote takes a round trip, and an fsync at each end."""
+        """Whether a vote (a round trip and two fsyncs) takes longer than this time-out. Return the
+        main cause, "round-trip" or "disk", or "" if the vote is fast enough."""
         if round_trip_us + 2 * fsync_us < self.length_us:
             return ""
         return "disk" if round_trip_us < min(self.length_us, 2 * fsync_us) else "round-trip"
 
 
 def leader_timeout(protocol: Declaration, parameters: Parameters) -> LeaderTimeout:
-    """The time-out of a protocol. Elections start after half of ``view_change_timeout`` or more."""
+    """The time after which ``protocol`` replaces a silent leader. If leaders are elected, it is
+    half of ``view_change_timeout``, the earliest start of an election."""
     request = LeaderTimeout(parameters.request_timeout_us, "consensus.request_timeout")
     change = LeaderTimeout(parameters.view_change_timeout_us, "consensus.view_change_timeout")
     if protocol.opaque:

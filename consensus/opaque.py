@@ -21,7 +21,7 @@ class Decision(Certificate, frozen=True, dict=True):
 
 
 def _last_proposer(committee: Committee, _view: View, proposer: NodeId) -> NodeId:
-    """An estimate: no rule gives an elected leader, but it proposed the last block."""
+    """Guess the current leader of a protocol with elections: the last block's proposer."""
     return proposer if proposer in committee else committee.ids[0]
 
 

@@ -126,7 +126,7 @@ class Limits(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def early_per_sender(self) -> int:
-        """The messages that QBFT buffers of one sender: one of each type for each height."""
+        """The number of early messages that QBFT buffers per sender: one per type and height."""
         return 4 * (self.heights_ahead + 1)
 
 

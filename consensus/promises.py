@@ -8,8 +8,8 @@ from consensus.types import Digest, Sequence, View
 
 
 class Promises(msgspec.Struct, frozen=True, kw_only=True):
-    """A replica's commitments between two events. Once the writes issued so far are durable, a boot
-    must restore them, or later ones. A replica with a method ``promises`` is checked for that."""
+    """A snapshot of the state that a replica must restore after a crash, once its pending writes
+    are durable. The simulator checks this for every replica that has a method ``promises``."""
 
     epoch: int
     stable: Sequence

@@ -48,11 +48,11 @@ class RequestPool(Protocol):
     """
 
     def add(self, request: Request) -> bool:
-        """True if ``request`` is now waiting (False: known already, too old, or no room)."""
+        """Add ``request`` to the pool; False if it is a duplicate, too old, or the pool is full."""
         ...
 
     def __contains__(self, request: Request) -> bool:
-        """Whether this request (by digest) waits, selected or not."""
+        """Whether the request is in the pool, even if it was already selected for a proposal."""
         ...
 
     def __len__(self) -> int:
@@ -65,7 +65,7 @@ class RequestPool(Protocol):
         ...
 
     def fills_block(self, limit: int) -> bool:
-        """Whether the unselected requests reach ``limit`` or ``Parameters.block_max_bytes``."""
+        """Whether the unproposed requests fill a block: ``limit`` of them, or its byte limit."""
         ...
 
     def unproposed(self, limit: int) -> tuple[Request, ...]:
@@ -77,7 +77,7 @@ class RequestPool(Protocol):
         ...
 
     def release_selected(self) -> None:
-        """A new view began: everything not executed may be selected again (rule 18)."""
+        """Make all waiting requests available for proposals again, in a new view (rule 18)."""
         ...
 
     def remove(self, requests: tuple[Request, ...]) -> None:
@@ -85,7 +85,7 @@ class RequestPool(Protocol):
         ...
 
     def drop_stale(self) -> None:
-        """Drop the requests that the current state can no longer execute (rule 22)."""
+        """Drop the requests that the ledger can no longer execute (rule 22)."""
         ...
 
     def oldest(self) -> Mapping[NodeId, int]:
@@ -102,7 +102,7 @@ class TransferStatus(msgspec.Struct, frozen=True):
 
     target: Sequence
     running_us: int
-    """The time from its start to the replica's last event."""
+    """The time from the start of the transfer to the replica's last event."""
     restarts: int
     """The number of times that the transfer has changed its target."""
     pieces: int
@@ -110,7 +110,7 @@ class TransferStatus(msgspec.Struct, frozen=True):
 
 
 class StateStore(Protocol):
-    """States of the state machine at checkpoints, in pieces (rule 22); kept by the validator.
+    """The validator's store of checkpoint states, which state transfer moves in pieces (rule 22).
 
     A piece is bytes under a path, which only the store understands; the empty path stands for
     the encoded ``CheckpointState``.
@@ -134,7 +134,7 @@ class StateStore(Protocol):
         ...
 
     def release(self) -> None:
-        """Drop what was assembled, because the state is no longer needed."""
+        """Discard the partly fetched state, which is no longer needed."""
         ...
 
 
@@ -204,7 +204,7 @@ class ConsensusProtocol(Protocol):
 
 
 class FullProtocol(ConsensusProtocol, Protocol):
-    """A replica with all optional members. ``completed`` supplies defaults for missing ones."""
+    """The replica interface with all optional methods, for which ``completed`` adds defaults."""
 
     def count(self, message: Message, now_us: int) -> int:
         """Fast path for a vote that only needs counting. Return the number of signatures checked,
@@ -253,11 +253,12 @@ class FullProtocol(ConsensusProtocol, Protocol):
         ...
 
     def idle(self, now_us: int) -> Idle | None:
-        """Declare that the replica only repeats itself, or return None (``consensus.idle``)."""
+        """Describe the replica's periodic activity if it is idle, else None
+        (``consensus.idle``)."""
         ...
 
     def skip(self, skip: Skip) -> None:
-        """Bring an idle replica up to date after time was skipped."""
+        """Update an idle replica's time stamps after the simulator has skipped time."""
         ...
 
 

@@ -62,7 +62,7 @@ class StableRecord(msgspec.Struct, frozen=True, tag="stable"):
 
 
 class EpochRecord(msgspec.Struct, frozen=True, tag="epoch"):
-    """The last checkpoint of an epoch, stable: the committee that it names is in force."""
+    """Log record of an epoch's last stable checkpoint, which puts the next committee in force."""
 
     certified: CertifiedState
 

@@ -23,8 +23,8 @@ IDLE_INTERVALS: Final = 32
 VALID_INTERVALS: Final = IDLE_INTERVALS + 4
 """Status intervals for which a peer's STATUS counts as a confirmation."""
 NOTIFY_INTERVALS: Final = VALID_INTERVALS + 4
-"""Status intervals after a change during which peers that have not confirmed it are notified. The
-margin covers message delays and clock drift."""
+"""Status intervals after a change of state during which STATUS is resent to peers that have not
+confirmed the new state. The margin covers message delays and clock drift."""
 
 
 def _state(status: Status) -> tuple[object, ...]:
@@ -37,7 +37,7 @@ class BackOff:
     def __init__(
         self, core: Core, statuses: Mapping[NodeId, Status], heard_us: dict[NodeId, int]
     ) -> None:
-        """``statuses`` and ``heard_us`` are the shared tables of each peer's last valid STATUS."""
+        """``statuses`` and ``heard_us`` hold each peer's last valid STATUS and its arrival time."""
         self._core: Final = core
         self._interval_us: Final = core.parameters.status_interval_us
         self._statuses: Final = statuses
@@ -57,7 +57,7 @@ class BackOff:
         self._peers = tuple(dict.fromkeys((*self._peers, *self._core.others)))
 
     def broadcast(self, status: Status) -> None:
-        """Note that ``status`` went to all peers."""
+        """Record that this replica has broadcast ``status``."""
         self._own = status
         self._broadcast_us = self._sent_us = self._core.now_us
 
@@ -67,8 +67,8 @@ class BackOff:
         self._confirmed_ticks = 0
 
     def tick(self) -> int | None:
-        """Handle the status timer of a replica with nothing to do. During back-off, send what is
-        due and return the time until the next tick; otherwise return None."""
+        """Handle the status timer of an idle replica. During back-off, send any STATUS that is due
+        and return the time until the next tick; otherwise return None."""
         core, own, interval_us = self._core, self._own, self._interval_us
         if own is None:
             return None
@@ -103,8 +103,8 @@ class BackOff:
         }
 
     def period_us(self, now_us: int) -> int | None:
-        """The time between broadcasts during back-off; None while peers are still being notified,
-        or if the back-off rests on a confirmation that is no longer repeated."""
+        """The time between STATUS broadcasts during back-off. None if the rate is not steady yet:
+        peers are still being notified, or too few have recently reported the same state."""
         core, period_us = self._core, IDLE_INTERVALS * self._interval_us
         heard_us = {} if self._own is None else self._confirmations(self._own)
         recent = sum(now_us - at_us <= period_us for at_us in heard_us.values())
@@ -114,12 +114,12 @@ class BackOff:
         return None if notifies or recent < core.committee.quorum - 1 else period_us
 
     def skip(self, moved_us: int) -> None:
-        """Note that the status timer has moved past skipped idle time."""
+        """Adjust the back-off's times after the simulator skipped ``moved_us`` of idle time."""
         self._broadcast_us += moved_us
         self._sent_us += moved_us
 
     def _validity_us(self, newest_first_us: list[int]) -> int:
-        """Time until too few peers have recently confirmed this replica's state for a quorum."""
+        """The time left until fewer than a quorum have recently confirmed this replica's state."""
         needed = self._core.committee.quorum - 1
         if len(newest_first_us) < needed:
             return 0
@@ -137,7 +137,8 @@ class BackOff:
             core.out.append(Broadcast(to, own))
 
     def renews(self, status: Status) -> bool:
-        """Whether a peer repeats its STATUS and has this replica's state; if so, note the time."""
+        """Whether ``status`` repeats a peer's last one and matches this replica's own state. If so,
+        record the time of this confirmation."""
         own, peer, now_us = self._own, status.sender, self._core.now_us
         if own is None or status != self._statuses.get(peer) or _state(status) != _state(own):
             return False
@@ -156,5 +157,5 @@ class BackOff:
         )
 
     def next_allowed_us(self) -> int:
-        """Time until a whole interval has passed since the last STATUS was sent."""
+        """The time left until a full status interval has passed since the last STATUS sent."""
         return max(0, self._sent_us + self._interval_us - self._core.now_us)

@@ -16,9 +16,9 @@ from consensus.types import NodeId, Sequence
 BLOCK: Final = "block/"
 """The path of a FETCH-STATE for one block, followed by its height."""
 TIP: Final = "tip"
-"""The path of a FETCH-STATE for all further blocks. Both kinds name the requester's height."""
+"""The path of a FETCH-STATE that asks for all blocks after the requester's height."""
 WAIT_INTERVALS: Final = 4
-"""The status intervals without a requested block after which none is missing, or none is left."""
+"""The status intervals without a fetched block after which a replica stops fetching blocks."""
 
 
 def asks_for_blocks(path: str) -> bool:
@@ -30,7 +30,8 @@ class Backlog:
     """Fetches the blocks between a state installed by state transfer and the tip of the chain."""
 
     def __init__(self, core: Core, sources: Sources, newest: Sequence, transfer_us: int) -> None:
-        """``newest`` is the highest attested checkpoint; the transfer took ``transfer_us``."""
+        """``newest`` is the highest checkpoint that peers attest. ``transfer_us`` is the duration
+        of the state transfer that has just ended."""
         self.core: Final = core
         self._sources: Final = sources
         self._transfer_us: Final = transfer_us
@@ -52,13 +53,14 @@ class Backlog:
         self._sources.ask(core.executed, missing)
 
     def arrived(self, height: Sequence, source: NodeId) -> None:
-        """Close the request for a block that has arrived, even if it was decided here meanwhile."""
+        """Mark the request for block ``height`` as answered by ``source``."""
         self._sources.answered(f"{BLOCK}{height}", source)
         self.core.transfer.due = True
 
     def goes_on(self, newest: Sequence) -> bool:
-        """Whether fetching blocks should continue; called once per status interval. It ends once no
-        requested block arrives, or if the lag has not shrunk for as long as a transfer takes."""
+        """Whether to keep fetching blocks; called once per status interval. Fetching ends when
+        blocks stop arriving, or when the lag has not shrunk for the duration of a state
+        transfer."""
         core, lag = self.core, newest - self.core.executed
         if lag < self._least:
             self._least, self._least_us = lag, core.now_us

@@ -39,7 +39,7 @@ class Ballot(Generic[V]):
         return True
 
     def take_quietly(self, vote: V, core: Core, needed: int, now_us: int) -> int:
-        """Record a peer's first vote, as a fast path, if the total stays below ``needed`` (0: any).
+        """Fast path: record a peer's vote, unless that would bring the count up to ``needed``.
 
         Return 1, the number of signatures checked (a forged vote is dropped), or ``MORE`` if the
         vote was not looked at and needs the full handler.
@@ -77,14 +77,14 @@ class Ballot(Generic[V]):
         return sum(1 << position for position in self.votes)
 
     def decisive(self, votes: bool) -> tuple[Any, ...]:
-        """The (sender, digest) pairs, used to compare replica states; empty unless ``votes``."""
+        """The (sender, digest) pairs for a state fingerprint; empty if ``votes`` is false."""
         if not votes:
             return ()
         return (frozenset((vote.sender, vote.digest) for vote in self.votes.values()),)
 
 
 def compare(core: Core, held: Iterable[Vote], shown: Iterable[Vote]) -> None:
-    """Report each member whose votes in ``held`` and ``shown`` differ in digest for one slot."""
+    """Report each member that signed different digests for one slot in the two sets of votes."""
     known = {vote.sender: vote for vote in held}
     for vote in shown:
         other = known.get(vote.sender)

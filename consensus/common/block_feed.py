@@ -21,7 +21,7 @@ FEED_INTERVALS: Final = 2
 
 
 class Feed(NamedTuple):
-    """The blocks that are under way to one peer."""
+    """Progress of sending decided blocks to one lagging peer."""
 
     peer: NodeId
     executed: Sequence
@@ -40,18 +40,18 @@ class BlockFeed:
         self._feeds: Final[dict[str, Feed]] = {}
 
     def is_gaining(self, status: Status) -> bool:
-        """Whether the sender is being sent blocks, and has executed some since its last STATUS."""
+        """Whether the peer that sent ``status`` is being sent blocks, and has executed more."""
         feed = self._feeds.get(asker_of(status))
         return feed is not None and status.executed > feed.executed
 
     def is_unfinished(self, status: Status) -> bool:
-        """Whether the sender is being sent blocks, and has not been sent the tip yet."""
+        """Whether the peer that sent ``status`` is being sent blocks, and has more to come."""
         feed = self._feeds.get(asker_of(status))
         return feed is not None and max(feed.sent, status.executed) < self.core.executed
 
     def note(self, status: Status) -> None:
-        """Record the height in a STATUS that gets no blocks, so that a later stall is seen. A
-        non-member's feed ends, because other members have their turn."""
+        """Record a lagging peer's height from a STATUS that is not answered with blocks. Stop
+        sending blocks to a non-member, because other members serve it next."""
         asker = asker_of(status)
         if (feed := self._feeds.pop(asker, None)) and status.signature:
             sent = max(feed.sent, status.executed)
@@ -60,9 +60,9 @@ class BlockFeed:
     def answer(
         self, request: Status | FetchState, executed: Sequence, *, must_follow: bool = False
     ) -> None:
-        """Send the next blocks to a peer at height ``executed``; start again there if it has made
-        no progress. New blocks follow unless its lag is so small that it has buffered their votes.
-        """
+        """Send the next blocks to a peer at height ``executed``, resending if it made no progress.
+        Keep sending new blocks too, unless the peer is close enough to have buffered their
+        votes."""
         core, limits, asker = self.core, self.core.limits, asker_of(request)
         sent, room, before = executed, limits.blocks_per_resend, self._feeds.get(asker)
         if before is not None and executed > before.executed:
@@ -77,7 +77,7 @@ class BlockFeed:
             self._feeds[asker] = feed
 
     def executed(self) -> None:
-        """Send one more block to each peer that is being fed, after a block was executed here."""
+        """After executing a block, send one more block to each peer that is catching up."""
         for asker, feed in list(self._feeds.items()):
             if self.core.now_us < feed.until_us:
                 self._feeds[asker] = self._send(feed, 1)

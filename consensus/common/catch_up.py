@@ -110,7 +110,7 @@ class CatchUp(ABC, Generic[C]):
 
     @property
     def buffered_heights(self) -> int:
-        """The lag up to which a member keeps the messages of agreement on later blocks."""
+        """The number of blocks that a member may lag and still buffer the votes for later ones."""
         return self.core.parameters.window
 
     def shows_unknown_view(self, status: Status) -> bool:
@@ -127,7 +127,7 @@ class CatchUp(ABC, Generic[C]):
         self.core.set_timer(STATUS, first_tick_us)
 
     def review_back_off(self, message: Message | None) -> None:
-        """Resume frequent STATUS messages if the idle replica has work or hears of a later block.
+        """End the STATUS back-off if the idle replica has work or hears of a later block.
 
         The next tick comes after half an interval, the mean wait for a periodic timer.
         """
@@ -173,7 +173,6 @@ class CatchUp(ABC, Generic[C]):
         core.set_timer(STATUS, core.parameters.status_interval_us)
 
     def send_status(self) -> None:
-        """Broadcast this replica's progress in a STATUS."""
         core = self.core
         status = core.sign(
             Status(
@@ -195,8 +194,9 @@ class CatchUp(ABC, Generic[C]):
             core.out.append(Broadcast(listeners, status))
 
     def _listeners(self) -> tuple[NodeId, ...]:
-        """Recipients of STATUS: the current and the newest proven committee. After a silence also
-        the whole directory, because the known members may have been replaced (rule 29)."""
+        """The recipients of STATUS: the current and the newest proven committee. If they stay
+        silent, add all nodes of the directory, as the committee may have been replaced (rule
+        29)."""
         core = self.core
         listeners = dict.fromkeys((*core.others, *core.configurations.newest.others(core.id)))
         if self._silent >= SILENCE:
@@ -230,7 +230,7 @@ class CatchUp(ABC, Generic[C]):
         return took_us if interval_us <= took_us < 2 * interval_us else None
 
     def skip(self, skip: Skip) -> None:
-        """Advance the time stamps and rotations as the skipped STATUS messages would have."""
+        """Update time stamps and counters as if the STATUS of the skipped idle time were sent."""
         core, moved_us = self.core, skip.moved_us[STATUS]
         recent_us = core.now_us - IDLE_INTERVALS * core.parameters.status_interval_us
         for asker, (sender, at_us) in self._attempted.items():
@@ -291,8 +291,8 @@ class CatchUp(ABC, Generic[C]):
         self.resend(before, message)
 
     def _answer_follower(self, message: Status) -> None:
-        """Answer a non-member's unsigned STATUS. It may be forged, so earlier ones are ignored and
-        each distinct request is rate-limited separately."""
+        """Answer a non-member's unsigned STATUS. As it may be forged, it is not compared with
+        earlier ones, and each distinct request has its own rate limit."""
         core = self.core
         what = (message.epoch, message.executed, message.stable)
         asker = asker_of(message)
@@ -318,8 +318,8 @@ class CatchUp(ABC, Generic[C]):
         )
 
     def is_my_turn(self, now: Status) -> bool:
-        """Whether this replica is among the f+1 members that resend common data to the sender of
-        ``now``. The set rotates with every STATUS that shows no progress."""
+        """Whether this replica is one of the f+1 members that should answer the STATUS ``now`` with
+        data that all members have. The choice rotates while the peer makes no progress."""
         core = self.core
         n = core.committee.n
         distance = core.position - core.committee.position(now.sender) - 1
@@ -330,7 +330,7 @@ class CatchUp(ABC, Generic[C]):
         return not self.core.votes or in_mask(self.core.position, mask)
 
     def _resend_blocks(self, before: Status, now: Status) -> None:
-        """Send blocks to a peer that lags, or give it a lease if it needs a state (rule 22)."""
+        """Send blocks to a lagging peer, or retain history if it must fetch a state (rule 22)."""
         core = self.core
         is_far = core.store is not None and core.stable - now.executed > core.parameters.window
         if is_far and not self.feed.is_gaining(now):
@@ -341,7 +341,7 @@ class CatchUp(ABC, Generic[C]):
             self.feed.note(now)
 
     def _lacks_blocks(self, before: Status, now: Status) -> bool:
-        """Whether two successive STATUS messages show a lag that agreement will not close."""
+        """Whether a peer's last two STATUS show a lag that normal voting will not close."""
         core = self.core
         lag = core.executed - now.executed
         if now.executed != before.executed:

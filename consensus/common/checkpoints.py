@@ -110,8 +110,8 @@ class Checkpoints:
     def _remember_ahead(self, message: Checkpoint) -> None:
         """Store a CHECKPOINT beyond the window; f+1 such senders start a catch-up (rule 11).
 
-        Q equal CHECKPOINTs are a stable proof even beyond H. Otherwise a replica that catches up by
-        certified batches would stay above its own window, and never vote again.
+        A quorum of equal CHECKPOINTs is a proof even beyond the high watermark. Otherwise a replica
+        that catches up by certified batches would stay above its own window, and never vote again.
         """
         core = self.core
         known = self._ahead.get(message.sender)
@@ -215,7 +215,7 @@ class Checkpoints:
         core.window_moved()
 
     def live_records(self) -> list[Any]:
-        """The records that the vote log must keep above the new watermark (rule 23)."""
+        """The checkpoint records that must survive compaction of the vote log (rule 23)."""
         epoch = self.core.committee.epoch
         records: list[Any] = [
             EpochRecord(ended)

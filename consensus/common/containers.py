@@ -21,60 +21,60 @@ T = TypeVar("T")
 
 
 class Bound(NamedTuple):
-    """A condition on some containers, which are given by the names that findings show."""
+    """A limit on the size or content of some containers, keyed by their names in reports."""
 
     containers: Mapping[str, Any]
     text: str
     holds: Callable[[Any], object]
     when_pruned: bool = False
-    """Whether it holds only once a checkpoint has become stable since the boot."""
+    """Whether the bound applies only once a checkpoint has become stable since the boot."""
 
 
 class LedgerFacts(NamedTuple):
-    """What the bounds need to know of the validator's ledger."""
+    """The facts about a validator's ledger that the bounds on containers depend on."""
 
     is_party: Callable[[NodeId], object]
     is_executed: Callable[[NodeId, int], bool]
 
 
 def at_most(name: str, container: Sized, limits: Limits, limit: str) -> Bound:
-    """The container is no larger than ``limit``, a setting of ``[consensus.limits]``."""
+    """Build a bound on a container's size; ``limit`` names a setting of ``[consensus.limits]``."""
     return Bound({name: container}, f"at most {limit}", lambda t: len(t) <= getattr(limits, limit))
 
 
 def per_peer(name: str, table: Mapping[NodeId, Sized], count: int) -> Bound:
-    """The table has at most ``count`` entries for each peer."""
+    """Build a bound that allows ``table`` at most ``count`` entries for each peer."""
     text = f"at most {count} per peer"
     return Bound({name: table}, text, lambda t: all(len(it) <= count for it in t.values()))
 
 
 def per_party(ledger: LedgerFacts, tables: Mapping[str, Iterable[NodeId]]) -> Bound:
-    """The keys of the tables are parties of the ledger, or empty."""
+    """Build a bound that allows only the ledger's parties, or "", as keys of ``tables``."""
     text = "only entries for parties"
     return Bound(tables, text, lambda t: all(ledger.is_party(key) for key in t if key))
 
 
 def per_node(core: Core, tables: Mapping[str, Iterable[str]]) -> Bound:
-    """The keys of the tables begin with the ids of nodes that the replica knows."""
+    """Build a bound that requires each key of ``tables`` to begin with a known node's id."""
     known = {*core.directory, *core.observers, *core.committee.ids, core.id}
     text = "only entries for known nodes"
     return Bound(tables, text, lambda t: all(key.split(" ")[0] in known for key in t))
 
 
 def in_window(core: Core, tables: Mapping[str, Iterable[Sequence]]) -> Bound:
-    """The keys of the tables are sequences between the watermarks."""
+    """Build a bound that allows only sequences between the watermarks as keys of ``tables``."""
     last = max(core.stable + core.parameters.window, core.executed)
     text = "only the window above the stable checkpoint"
     return Bound(tables, text, lambda t: all(core.stable < sequence <= last for sequence in t))
 
 
 def inner(tables: Mapping[Any, Mapping[Any, T]]) -> Iterator[T]:
-    """The values of nested tables."""
+    """Iterate over the values of all inner mappings of ``tables``."""
     return (entry for table in tables.values() for entry in table.values())
 
 
 def bounds(core: Core) -> Iterator[Bound]:
-    """The bounds of the shared components."""
+    """The limits on the containers of the components that PBFT and QBFT share."""
     yield from _of_transfer(core)
     yield per_peer("reported", core._reported, REPORTS_KEPT)
     signed = {"guard.signed": core.guard._signed}
@@ -129,7 +129,7 @@ def _of_transfer(core: Core) -> Iterator[Bound]:
 
 
 def only_in_transfer(core: Core, containers: Mapping[str, object]) -> Bound:
-    """The containers are empty unless the replica fetches a state or the blocks after it."""
+    """Build a bound that requires ``containers`` to be empty outside a state transfer."""
     is_fetching = core.transferring or core.transfer.backlog
     return Bound(containers, "nothing outside a state transfer", lambda t: is_fetching or not t)
 

@@ -101,7 +101,7 @@ class Core(ABC):
         self.now_us = 0
         """Monotonic local time, used for time-outs and intervals."""
         self.clock_us = 0
-        """The reading of the local clock; block times are compared with it (rule 8)."""
+        """The time on the local clock, with which block times are compared (rule 8)."""
         self.out: list[Effect] = []
         self._delivery: Deliver | None = None
         self._signatures = 0
@@ -239,7 +239,7 @@ class Core(ABC):
         """``message`` with its signature, or None if this replica must not sign it.
 
         The sign guard forbids contradictions (rule 24). A replica that fetches a state signs no
-        votes (rule 22). Neither does a non-member; its questions go out unsigned (rule 29).
+        votes (rule 22). A non-member signs nothing, and sends its queries unsigned (rule 29).
         """
         if (self.transferring or self.muted) and message.TYPE in self.guard.TYPES:
             return None
@@ -286,7 +286,7 @@ class Core(ABC):
         return commit_certificate_is_valid(certificate, committee, self.authentic_of(committee))
 
     def valid_stable_proof(self, proof: tuple[Checkpoint, ...], sequence: Sequence) -> bool:
-        """Whether ``proof`` makes some state at ``sequence`` stable, by that epoch's committee."""
+        """Whether a quorum of the committee at ``sequence`` signed the checkpoint in ``proof``."""
         committee = self.configurations.at(sequence)
         authentic = self.authentic_of(committee)
         return stable_proof_is_valid(proof, sequence, None, committee, authentic)
@@ -304,8 +304,8 @@ class Core(ABC):
         self.out.append(Persist("log", record))
 
     def deliver(self, order: Deliver) -> None:
-        """Schedule a batch's execution as the last effect of this event, because executing may
-        compact the vote log, which must include the event's other writes (rule 23)."""
+        """Schedule a batch's execution as the last effect of this event. Executing may compact the
+        vote log, so the event's other writes must come first (rule 23)."""
         self._delivery = order
 
     def set_timer(self, key: TimerKey, delay_us: int) -> None:
@@ -369,7 +369,7 @@ class Core(ABC):
             self.milestone("halted", self.view, self.executed, cause=reason)
 
     def begin(self, now_us: int) -> None:
-        """Start handling an event at this local clock reading."""
+        """Start handling an event; ``now_us`` is the time on the local clock."""
         self.clock_us = now_us
         self.now_us = self.elapsed.at(now_us)
         self.out = []

@@ -49,12 +49,11 @@ class FutureMessages(Generic[M]):
             self._kept.setdefault(message.sender, {}).setdefault(key, message)
 
     def clear(self) -> None:
-        """Drop all buffered messages, at the end of an epoch."""
         self._peak = self.peak
         self._kept.clear()
 
     def pick(self, is_early: Callable[[M], bool], is_due: Callable[[M], bool]) -> list[M]:
-        """Remove the messages that are no longer early; return those that ``is_due`` accepts."""
+        """Remove the messages that fail ``is_early``, and return those that pass ``is_due``."""
         self._peak = self.peak
         due: list[M] = []
         for sender in sorted(self._kept):

@@ -2,8 +2,8 @@
 
 It is a second safeguard, as a protocol's own rules already forbid whatever it refuses. Keys are
 (type, epoch, view, sequence), with 0 where a message has no view or sequence. The guard is filled
-again from the vote log at boot. Entries of stages that were left behind are dropped, because
-nothing more is signed there (rule 12), and so are those below the stable checkpoint.
+again from the vote log at boot. Entries of past epochs and views (rule 12), and those below the
+stable checkpoint, are dropped, as nothing more is signed there.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class SignGuard:
         return self._signed.setdefault(guard_key(message), digest) == digest
 
     def is_over(self, message: Message) -> bool:
-        """Whether ``message`` is of an epoch or view already left; a later one becomes current."""
+        """Whether ``message`` is of a past epoch or view. A later one becomes the current one."""
         if message.TYPE == CHECKPOINT:
             return False
         now = self.stage(message)
@@ -65,19 +65,19 @@ class SignGuard:
         return now < self._stage
 
     def signed_at(self, stage: tuple[int, ...]) -> dict[tuple[str, Sequence], Digest]:
-        """The digests signed at ``stage``, by description and sequence; without CHECKPOINTs."""
+        """The digests of the votes and proposals signed in the (epoch, view) ``stage``."""
         signed = self._signed.items() if stage == self._stage else ()
         return {
             (f"signed {key[0].upper()}", key[3]): d for key, d in signed if key[0] != CHECKPOINT
         }
 
     def digest_under(self, message: Message) -> Digest | None:
-        """The digest that was signed under the key of ``message``, if any."""
+        """The digest already signed for the message's type, epoch, view and sequence, if any."""
         return self._signed.get(guard_key(message))
 
     @property
     def reached(self) -> tuple[int, ...]:
-        """The highest stage of any signed message."""
+        """The highest (epoch, view) in which this replica has signed a message."""
         return self._stage
 
     def forget(self, stable: Sequence) -> None:

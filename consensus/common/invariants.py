@@ -1,7 +1,7 @@
 """Invariants of the shared components, and helpers for those of the protocols.
 
 An invariant holds between any two events, whatever peers send. Most say that no step is left undone
-once its condition holds. Resends and view changes make up for such a lapse, so it would otherwise
+once its condition holds. Resends and view changes make up for a missed step, so it would otherwise
 only slow the chain down. Only the simulator evaluates invariants, and doing so changes no state.
 """
 
@@ -28,7 +28,7 @@ REHEARSAL_ODDS: Final = 8
 
 
 def promises(core: Core, **agreement: Any) -> Promises:
-    """The replica's durable commitments, with the protocol's own fields from ``agreement``."""
+    """The state that a replica must restore after a crash, with the protocol's ``agreement``."""
     own = core.checkpoints.own
     if not core.votes:  # without a member's key, it signs nothing more in this epoch
         agreement["settled"] = max(agreement["settled"], core.executed + core.parameters.window)
@@ -79,7 +79,7 @@ def _effects(core: Core, step: Callable[[], None]) -> list[Effect]:
 
 
 def _double(component: Any) -> Any:
-    """A copy of a component with its own dicts and sets, so that a step can be tried on it."""
+    """Copy a component with its dicts and sets, so that a trial step can't alter the original."""
     double = copy(component)
     vars(double).update({k: copy(v) for k, v in vars(component).items() if type(v) in (dict, set)})
     return double
@@ -125,7 +125,7 @@ def _unforwarded(core: Core) -> Iterator[str]:
 
 
 def unset(timers: Timers, awaited: Mapping[TimerKey, bool]) -> Iterator[str]:
-    """Describe each timer that the replica relies on, but that is not running."""
+    """Describe each timer in ``awaited`` that the replica relies on but has not started."""
     for key, is_awaited in awaited.items():
         if is_awaited and key not in timers:
             yield f"relies on its {key[-1]} timer, which is not running"
@@ -148,7 +148,7 @@ def support(ballot: Ballot[Any], digest: Digest) -> int:
 
 
 def forged(core: Core, stored: Iterable[Message]) -> Iterator[str]:
-    """Describe the stored messages that no member signed. They could displace authentic ones."""
+    """Describe each message in ``stored`` that lacks a member's valid signature."""
     for message in stored:
         if message.sender not in core.committee or not core.carries_signature(message):
             yield f"stores a {message.TYPE.upper()} that {message.sender} did not sign"
@@ -169,8 +169,8 @@ def stranded(core: Core, proposed: Iterable[Proposal | None]) -> Iterator[str]:
 def withheld(
     core: Core, owed: Collection[Message], resend: Callable[[Status, Status], None]
 ) -> Iterator[str]:
-    """Describe the messages in ``owed`` that ``resend`` fails to send to a peer that is in the same
-    view and height, and has twice reported them missing."""
+    """Simulate a peer that reports all messages in ``owed`` as missing, and describe each one that
+    the function ``resend`` fails to send to it."""
     if not owed or not core.others:
         return
     peer, slots = core.others[0], (SlotStatus(core.executed + 1, False, b"", b""),)

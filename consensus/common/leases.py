@@ -31,18 +31,18 @@ class Leases:
         """For each node, the leased height and the local time at which the lease ends."""
 
     def grant(self, asker: str, height: Sequence, now_us: int) -> None:
-        """Replace the node's lease by one of ``height``."""
+        """Start or replace a node's lease, so that the checkpoint at ``height`` is retained."""
         self._held[asker] = height, now_us + self._length_us
 
     def renew(self, asker: str, height: Sequence, now_us: int) -> None:
-        """Extend the node's lease. It never moves down, so a replayed request can't displace it."""
+        """Extend a node's lease. Keep the higher height, as an older request may be replayed."""
         self.grant(asker, max(height, self.height(asker, now_us)), now_us)
 
     def height(self, asker: str, now_us: int) -> Sequence:
-        """The height that the node has leased, or 0."""
+        """The height of the checkpoint that is retained for the node ``asker``; 0 if none is."""
         height, until_us = self._held.get(asker, (0, 0))
         return height if now_us < until_us else 0
 
     def heights(self, now_us: int) -> tuple[Sequence, ...]:
-        """The heights of all leases that have not ended."""
+        """The heights of all checkpoints that are still retained for lagging nodes."""
         return tuple(height for height, until_us in self._held.values() if now_us < until_us)

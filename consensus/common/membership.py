@@ -210,8 +210,8 @@ class Membership:
             core.checkpoints.adopt_state(certified)
 
     def _ask_for_later_epochs(self, source: NodeId) -> None:
-        """Ask for the rest of a full proof. STATUS names the epoch that the replica executes in, so
-        its answer would always end at the same epoch."""
+        """Ask ``source`` to prove the committees after the newest known one. A STATUS can't ask for
+        this: it names the epoch in which the replica executes, which may be older."""
         core, ended = self.core, self.core.configurations.boundaries
         if ended and self.is_known(source):
             question = core.sign(FetchState(*core.origin, ended[-1].sequence, LATER_EPOCHS))

@@ -36,7 +36,7 @@ class Pacer:
         self._slow_us: Final = slow_block_us(parameters)
         self.limit = self._max
         self._took_us = self.executed_us = 0
-        """The duration of the block measured last, and when a block was last executed."""
+        """The latency of the last measured block, and the time of the last execution."""
         self._excused = 0
         self._latency_us = 0
         """The estimated network latency of a block: the time that no smaller batch could save."""
@@ -44,7 +44,7 @@ class Pacer:
         """(load, duration, end) of the first in the current series of slow blocks."""
         self._period_us: Final = parameters.request_timeout_us
         self._period_end_us = self._executed = self._executed_before = 0
-        """The end of the current measuring period, and the requests executed in it and the last."""
+        """When the throughput period ends; the requests executed in it and in the one before."""
 
     @property
     def is_limiting(self) -> bool:
@@ -56,13 +56,13 @@ class Pacer:
         return max(self._slow_us, 3 * self._latency_us // 2, 1)
 
     def is_late(self, age_us: int) -> bool:
-        """Whether an undecided block of this age shows that a queue is building up. Straight after
-        a fast block, it shows a stall instead."""
+        """Whether an undecided block of age ``age_us`` indicates overload. False straight after a
+        fast block, when a delay more likely means a stall."""
         late_us = max(self._slow_us // 2, 5 * self._latency_us // 4)
         return age_us > late_us and 3 * self._took_us > self._slow_us
 
     def is_in_transit(self, sent_us: int, now_us: int) -> bool:
-        """Whether a block that a peer lacks may just be slow. Resending it would slow the next."""
+        """Whether a block sent at ``sent_us`` may still be under way, and so needs no resend."""
         return self.is_limiting and now_us - sent_us < min(self._took_us, self.target_us)
 
     def executed(self, count: int, now_us: int) -> None:
@@ -86,7 +86,8 @@ class Pacer:
             self.limit = min(self.limit, max(MIN_RESTART, 3 * proven // 2))
 
     def measured(self, load: int, began_us: int, now_us: int) -> None:
-        """Adapt the limit on requests in flight to a block's latency with ``load`` in flight."""
+        """Adapt the limit on requests in flight to the latency of a block that just finished.
+        ``load`` is the number of requests that were in flight with that block."""
         took_us = max(1, now_us - began_us)
         if self._excused and took_us > self.target_us:
             self._excused -= 1

@@ -97,7 +97,7 @@ class Recovery(ABC):
                 self.read(record)
 
     def _verify_replayed_state(self, states: Mapping[Sequence, CheckpointState]) -> bool:
-        """Check the replayed state against the stable checkpoint; False if the replica halted."""
+        """Check the replayed state against the stable checkpoint; False if the replica halts."""
         core = self.core
         certified = core.checkpoints.certified
         own = states.get(core.stable)

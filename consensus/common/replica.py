@@ -97,7 +97,7 @@ class Replica(ABC):
         """Describe what this replica needs to make progress, for stall reports."""
 
     def containers(self, ledger: LedgerFacts) -> Iterable[Bound]:
-        """The bound of each pool, cache and index of the replica (rule 32)."""
+        """The limits that each pool, cache and index of the replica must respect (rule 32)."""
         return bounds(self.core)
 
     def inside(self, most: int) -> Iterable[tuple[str, str]]:
@@ -106,7 +106,7 @@ class Replica(ABC):
         return ()
 
     def idle(self, now_us: int) -> Idle | None:
-        """Declare that the replica only repeats its STATUS and forwards waiting requests."""
+        """Describe the replica's periodic activity, so that the simulator can skip idle time."""
         core = self.core
         status_us = core.catch_up.period_us(core.elapsed.peek(now_us))
         if status_us is None or core.transferring or core.transfer.backlog is not None:
@@ -125,7 +125,7 @@ class Replica(ABC):
         )
 
     def skip(self, skip: Skip) -> None:
-        """Bring the idle replica up to date after time was skipped."""
+        """Update the replica's time stamps after the simulator has skipped idle time."""
         self.core.catch_up.skip(skip)
         self.core.requests.skip(skip.moved_us.get(FORWARD, 0))
 

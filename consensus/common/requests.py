@@ -42,8 +42,8 @@ class Requests:
             self.pass_on(request)
 
     def pass_on(self, request: Request) -> None:
-        """Handle a request that arrived at a replica other than the proposer. Behind a backlog,
-        only a client's oldest request is urgent, so the others are forwarded sparingly."""
+        """Forward a request to the leader. While there is a backlog, rate-limit the forwarding of
+        all but each client's oldest request."""
         core = self.core
         if self._has_backlog and core.pool.oldest().get(request.sender) != request.number:
             if core.now_us < self._next_spare_us:
@@ -89,8 +89,8 @@ class Requests:
             self.core.set_timer(FORWARD, wait_us)
 
     def forward_waiting(self) -> None:
-        """Forward waiting requests that no proposal contains: the oldest of each client, then
-        others up to a batch.
+        """Forward unproposed requests to the primary: each client's oldest, then more up to a
+        batch.
 
         Perhaps only this replica has them, and a primary must not be replaced for a request that it
         never received. So this happens on entering a view and every half request time-out. A
@@ -115,7 +115,7 @@ class Requests:
         self.forward_waiting()
 
     def executed(self) -> None:
-        """After a block, adapt the forward timer to the time-out, or stop it if nothing waits."""
+        """After a block, re-arm the forwarding timer, or cancel it if no request waits."""
         if self._due_us is None:
             return
         if len(self.core.pool):
@@ -124,7 +124,7 @@ class Requests:
             self._disarm()
 
     def skip(self, moved_us: int) -> None:
-        """Note that the forward timer has moved past skipped idle time."""
+        """Adjust the forwarding timer's due time after the simulator has skipped idle time."""
         if self._due_us is not None:
             self._due_us += moved_us
 

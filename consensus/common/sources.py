@@ -16,13 +16,13 @@ from consensus.messages import FetchState
 from consensus.types import NodeId, Sequence
 
 FIRST_DEPTH: Final = 4
-"""The requests that may be open at a source that has not answered yet."""
+"""The number of requests that may be pending at a member that has not answered yet."""
 SILENT_INTERVALS: Final = 4
 """The status intervals for which a source is avoided after it has left a request unanswered."""
 
 
 class Sources:
-    """Chooses the member to ask for each path, and tracks the requests that are open."""
+    """Chooses the member to ask for each state piece or block, and tracks pending requests."""
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
@@ -41,17 +41,17 @@ class Sources:
         self.quiet = 0
         """The number of timer expiries since the last valid answer or change of target."""
         self._answered_us = self._heard_us = 0
-        """When the latest of the answered requests was sent, and when the last answer came."""
+        """The send time of the newest answered request, and the arrival time of the last answer."""
         self._turn = 0
 
     @property
     def able(self) -> list[NodeId]:
-        """The members that have not refused or denied the state being fetched."""
+        """The members worth asking: all that sent no bad piece and may have the state."""
         members = self.core.configurations.newest.others(self.core.id)
         return [it for it in members if it not in self.refused and it not in self.without]
 
     def ask(self, sequence: Sequence, paths: Iterable[str]) -> None:
-        """Request the paths that have no open request, in order, until all sources are busy."""
+        """Request each piece or block in ``paths`` not yet pending, until all members are busy."""
         core, able, load = self.core, self.able, Counter(self.open.values())
         able = [source for source in able if source not in self._silent] or able
         for path in paths:
@@ -77,7 +77,7 @@ class Sources:
         return min(self.core.limits.pieces_per_source, self._paces.get(source, (FIRST_DEPTH,))[0])
 
     def answered(self, path: str, source: NodeId) -> None:
-        """Close the requests for ``path``, for which ``source`` has sent a valid answer."""
+        """Mark ``path`` as received, because ``source`` has sent a valid answer."""
         asked_us = self.asked.get(path, {}).get(source)
         self.close(path)
         if asked_us is None:
@@ -95,13 +95,13 @@ class Sources:
         self.open.pop(path, None)
 
     def withdraw(self, source: NodeId) -> None:
-        """Give up the open requests at ``source``, so that others are asked."""
+        """Cancel the requests pending at the member ``source``, so that others are asked."""
         for path in [path for path, asked in self.open.items() if asked == source]:
             del self.open[path]
 
     def expire(self) -> None:
-        """Give up overdue requests, once per status interval. While answers arrive, a request that
-        no later one has overtaken may just be waiting in a queue."""
+        """Cancel overdue requests; called once per status interval. While answers keep arriving, a
+        request is overdue only if a later one has been answered."""
         now_us, interval_us = self.core.now_us, self.core.parameters.status_interval_us
         for source, since_us in list(self._silent.items()):
             if now_us - since_us >= SILENT_INTERVALS * interval_us:
@@ -116,13 +116,13 @@ class Sources:
         self.quiet += 1
 
     def restart(self) -> None:
-        """Forget the requests for an earlier target."""
+        """Forget the pending requests, because the transfer now fetches a different state."""
         for table in (self.asked, self.open, self.without):
             table.clear()
         self.quiet = 0
 
     def clear(self) -> None:
-        """Forget all requests, and all that is known about the sources."""
+        """Forget all requests, and all that was learnt about the members that were asked."""
         self.restart()
         for table in (self.refused, self._silent, self._paces):
             table.clear()

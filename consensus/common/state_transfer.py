@@ -1,8 +1,8 @@
 """State transfer: fetching a stable state instead of executing the blocks before it (rule 22).
 
-If a replica lags by more than a window, no other one has the blocks that it lacks. W matching
-CHECKPOINTs show that there is a later state, or Q of them (STATE-PROOF) that this state is
-stable. It fetches the state in pieces from several members at once. The ``StateStore`` checks each
+If a replica lags by more than a window, no other one has the blocks that it lacks. f+1 matching
+CHECKPOINTs show that a later state exists, and a quorum (STATE-PROOF) that it is stable. The
+replica fetches the state in pieces from several members at once. The ``StateStore`` checks each
 piece against the signed digest; a member that sent a wrong one isn't asked again. Once all pieces
 and Q CHECKPOINTs are there, the validator installs the state in one step with reply table and
 epoch. Meanwhile this replica votes on nothing.
@@ -45,8 +45,8 @@ MANIFEST: Final = ""
 
 
 class Target(msgspec.Struct, frozen=True):
-    """A state to fetch. ``state`` is the preimage of ``digest``, once known. ``proof`` is its
-    quorum of CHECKPOINTs, empty until that many have arrived."""
+    """The state that a transfer fetches. ``state`` is the summary that hashes to ``digest``, once
+    known. ``proof`` is its quorum of CHECKPOINTs, empty until that many have arrived."""
 
     sequence: Sequence
     digest: Digest
@@ -133,7 +133,7 @@ class StateTransfer:
             core.store.aim(target.state)
 
     def _learn(self, found: Target) -> None:
-        """Merge a newly learnt proof or state summary into the current target."""
+        """Add a newly received proof or state summary to the state that is being fetched."""
         assert self.target is not None
         known = self.target.state
         self.target = Target(
@@ -202,7 +202,7 @@ class StateTransfer:
         self.due = True
 
     def _take(self, path: str, piece: bytes) -> bool:
-        """Verify and store the target's piece at ``path``; return whether it was valid."""
+        """Verify and store a received piece of the state; return whether it was valid."""
         core, target = self.core, self.target
         assert core.store is not None
         assert target is not None
@@ -234,7 +234,7 @@ class StateTransfer:
         )
 
     def timer_fired(self) -> None:
-        """Ask other members for what is overdue, and review whether the goal is still in reach."""
+        """Repeat overdue requests to other members, and check that catching up still progresses."""
         core = self.core
         if self.target is not None:
             self._review(self.target)
@@ -247,7 +247,7 @@ class StateTransfer:
         self.due = True
 
     def _review(self, target: Target) -> None:
-        """Change to a newer state if the target is not served, or not proven to be stable."""
+        """Fetch a newer state instead if no member serves ``target``, or it isn't proven stable."""
         core, sources, later = self.core, self.sources, self._later
         if self._pieces > self._announced:
             self._announced = self._pieces
@@ -322,7 +322,7 @@ class StateTransfer:
         core.send(message.sender, answer)
 
     def _supply(self, message: FetchState) -> None:
-        """Send blocks to a peer that has installed a state, and retain those that it lacks."""
+        """Serve and retain the blocks that a peer requests after its state transfer."""
         core, height = self.core, message.path.removeprefix(BLOCK)
         if not 0 <= message.sequence <= core.executed:
             return

@@ -2,9 +2,9 @@
 
 The leader submits at once; if an external protocol names no leader, every node does. The protocol
 may lose a batch, so any node submits again when its oldest request has waited for a request
-time-out, and then less and less often: a protocol that keeps all batches must order each copy.
-One that declares this (``undecided``) gets the same batch again instead of a copy.
-A request that is ordered twice is executed once, as the ledger ignores the repetition.
+time-out, and then less and less often: a protocol that keeps all batches must order each copy. With
+``undecided`` set, such a protocol gets the same batch again instead of a copy. A request that is
+ordered twice is executed once, as the ledger ignores the repetition.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ MAX_RETRY_GAP: Final = 8
 
 
 class Submitter:
-    """Batches the pool of one validator; ``submit(now_us, batch)`` offers a batch for ordering."""
+    """Groups a validator's waiting requests into batches, and passes each one to ``submit``."""
 
     def __init__(self, environment: Environment, submit: Callable[[int, Batch], list[Effect]]):
         self._env: Final = environment
@@ -33,7 +33,7 @@ class Submitter:
         self._parameters: Final = environment.parameters
         self._submit: Final = submit
         self.offset_us = 0
-        """Added to block times, so that twins make different tokens of the same requests."""
+        """Added to block times, so that the two copies of a twin node make different batches."""
         self.max_retry_gap = MAX_RETRY_GAP
         self.undecided: dict[Digest, Batch] | None = None
         """The one batch that each waiting request is in, by the request's digest; validators may
@@ -51,13 +51,12 @@ class Submitter:
         """Each client's oldest request when the resubmit timer was set; empty if none runs."""
 
     def follow(self, leader: NodeId | None) -> None:
-        """Note a change of leader or term, which may have lost any undecided batch."""
+        """Record a new leader or term. The protocol may have lost any undecided batch."""
         self._leader, self._window = leader, self._parameters.window
         self._in_flight.clear()
         self._pool.release_selected()
 
     def add(self, request: Request) -> list[Effect]:
-        """Put an authentic request into the pool."""
         if request in self._pool or request.chain != self._env.chain:
             return []
         if not request_is_bounded(request):
@@ -69,7 +68,6 @@ class Submitter:
         return [Compute(verifications=len(signers)), *self._watch()]
 
     def executed(self, batch: Batch) -> None:
-        """Forget the requests of an executed batch."""
         self._pool.remove(batch.requests)
         if self.undecided:
             for request in batch.requests:
@@ -81,7 +79,7 @@ class Submitter:
             self._in_flight.clear()
 
     def on_timer(self, now_us: int, key: tuple[str, ...]) -> list[Effect]:
-        """Handle the expiry of ``BATCH`` or ``RESUBMIT``."""
+        """Handle the expiry of the timer ``BATCH`` or ``RESUBMIT``."""
         if key == BATCH:
             self._is_pacing = False
             return []
@@ -102,7 +100,7 @@ class Submitter:
         return self.forward() + self._next_batch(now_us)
 
     def forward(self) -> list[Effect]:
-        """Send the waiting requests to the leader, which their clients may be unable to reach."""
+        """Forward the waiting requests to the leader, in case their clients can't reach it."""
         if self._leader is None or self._leader == self._env.id:
             return []
         waiting = self._pool.unproposed(self._parameters.block_max_txs)
@@ -130,7 +128,7 @@ class Submitter:
         return effects
 
     def _batches_of(self, now_us: int, requests: tuple[Request, ...]) -> list[Batch]:
-        """The undecided batches that contain some of the requests, and a new one of the rest."""
+        """Batches that cover ``requests``: existing undecided ones, and a new one for the rest."""
         undecided, batches = self.undecided, []
         if undecided:
             earlier = filter(None, (undecided.get(it.digest_bytes) for it in requests))

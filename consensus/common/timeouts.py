@@ -17,5 +17,5 @@ and not faulty. Each client counts once, so an ignored client's deadline still e
 
 
 def least_us(parameters: Parameters, block_us: int) -> int:
-    """The shortest usable time-out if a block takes ``block_us`` from its proposal."""
+    """The shortest workable time-out if a block takes ``block_us`` from proposal to execution."""
     return parameters.block_interval_us + BLOCK_TIMES * block_us

@@ -143,7 +143,7 @@ M = TypeVar("M", bound=Message)
 def union_of(own: Iterable[type[Message]], certificate: type[Certificate]) -> Any:
     """The type of all messages of a protocol: its own, and those that it shares with others.
 
-    Raises ``TypeError`` on reading if two have one tag.
+    Raises ``TypeError`` on reading if two types share a tag.
     """
     shared = (CertifiedBatch[certificate] if kind is CertifiedBatch else kind for kind in SHARED)  # type: ignore[valid-type]
     return Union[(*own, *shared)]

@@ -43,12 +43,13 @@ class Message(msgspec.Struct, frozen=True, dict=True):
         raise NotImplementedError
 
     def slot(self) -> tuple[View, Sequence]:
-        """(view, sequence or request number) for network draws and traces; 0 where absent."""
+        """The (view, sequence or request number) that identifies the message in traces and seeds
+        the network's random choices for it. A part that the message lacks is 0."""
         return 0, 0
 
     @property
     def fault_type(self) -> str:
-        """The most exact name by which a fault matches this message: ``TYPE:KIND`` or ``TYPE``."""
+        """The name under which faults select this message: ``TYPE:KIND``, or else ``TYPE``."""
         return f"{self.TYPE}:{self.KIND.rpartition(':')[2]}" if self.KIND else self.TYPE
 
     def is_of(self, types: Container[str]) -> bool:
@@ -194,8 +195,8 @@ class Reply(Message, frozen=True, dict=True, tag="reply"):
         return self.view, self.number
 
     def sign_in_place(self, sign: Callable[[bytes], bytes]) -> None:
-        """Sign a reply that is not shared yet, and fill in its lazy values, which every sent reply
-        needs. Most messages under load are replies, and ``signed`` costs them twice as much."""
+        """Sign this reply by mutating it, and fill its cached values; call it before sharing the
+        reply. This takes half the time of ``signed``, and most messages under load are replies."""
         payload = canonical(self.TYPE, self.chain, self.epoch, self.sender, *self.body())
         msgspec.structs.force_setattr(self, "signature", sign(payload))
         cached = self.__dict__

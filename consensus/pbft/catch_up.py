@@ -11,7 +11,7 @@ from consensus.types import Sequence
 
 
 class CatchUp(catch_up.CatchUp[CommitCertificate]):
-    """Reports missing slots and view changes in STATUS, and resends those that peers lack."""
+    """Reports missing slots and view changes in STATUS, and resends what peers lack."""
 
     core: Core
 

@@ -10,7 +10,7 @@ from consensus.pbft.core import Core
 
 
 def bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
-    """The bounds of the log, the view change and the timers."""
+    """The limits on the contents of PBFT's log, view-change tables and deadlines."""
     epoch, window, timeouts = core.committee.epoch, core.parameters.window, core.timeouts
 
     def is_pending(message: ViewChange | NewView) -> bool:

@@ -23,7 +23,7 @@ def _backs(record: Any) -> Place | None:
 
 
 def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
-    """Collect a replica's decisions and entered NEW-VIEWs for forensics."""
+    """Return the decision or NEW-VIEW behind the milestone ``event``, for fork forensics."""
     core = replica.core
     if event == "committed":
         slot = core.slots.get(sequence)

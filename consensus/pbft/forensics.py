@@ -1,11 +1,11 @@
 """Attribution of PBFT forks that span several views (rule 34).
 
-Batches were decided for one sequence in views v < v''. Take the first NEW-VIEW after v whose O
-lacks the digest d that v decided at n, although its min-s is below n. Its V and the quorum of
-COMMIT(v, n, d) share f+1 members. Each of them had d prepared, so its VIEW-CHANGE had to show a
-certificate of view v or later at n. Those that show none are guilty. Those that do show one, of
-view v and of another digest, expose double votes: a member that signed COMMIT(v, n, d) and also a
-PRE-PREPARE or PREPARE in that certificate is guilty as well.
+Batches were decided for one sequence in views v < v''. Take the first NEW-VIEW after v whose
+re-proposals lack the digest d that v decided at n, although its checkpoint is below n. Its
+VIEW-CHANGEs and the quorum of COMMIT(v, n, d) share f+1 members. Each of them had d prepared, so
+its VIEW-CHANGE had to show a certificate of view v or later at n. Those that show none are guilty.
+Those that do show one, of view v and of another digest, expose double votes: a member that signed
+COMMIT(v, n, d) and also a PRE-PREPARE or PREPARE in that certificate is guilty as well.
 """
 
 from __future__ import annotations

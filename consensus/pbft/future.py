@@ -16,7 +16,7 @@ from consensus.types import Sequence, View
 Vote = PrePrepare | Prepare | Commit
 
 WINDOWS_KEPT: Final = 2
-"""A sender may have this many windows' worth of messages waiting."""
+"""The limit on buffered early messages per sender, as a multiple of the window."""
 
 
 class FutureMessages(future.FutureMessages[Vote]):

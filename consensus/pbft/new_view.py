@@ -75,7 +75,7 @@ def view_change_is_valid(
 
 
 def _is_plausible(message: ViewChange, committee: Committee, window: int) -> bool:
-    """Checks that need no signature, made first because they are cheap (rule 32)."""
+    """Check a VIEW-CHANGE's ranges and sizes, before the costlier signatures (rule 32)."""
     if not 0 < message.view <= MAX_VIEW or message.stable < 0 or len(message.prepared) > window:
         return False
     last = message.stable

@@ -226,7 +226,6 @@ class NormalCase:
         core.requests.forward_waiting()
 
     def epoch_left(self) -> None:
-        """Drop the state of the last committee's epoch."""
         self.view_left()
         self.future.clear()
         self.core.pool.release_selected()
@@ -246,7 +245,7 @@ class NormalCase:
                 self._check_committed(slot)
 
     def resume(self) -> None:
-        """After boot: propose above everything that the log shows was proposed."""
+        """After a boot, continue proposing above the highest slot in the vote log."""
         core = self.core
         taken = [s for s, slot in core.slots.items() if slot.pre_prepare or slot.certificate]
         core.proposer.begin_at(max([core.executed, core.stable, *taken]) + 1)
@@ -262,7 +261,7 @@ class NormalCase:
         core.requests.forward_waiting()
 
     def replay_future(self) -> None:
-        """Handle messages again that were kept for this view and window."""
+        """Handle the buffered early messages that now fall in the current view and window."""
         core = self.core
         for message in self.future.take(core.view, core.high):
             if isinstance(message, PrePrepare):

@@ -43,7 +43,6 @@ class Proposer:
         self._next = max(self._next, sequence)
 
     def view_left(self) -> None:
-        """Stop proposing, because a view change began."""
         if self._batch_armed:
             self._batch_armed = False
             self.core.cancel_timer(BATCH)
@@ -90,7 +89,7 @@ class Proposer:
         return count
 
     def _is_late(self) -> bool:
-        """Whether the oldest proposal is overdue. Further small ones would only queue behind it."""
+        """Whether the oldest undecided proposal is overdue, so that more would only queue up."""
         core = self.core
         slot = core.slots.get(core.executed + 1)
         if slot is None or not slot.load or slot.phase is Phase.COMMITTED:
@@ -98,7 +97,7 @@ class Proposer:
         return core.pacer.is_late(core.now_us - slot.accepted_us)
 
     def committed(self, slot: Slot, batch: Batch) -> None:
-        """Report a committed batch's latency, if it is small, and lost votes to flow control."""
+        """Report the slot's lost votes, and a small batch's commit latency, to flow control."""
         slot.committed_us = self.core.now_us
         if slot.commits.votes.keys() - slot.prepares.votes.keys() - {self.core.position}:
             self.core.pacer.lost()
@@ -121,7 +120,7 @@ class Proposer:
             self.propose_soon()
 
     def _must_wait(self, in_flight: int, limit: int) -> bool:
-        """Whether flow control holds the next batch back until another block is executed."""
+        """Whether flow control delays the next batch until another block is executed."""
         size = min(limit, len(self.core.pool))
         is_small = size < self.core.parameters.block_max_txs
         return in_flight + size > self.core.pacer.limit or (is_small and self._is_late())

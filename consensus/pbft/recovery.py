@@ -24,7 +24,7 @@ def boot(core: Core, event: Boot) -> None:
 
 
 class Recovery(recovery.Recovery):
-    """Restores views and slots. The PREPAREs and COMMITs that follow from them are signed again."""
+    """Restores views and slots from the vote log, and signs the votes that they imply again."""
 
     core: Core
 

@@ -112,8 +112,8 @@ class Replica(replica.Replica):
         self.core.normal.on_executed(event)
 
     def held(self) -> dict[str, int]:
-        """Peak sizes (rule 32) of one sender's buffers for later views (``future``) and the next
-        epoch (``early``), and of the log (``slots``)."""
+        """Peak sizes of the log (``slots``), and of the per-sender buffers for later views
+        (``future``) and for the next epoch (``early``); see rule 32."""
         core = self.core
         return {
             "future": core.normal.future.peak,

@@ -85,7 +85,7 @@ class Slot:
         self.phase = phase
 
     def decisive(self, votes: bool) -> tuple[Any, ...]:
-        """The slot's part of a state fingerprint; includes individual votes if ``votes``."""
+        """The slot's data for comparing replica states, with individual votes if ``votes``."""
         held = self.pre_prepare, self.certificate, self.decision
         cast = *self.prepares.decisive(votes), *self.commits.decisive(votes)
         return (self.sequence, self.view, self.phase, *held, *cast)

@@ -55,7 +55,7 @@ class Timeouts:
     # -- request deadlines (rule 18) --------------------------------------------------
 
     def request_waiting(self, request: Request) -> None:
-        """Start a deadline for a pooled request, unless its client has one. Members only."""
+        """Start a request's deadline, unless its client has one or this replica is no member."""
         if not self.core.active or not self.core.votes or request.sender in self._deadlines:
             return
         self._deadlines[request.sender] = (
@@ -65,8 +65,8 @@ class Timeouts:
         self._arm()
 
     def fill_waiting(self) -> None:
-        """Set a deadline for each slot left in the epoch while a committee change waits, so that a
-        primary that doesn't fill them is replaced."""
+        """While a committee change is pending, set a deadline for the epoch's next slot, so that a
+        primary that doesn't fill the remaining slots is replaced."""
         core = self.core
         if core.active and core.membership.must_fill:
             due = core.now_us + self.request_timeout_us
@@ -75,7 +75,7 @@ class Timeouts:
             self._arm()
 
     def executed(self, batch: Batch, fresh: bool) -> None:
-        """Update request deadlines after ``batch`` ran; if ``fresh``, stop the new-view timer."""
+        """Update the deadlines after executing ``batch``; if ``fresh``, stop the new-view timer."""
         if fresh and self._new_view_running and self.core.active:
             self.stop_new_view()
         if not self.core.active:
@@ -165,9 +165,9 @@ class Timeouts:
         self.give_up(cause.text(number=number, client=client))
 
     def _extend_overdue(self) -> None:
-        """Extend overdue request deadlines if this replica is primary or sees many other clients
-        served. The new deadline counts from the last block, so a primary that fails under a backlog
-        is replaced as soon as any other."""
+        """Extend overdue request deadlines if this replica is the primary, or the primary is busy
+        serving many other clients. New deadlines count from the last block, so a primary that stops
+        under a backlog is still replaced after one time-out."""
         core, timeout_us = self.core, self.request_timeout_us
         later = core.pacer.executed_us + timeout_us
         served_us = sorted(self._served_us.values())
@@ -217,7 +217,6 @@ class Timeouts:
             self.core.set_timer(NEW_VIEW, self.view_change_timeout_us)
 
     def stop_new_view(self) -> None:
-        """Cancel the new-view timer if it is running."""
         if self._new_view_running:
             self._new_view_running = False
             self.core.cancel_timer(NEW_VIEW)
@@ -249,8 +248,8 @@ class Timeouts:
     def give_up(self, cause: str) -> None:
         """Start a change to the next view after a timer expired, if needed with doubled time-outs.
 
-        They double if no NEW-VIEW came, or if a request still waits that already waited when the
-        view before was left. So no request starves, however well other clients are served. They
+        Time-outs double if no NEW-VIEW came, or if a request has been waiting since before the
+        previous view change. So no request starves, however well other clients are served. They
         also double if blocks take longer than they allow, but only once per view, because a
         Byzantine primary may have delayed those blocks.
         """
@@ -262,7 +261,7 @@ class Timeouts:
         core.views.start(core.view + 1, cause)
 
     def _still_waits(self) -> bool:
-        """Whether a request still waits that already waited when a view was last left."""
+        """Whether any request has been waiting since before the last view change."""
         core, oldest = self.core, self.core.pool.oldest()
         return any(
             core.membership.must_fill and core.executed < number
@@ -272,7 +271,7 @@ class Timeouts:
         )
 
     def _needed_doublings(self) -> int:
-        """The doublings that the configured time-outs need for the measured block latency."""
+        """The number of times to double the configured time-outs to fit the measured latency."""
         parameters = self.core.parameters
         shortest_us = min(parameters.request_timeout_us, parameters.view_change_timeout_us)
         needed_us = least_us(parameters, self.block_us)

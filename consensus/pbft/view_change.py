@@ -29,7 +29,6 @@ class ViewChanger:
         """The highest valid VIEW-CHANGE of each member, one's own included (rule 32)."""
 
     def epoch_entered(self) -> None:
-        """Drop the previous epoch's VIEW-CHANGEs (rule 27)."""
         self.received = {}
 
     # -- leaving a view ---------------------------------------------------------------
@@ -122,7 +121,7 @@ class ViewChanger:
         """Re-evaluate the collected VIEW-CHANGEs after a state transfer.
 
         During the transfer this replica signed nothing, and its timers may have expired. It may
-        have to join others now (rule 19); they don't send a new VIEW-CHANGE for that.
+        have to join others now (rule 19); they won't send their VIEW-CHANGEs again.
         """
         self._join()
         self._count()

@@ -47,7 +47,6 @@ class Entrance:
         self._answers: Final = Answers(core.parameters.status_interval_us // 2)
 
     def epoch_entered(self) -> None:
-        """Drop the views of the previous epoch (rule 27)."""
         self.entries = {}
         self._answers.forget()
 
@@ -108,7 +107,7 @@ class Entrance:
     def _refuse(self, message: NewView, proofs: tuple[ViewChange, ...] = ()) -> None:
         """Report an invalid NEW-VIEW, and give up on its view if that is the pending one.
 
-        ``proofs`` are those VIEW-CHANGEs, named in V, that show why it is invalid.
+        ``proofs`` are those VIEW-CHANGEs, named in the NEW-VIEW, that show why it is invalid.
         """
         core = self.core
         core.report("bogus-new-view", message, message, proofs)
@@ -123,7 +122,7 @@ class Entrance:
         self.entries = {s: e for s, e in self.entries.items() if e.new_view.view > view}
 
     def supply(self, message: ViewChange) -> None:
-        """Give a VIEW-CHANGE to the NEW-VIEWs that name it."""
+        """Pass a received VIEW-CHANGE to the pending NEW-VIEWs that reference it."""
         core = self.core
         wanting = [
             entry
@@ -253,7 +252,7 @@ class Entrance:
             self._enter(entry, selection)
 
     def _contradicts_history(self, view: View, selection: Selection) -> bool:
-        """Whether ``selection`` omits or replaces a batch executed before ``view`` (rule 33)."""
+        """Whether a NEW-VIEW's re-proposals omit or replace an already executed batch (rule 33)."""
         core = self.core
         offered = dict(selection.proposals)
         return any(

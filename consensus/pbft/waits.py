@@ -150,7 +150,7 @@ def _flaw(core: Core) -> str:
 
 
 def _view_of_others(core: Core) -> tuple[View, list[NodeId]]:
-    """The view, not yet entered here, in which most peers are active, and those peers."""
+    """The view that most peers are active in and this replica has not entered, and those peers."""
     lowest = core.view + core.active
     seen: dict[View, set[NodeId]] = {}
     for sender, votes in core.normal.future._kept.items():
@@ -258,7 +258,7 @@ def _agreement(core: Core, slot: Slot) -> str:
 
 
 def _proposal(core: Core, sequence: Sequence) -> str:
-    """Describe the proposal awaited at ``sequence`` and why it is expected; empty if none is."""
+    """Describe the missing proposal for ``sequence`` and why it is due; empty if none is due."""
     primary = core.committee.primary(core.view)
     place = f"slot {sequence} in view {core.view}"
     if sequence in core.normal._held:

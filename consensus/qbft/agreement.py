@@ -44,8 +44,8 @@ class Agreement:
         return self.core.is_open and self._decided is None
 
     def is_due(self, message: HeightMessage) -> bool:
-        """Whether ``message`` is about the height that is being decided. One that comes too early
-        is kept (rule 14)."""
+        """Whether ``message`` is for the height being decided. Buffer it if it is early (rule
+        14)."""
         if message.sequence < self.core.height:
             return False
         if self.early.is_early(message):
@@ -143,8 +143,8 @@ class Agreement:
         compare(self.core, held, shown)
 
     def advance(self) -> None:
-        """Take the steps that are due at this height: PREPARE what was accepted, COMMIT what a
-        quorum prepared, deliver what a quorum sealed. After a crash or a state transfer, too."""
+        """Take each step that is due at this height: send PREPARE for an accepted proposal, send
+        COMMIT after a quorum of PREPAREs, and deliver the block after a quorum of COMMITs."""
         current = self.current
         if not self.is_undecided:
             return
@@ -159,7 +159,7 @@ class Agreement:
             self._check_decided(view)
 
     def _vote(self, kind: type[V], proposal: Proposal, ballot: Ballot[V]) -> None:
-        """Vote for ``proposal``, unless that is done, or this replica must not sign it."""
+        """Send a vote for ``proposal``, unless this replica already has, or must not sign it."""
         core = self.core
         if core.position in ballot.votes:
             return

@@ -9,7 +9,7 @@ from consensus.qbft.core import Core
 
 
 def bounds(core: Core) -> Iterator[Bound]:
-    """The bounds of the decisions, the early messages, the current height and the gossip."""
+    """The limits on QBFT's stored decisions, early messages, votes and relay records."""
     agreement, current = core.agreement, core.agreement.current
     yield in_window(core, {"agreement.decisions": agreement.decisions})._replace(when_pruned=True)
     yield Bound(

@@ -64,14 +64,14 @@ class Core(core.Core):
 
     @property
     def is_open(self) -> bool:
-        """Whether the next height may be decided: it is inside the window and the epoch, and wasn't
-        decided here before."""
+        """Whether the next height is undecided here, and lies inside the window and the epoch."""
         return self.passed <= self.executed < self.high
 
     @property
     def passed(self) -> Sequence:
-        """The highest height known to be decided, even if its block was lost. Votes up to it are no
-        longer in the log, so the replica must not sign there again (rule 13)."""
+        """The highest height known to be decided, even if its block was lost in a crash. The
+        replica must not vote up to that height again, as it has no record of its votes (rule
+        13)."""
         return max(self.stable, self.decided)
 
     def proposer_in(self, view: View) -> NodeId:

@@ -27,7 +27,7 @@ def _all_members(committee: Committee, _view: View) -> tuple[NodeId, ...]:
 
 
 def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
-    """Collect a replica's decisions and its accepted proposals after round 0 for forensics."""
+    """Return the decision or later-round proposal behind the milestone ``event``, for forensics."""
     agreement = replica.core.agreement
     if event == "committed":
         return agreement.decisions.get(sequence)

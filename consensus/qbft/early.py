@@ -32,7 +32,7 @@ class EarlyMessages:
         return isinstance(message, Prepare | Commit) and message.view > core.view
 
     def keep(self, message: HeightMessage) -> None:
-        """Keep an authentic message, within the limit of its sender."""
+        """Buffer a verified early message, unless its sender's buffer is full."""
         core, known = self.core, self.kept.known(message)
         if known is not None:
             if known.digest_bytes != message.digest_bytes:

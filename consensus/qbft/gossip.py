@@ -13,7 +13,7 @@ from consensus.types import NodeId, Sequence
 
 
 class Gossip:
-    """Passes each valid message on once, if ``gossip`` is set."""
+    """Relays each valid message to the other members once, if the option ``gossip`` is set."""
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
@@ -31,13 +31,13 @@ class Gossip:
                 core.out.append(Broadcast(to, message))
 
     def announce(self) -> None:
-        """Send the block that was just executed to the members that left its round."""
+        """Send the block just executed to the members that left the round that decided it."""
         height = self.core.agreement.passed.height
         for change in () if height is None else height.changes.values():
             self.announce_to(change)
 
     def announce_to(self, change: RoundChange) -> None:
-        """Send a recent block and all later ones, once, to a member that left its round."""
+        """Answer a ROUND-CHANGE for a decided height with the blocks from that height on."""
         core, sender, sequence = self.core, change.sender, change.sequence
         is_recent = 0 <= core.executed - sequence < core.limits.heights_ahead
         if core.options.late_commits or not is_recent or sender == core.id:
@@ -62,7 +62,7 @@ class Gossip:
         core.checkpoints.on_checkpoint(message)
 
     def resend(self, before: Status, now: Status) -> None:
-        """Resend third parties' messages that a peer at this height lacked in two STATUS."""
+        """Resend other members' messages that a peer at this height twice reported as missing."""
         core, current = self.core, self.core.agreement.current
         held: list[tuple[Message, bytes, bytes]] = [
             (change, before.view_changes, now.view_changes)

@@ -20,7 +20,6 @@ class Prepared(msgspec.Struct, frozen=True):
 
     @property
     def view(self) -> View:
-        """The round in which the block was prepared."""
         return self.proposal.view
 
 
@@ -59,7 +58,7 @@ class Height:
         return {change.sender: change for change in held if change.view == view}
 
     def accepted_in(self, view: View) -> Proposal | None:
-        """The proposal accepted in round ``view``; None unless that is current or prepared."""
+        """The proposal accepted in round ``view``, if that is the current or the prepared round."""
         if view == self.view:
             return self.proposal
         prepared = self.prepared

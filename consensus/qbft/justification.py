@@ -81,7 +81,7 @@ def _are_consistent(changes: Iterable[RoundChange]) -> bool:
 
 
 def _supports(change: RoundChange, proposal: Proposal) -> bool:
-    """Whether ``change`` is a ROUND-CHANGE without attachments for the proposal's round."""
+    """Whether ``change`` is a ROUND-CHANGE for the proposal's round, stripped of attachments."""
     if change.batch is not None or change.prepares:
         return False
     if change.prepared_view is not None and not 0 <= change.prepared_view < change.view:

@@ -81,7 +81,7 @@ class Proposal(messages.Proposal, frozen=True, dict=True, tag="proposal"):
 
 
 class Seals(Certificate, frozen=True, dict=True):
-    """Proof that a block is decided: a quorum's seals of one round."""
+    """Proof that a block is decided: a quorum of COMMITs from one round."""
 
     commits: tuple[Commit, ...]
 

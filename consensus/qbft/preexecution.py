@@ -1,4 +1,4 @@
-"""The executions of a block before its decision (rule 21). They cost time, and change no state.
+"""Models the CPU time of executing a block before it is decided (rule 21); no state changes.
 
 An event's messages leave, and its timers start, when all of its work is done. Work that must come
 after one of those is therefore an event of its own, started by a timer without delay.
@@ -44,12 +44,12 @@ class Preexecution:
         self._own = None
 
     def importing(self, batch: Batch) -> None:
-        """Schedule the next height's timers to be set again once this decided block is executed."""
+        """Set a timer that fires once the CPU has executed the decided block ``batch``."""
         if self.is_used and batch.requests:
             self.core.set_timer(IMPORTED, 0)
 
     def imported_timer_fired(self) -> None:
-        """Restart the round-0 timers after a block's execution, part of the block interval."""
+        """Restart the next height's round-0 timers, now that the last block has been executed."""
         core = self.core
         if core.view == 0 and core.agreement.current.proposal is None:
             core.schedule.watch()

@@ -33,7 +33,7 @@ class Proposer:
         """The number of requests in the block that was measured last."""
 
     def accepted(self) -> None:
-        """Note an accepted proposal, so that the next block follows one block interval later."""
+        """Record when a proposal was accepted, to time the next block from it."""
         core = self.core
         self._due_us = core.now_us
         if core.view == 0 and core.rounds.started_us is not None:
@@ -46,7 +46,7 @@ class Proposer:
             core.cancel_timer(BLOCK)
 
     def round_ended(self, *, decided: bool) -> None:
-        """Tell the pacer how long this round's block took. Every replica measures every block,
+        """Report this round's block latency to flow control. Every replica measures every block,
         because each proposes only a few of them."""
         core, current = self.core, self.core.agreement.current
         if not core.options.flow_control:
@@ -69,7 +69,6 @@ class Proposer:
         self.propose_soon(is_timer=True)
 
     def reschedule(self) -> None:
-        """Set the timer for the next block again."""
         self._armed = False
         self.propose_soon()
 
@@ -96,7 +95,7 @@ class Proposer:
 
     @property
     def _has_work(self) -> bool:
-        """Whether a request waits, an empty block is due, or the epoch is to be filled up."""
+        """Whether a block is needed: for a request, as a due empty block, or to end the epoch."""
         core = self.core
         return len(core.pool) > 0 or core.membership.must_fill or core.schedule.wants_block
 
@@ -107,8 +106,8 @@ class Proposer:
         return min(self._max_txs, self.core.pacer.limit)
 
     def _waits_for_interval(self) -> bool:
-        """Whether the block interval delays the next block. Unless it is strict, it never
-        delays a full one or one ending an epoch."""
+        """Whether the next proposal must wait for the block interval; if so, set its timer. Full
+        blocks and those that fill up an epoch wait only if the interval is strict."""
         core = self.core
         full = core.pool.fills_block(self._block_limit)
         if (full or core.membership.must_fill) and not core.schedule.conduct.paces_full_blocks:

@@ -20,7 +20,7 @@ class AcceptedRecord(msgspec.Struct, frozen=True, tag="accepted"):
 
 
 class PreparedRecord(msgspec.Struct, frozen=True, tag="prepared"):
-    """The quorum of PREPAREs behind an own COMMIT; the block is in the accepted proposal."""
+    """The quorum of PREPAREs that permits this replica's COMMIT, stored without the block."""
 
     prepares: tuple[Prepare, ...]
 

@@ -90,7 +90,8 @@ class Replica(replica.Replica):
 
 
 class LapsingReplica(Replica):
-    """The replica of 0.4.0 and earlier, for replays: a new round doesn't restart forwarding."""
+    """The QBFT replica of releases up to 0.4.0, kept to replay their runs. Unlike ``Replica``, it
+    doesn't restart the forwarding of requests in a new round."""
 
     containers = Replica.containers
 

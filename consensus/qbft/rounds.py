@@ -49,8 +49,8 @@ class Rounds:
     def decided(self, took_us: int) -> None:
         """Adapt the round-0 time-out to a block's time from proposal to decision.
 
-        It at most doubles, as one block may be late by chance. A time of zero is ignored: the votes
-        were already buffered.
+        The time-out at most doubles, as one block may be late by chance. A time of zero is ignored:
+        the votes were already buffered.
         """
         if not took_us:
             return
@@ -59,8 +59,8 @@ class Rounds:
         self._first_us = max(parameters.request_timeout_us, min(needed_us, 2 * self._first_us))
 
     def learnt(self, view: View) -> None:
-        """Keep the longer time-out for the next height if this replica timed out of round ``view``
-        although the others decided in it."""
+        """After a decision in round ``view``: if this replica had already timed out of that round,
+        keep its longer time-out for the next height."""
         if view < self.core.view:
             self._first_us = max(self._first_us, self.timeout_us)
 
@@ -127,8 +127,8 @@ class Rounds:
         core.agreement.early.take()
 
     def _watch_requests(self) -> None:
-        """Go on forwarding the requests that the last round has left over (rule 3). Their timer
-        stops during a replica's own turn, and the next proposer may lack them."""
+        """In a new round, keep forwarding the requests that are still unproposed (rule 3). The
+        forwarding timer stops while a replica is the proposer, and the next one may lack them."""
         if self.restarts_forwarding and len(self.core.pool):
             self.core.requests.watch()
 
@@ -213,7 +213,7 @@ class Rounds:
                 return
 
     def follow_again(self) -> None:
-        """Join the round changes that arrived during a state transfer, when nothing is signed."""
+        """After a state transfer, follow the ROUND-CHANGEs that arrived during it."""
         if self.core.options.early_round_change:
             self.follow()
             return
@@ -221,14 +221,14 @@ class Rounds:
             self._follow_quorum(view)
 
     def _follow_quorum(self, view: View) -> None:
-        """Join a later round that a quorum requests (rule 11 without the early round change)."""
+        """Join round ``view`` if a quorum requests it; used without ``early_round_change``."""
         count = len(self.core.agreement.current.changes_for(view))
         if count >= self.core.committee.quorum:
             self.leave(view, Cause.JOINED_ROUND_CHANGE.text(count=count))
 
     def justifying(self) -> tuple[RoundChange, ...]:
-        """A quorum of ROUND-CHANGEs for this very round, with the highest prepared one among them;
-        empty if there is none yet (rule 9)."""
+        """A quorum of ROUND-CHANGEs that justifies a proposal in the current round, including the
+        one with the highest prepared block; empty if there is no quorum yet (rule 9)."""
         core = self.core
         changes = core.agreement.current.changes_for(core.view)
         wanted = [changes[id_] for id_ in core.committee.ids if id_ in changes]

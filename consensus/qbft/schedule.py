@@ -14,7 +14,7 @@ EMPTY: Final[TimerKey] = ("empty",)
 
 
 class Schedule:
-    """Counts the block interval and the empty-block interval from the last block's time."""
+    """Decides when the next block is due, counting from the last block's time."""
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
@@ -38,8 +38,8 @@ class Schedule:
         self._is_empty_due = False
 
     def follow(self, block_time_us: int | None) -> None:
-        """Schedule the height after a block with this time. An unknown time counts as now. So does
-        one in the future, unless block times are checked (rule 22)."""
+        """Schedule the next height from the last block's time. Use the current time instead if that
+        time is unknown, or if it lies in the future and block times aren't checked (rule 22)."""
         if not self.is_used:
             return
         core = self.core
@@ -60,11 +60,11 @@ class Schedule:
         return is_early or self.is_ahead(batch)
 
     def is_ahead(self, batch: Batch) -> bool:
-        """Whether a block is too far ahead of the clock even to be fetched (rule 22)."""
+        """Whether a block's time is so far ahead that even catch-up rejects it (rule 22)."""
         return self._lead_us is not None and batch.time_us > self.core.clock_us + self._lead_us
 
     def watch(self) -> None:
-        """Arm the timer for the next empty block, unless that is due."""
+        """Arm the timer for the next empty block, unless that block is already due."""
         core = self.core
         if self._empty_us is not None:
             age_us = core.now_us - self._parent_us
@@ -75,7 +75,7 @@ class Schedule:
                 core.set_timer(EMPTY, self._empty_us - age_us)
 
     def timer_fired(self) -> None:
-        """Begin round 0, with or without requests."""
+        """Begin round 0 because an empty block is due, even if no request waits."""
         self._is_empty_due = True
         self.core.rounds.watch()
         self.core.propose_soon()
@@ -86,8 +86,8 @@ class Schedule:
         return self._is_empty_due or (self._empty_us is not None and self.core.view > 0)
 
     def wait_us(self) -> int:
-        """The time until round 0 begins; called once there is something to decide. Between empty
-        blocks, a strict interval lets it begin only at a multiple of the block interval."""
+        """The time until round 0 begins. The first call at a height fixes that start, so call it
+        only once there is something to decide."""
         now_us = self.core.now_us
         if self._start_us is None:
             delay_us = self.conduct.block_delay_us(self._interval_us, now_us - self._parent_us)

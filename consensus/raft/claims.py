@@ -14,25 +14,25 @@ from consensus.types import NodeId, Sequence, View
 
 
 def restored(own: NodeId, log: Log) -> Iterator[Claim]:
-    """At boot: the disk has the term, the vote and the entries that earlier messages promised."""
+    """Claim at boot that the disk kept the term, vote and entries promised to peers."""
     yield Claim("voted", (log.term, bool(log.voted_for)), "at-least")
     yield Claim(f"stored/{own}", _position(log.term, log.last), "at-least", "cluster")
 
 
 def voted(term: View, candidate: NodeId) -> Iterator[Claim]:
-    """Beside a vote: it is the only one of its term, and no later term had one."""
+    """Claim that this is the node's only vote in ``term``, and that it voted in no later term."""
     yield Claim(f"vote/{term}", candidate)
     yield Claim("voted", (term, True), "grows")
 
 
 def acknowledged(own: NodeId, log: Log) -> Claim:
-    """Beside a follower's acknowledgement: the entries of a term stay until a later term begins."""
+    """Claim that a follower keeps the entries that it acknowledges until a later term begins."""
     return Claim(f"stored/{own}", _position(log.term, log.last), "grows", "cluster")
 
 
 def counted(own: NodeId, log: Log, stored: dict[NodeId, Sequence]) -> Iterator[Claim]:
-    """At a commit or a probe: a follower has acknowledged in this term what the leader counts,
-    and the leader's own copy is durable. ``stored`` maps validators to the counted index."""
+    """Claim that each validator really has the entries that the leader counts for it. ``stored``
+    maps each validator, including the leader, to the last index counted."""
     for node, index in stored.items():
         if index:
             position = _position(log.term, log.entries[min(index, log.last.index)])
@@ -41,15 +41,15 @@ def counted(own: NodeId, log: Log, stored: dict[NodeId, Sequence]) -> Iterator[C
 
 
 def committed(entry: Entry) -> Claim:
-    """For an entry that is committed in its own term: no other term commits one at this index."""
+    """Claim that no entry of another term is ever committed at the index of ``entry``."""
     return Claim(f"committed/{entry.index}", entry.term, "same", "cluster", waits_for_disk=False)
 
 
 def proposed(entry: Entry) -> Claim:
-    """Leader Completeness: a new entry never takes an index that an earlier term has committed."""
+    """Claim Leader Completeness: a new entry never takes an index committed in an earlier term."""
     return Claim(f"committed/{entry.index}", entry.term, "at-most", "cluster", waits_for_disk=False)
 
 
 def _position(term: View, last: Entry) -> tuple[View, Sequence]:
-    """A term and the index of its last entry, or 0. Older entries may still be overwritten."""
+    """The pair (``term``, index of ``last``); the index is 0 if ``last`` is of an older term."""
     return term, last.index if last.term == term else 0

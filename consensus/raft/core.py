@@ -60,23 +60,23 @@ class Core:
         self.await_leader(Role.FOLLOWER)
 
     def await_leader(self, role: Role) -> None:
-        """Take a role in which no leader is known, for one election time-out (rule 4)."""
+        """Take a role without a known leader, and start the election time-out (rule 4)."""
         self.role, self.leader = role, ""
         self.emit(SetTimer(ELECTION, self.election_timeout_us()))
 
     def accept_leader(self, leader: NodeId) -> None:
-        """Recognise the leader of this term, which may be this validator, for T (rules 8, 9)."""
+        """Recognise this term's leader for the minimum election time-out (rules 8 and 9)."""
         self.role = Role.LEADER if leader == self.env.id else Role.FOLLOWER
         self.leader = leader
         self.emit(SetTimer(ELECTION, self.timeout_us))
 
     def end_lease(self) -> None:
-        """Forget a leader that has been silent for T, and wait for the rest of the time-out."""
+        """Forget a leader that has gone silent, and wait for the rest of the election time-out."""
         self.leader = ""
         self.emit(SetTimer(ELECTION, self.election_timeout_us() - self.timeout_us))
 
     def election_timeout_us(self) -> int:
-        """A time from T to 2T that differs between validators and between terms (rule 4)."""
+        """A time-out of 1 to 2 times the minimum, varying by validator and term (rule 4)."""
         digest = digest_of("election", self.env.chain, self.env.id, self.log.term)
         return self.timeout_us + int.from_bytes(digest) % self.timeout_us
 

@@ -24,7 +24,7 @@ class Election:
     # The candidate
 
     def start(self) -> None:
-        """Ask whether a majority would vote, without raising the term (rule 5)."""
+        """Start a pre-vote: poll for a majority without raising the term (rule 5)."""
         self._ask(Role.PRE_CANDIDATE)
 
     def _stand(self) -> None:
@@ -42,7 +42,7 @@ class Election:
         self._count(core.env.id)
 
     def on_reply(self, reply: VoteReply) -> None:
-        """Count a vote of the current term, if it is of the kind that this validator asked for."""
+        """Count a vote or pre-vote of the current term, if it is the kind that was requested."""
         asked_as = Role.PRE_CANDIDATE if reply.pre_vote else Role.CANDIDATE
         if reply.granted and self._core.role is asked_as:
             self._count(reply.sender)

@@ -39,7 +39,7 @@ class Follower:
         self._core.commit(min(append.commit_index, match))
 
     def _reject(self, append: AppendEntries) -> None:
-        """Suggest the end of a short log, or else the commit index, where the logs must agree."""
+        """Reject an AppendEntries that doesn't fit the log, with a hint of where the logs agree."""
         core, last = self._core, self._log.last.index
         guess = last if last < append.sequence else core.commit_index
         core.send(append.sender, AppendReply, append.sequence, success=False, match_index=guess)

@@ -34,10 +34,10 @@ class Progress(msgspec.Struct):
     is_probing: bool = True
     """Whether sending is paused until the follower confirms the entry before ``next_index``."""
     is_active: bool = False
-    """Whether it has answered since the last quorum check."""
+    """Whether the follower has answered since the last quorum check."""
 
     def probe_after(self, index: Sequence) -> None:
-        """Pause the pipeline, to resume it after ``index``."""
+        """Pause sending to the follower until it confirms that it has the entry at ``index``."""
         self.next_index, self.is_probing = index + 1, True
 
 
@@ -52,7 +52,7 @@ class Leader:
         """The last entry of this term that is on the leader's own disk; 0 before the first."""
 
     def start(self) -> None:
-        """Begin to lead. The empty entry lets earlier terms' entries commit (rule 10)."""
+        """Become leader, and append an empty entry so that older entries can commit (rule 10)."""
         core = self._core
         core.accept_leader(core.env.id)
         core.emit(Milestone(LEADER_ELECTED, self._log.term))
@@ -81,7 +81,7 @@ class Leader:
             self._advance_commit_index()
 
     def on_heartbeat_timer(self) -> None:
-        """Send heartbeats. A follower that has missed entries rejects its own (rule 13)."""
+        """Send heartbeats, which also reveal followers that have missed entries (rule 13)."""
         if self._core.role is Role.LEADER:
             self._core.emit(SetTimer(HEARTBEAT, self._core.heartbeat_us))
             for peer in self.progress:
@@ -125,7 +125,7 @@ class Leader:
         self._advance_commit_index()
 
     def _back_up(self, reply: AppendReply, progress: Progress) -> None:
-        """Probe at an earlier index, unless the rejection is out of date (rule 13)."""
+        """Retry a follower from an earlier index, unless its rejection is stale (rule 13)."""
         if progress.match_index < reply.sequence < progress.next_index:
             guess = min(reply.match_index, reply.sequence - 1)
             progress.probe_after(max(progress.match_index, guess))
@@ -161,13 +161,13 @@ class Leader:
             progress.next_index += len(entries)
 
     def _probe(self, peer: NodeId) -> None:
-        """Send one message to a follower whose log may not connect to it (rule 13)."""
+        """Send a follower one AppendEntries to find out where its log matches (rule 13)."""
         core, progress = self._core, self.progress[peer]
         core.effects.extend(claims.counted(core.env.id, self._log, {peer: progress.match_index}))
         self._send(peer, self._unsent(progress))
 
     def _unsent(self, progress: Progress) -> tuple[Entry, ...]:
-        """The entries for a follower's next message, within both limits."""
+        """The entries for a follower's next AppendEntries, within the limits on count and bytes."""
         first = progress.next_index
         in_flight = 0 if progress.is_probing else first - 1 - progress.match_index
         entries = self._log.entries[first : first + MAX_IN_FLIGHT - in_flight]

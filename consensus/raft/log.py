@@ -14,7 +14,7 @@ from consensus.types import NodeId, Sequence, View
 
 
 class Entry(msgspec.Struct, frozen=True, tag="entry"):
-    """An entry of the log. As a record on disk, it replaces all entries from its index on."""
+    """A Raft log entry. When read from disk, it replaces all entries from its index on."""
 
     index: Sequence
     term: View
@@ -23,14 +23,14 @@ class Entry(msgspec.Struct, frozen=True, tag="entry"):
 
 
 class TermAndVote(msgspec.Struct, frozen=True, tag="term"):
-    """The record of the current term, and of the vote in it; empty if there was none."""
+    """The disk record of the current term and the candidate voted for in it ("" if none)."""
 
     term: View
     voted_for: NodeId
 
 
 class Log:
-    """Writes each change to the disk. Later votes and replies wait until it is durable."""
+    """A validator's Raft log, term and vote. Each change is written to the disk."""
 
     def __init__(self, emit: Callable[[Effect], None]) -> None:
         self._emit: Final = emit
@@ -52,13 +52,12 @@ class Log:
         self._emit(Persist("log", TermAndVote(term, voted_for)))
 
     def store(self, entry: Entry) -> None:
-        """Add ``entry`` unless it is there. Only a conflict truncates the log (rule 12)."""
+        """Add ``entry`` if it is missing, truncating the log at a conflicting entry (rule 12)."""
         if not self.contains(entry.index, entry.term):
             self.entries[entry.index :] = [entry]
             self._emit(Persist("log", entry))
 
     def restore(self, boot: Boot) -> None:
-        """Read the records on the disk."""
         for record in boot.log:
             if isinstance(record, TermAndVote):
                 self.term, self.voted_for = record.term, record.voted_for
@@ -66,7 +65,7 @@ class Log:
                 self.entries[record.index :] = [record]
 
     def repair(self, boot: Boot) -> None:
-        """Take from the blocks the term and the entries that a torn write has lost (rule 17)."""
+        """Recover the term and entries lost in a torn write from the stored blocks (rule 17)."""
         if boot.blocks and (term := boot.blocks[-1].certificate.view) > self.term:
             self.set_term_and_vote(term, "")
         for block in boot.blocks:

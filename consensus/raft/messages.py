@@ -30,7 +30,7 @@ class RequestVote(Rpc, frozen=True, dict=True, kw_only=True, tag="request-vote")
 
     last_term: View
     pre_vote: bool
-    """Whether it only asks if the receiver would vote for it in the next term."""
+    """Whether the candidate only asks if it would get the vote, without starting a term."""
 
     def body(self) -> tuple[Any, ...]:
         return *self.slot(), self.last_term, self.pre_vote
@@ -53,8 +53,8 @@ class AppendEntries(Rpc, frozen=True, dict=True, kw_only=True, tag="append-entri
 
     TYPE: ClassVar[str] = "append-entries"
     WAITS_FOR_DISK: ClassVar[bool] = False
-    """It relies on no pending write: the term was durable before the votes were requested, and the
-    commit index counts only durable copies (rule 3)."""
+    """AppendEntries needs no pending write: the term was durable before the votes were requested,
+    and the commit index counts only durable copies (rule 3)."""
 
     previous_term: View
     """The term of the entry at ``sequence``."""

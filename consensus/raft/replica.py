@@ -23,14 +23,14 @@ from consensus.raft.messages import AppendEntries, AppendReply, RequestVote, Rpc
 from consensus.types import NodeId, Sequence, View
 
 WATCHED_TIMEOUTS: Final = 16
-"""The idle period of a pre-candidate, in T: long enough to show the rate of its messages."""
+"""A pre-candidate's idle period, in minimum election time-outs; enough to measure its traffic."""
 
 
 class Requests(Submitter):
     """Batches and forwards client requests (rule 18)."""
 
     def retry(self, now_us: int) -> list[Effect]:
-        """A leader loses no entry, so it never proposes a request again."""
+        """Only forward the waiting requests: a Raft leader never needs to propose one twice."""
         return self.forward()
 
 
@@ -70,7 +70,6 @@ class Replica:
         return self.core.log.term
 
     def handle(self, event: Event) -> list[Effect]:
-        """Handle one event and return its effects, in the order in which they must happen."""
         core = self.core
         match event:
             case Receive(message=Rpc() as rpc) if self._is_authentic(rpc):
@@ -92,7 +91,7 @@ class Replica:
         return effects
 
     def _boot(self, boot: Boot) -> None:
-        """Start as a follower. In a new network, the first validator stands early (rule 4)."""
+        """Start as a follower. In a new network, the first validator campaigns early (rule 4)."""
         core = self.core
         core.log.restore(boot)
         core.effects.extend(claims.restored(core.env.id, core.log))
@@ -163,8 +162,8 @@ class Replica:
     # Optional members of the interface
 
     def idle(self, _now_us: int) -> Idle | None:
-        """Declare the repetition of heartbeats, or of pre-votes that fail. The period is at least
-        T, in which a follower would notice a silent leader, and a leader a silent follower."""
+        """Describe the periodic heartbeats or failing pre-votes, so that idle time can be skipped.
+        The period is at least the minimum election time-out, so that any silent peer is noticed."""
         core, period_us = self.core, self.core.timeout_us
         timers: dict[TimerKey, int] = {ELECTION: period_us}
         if core.role is Role.LEADER:

@@ -116,7 +116,7 @@ def test_values_of_different_types_are_an_error_unless_the_rule_is_same() -> Non
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ((("vote", 4), 1), "no string. Join its parts"),
+        ((("vote", 4), 1), "not a string. Join its parts"),
         (("k", 1, "rises"), "unknown rule 'rises'. Use one of same, grows"),
         (("k", 1, "same", "all"), "unknown scope 'all'. Use node or cluster"),
         (("k", [{"a": 1}]), "type dict has no order. Claim a number"),
