@@ -33,7 +33,6 @@ class Header(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def hash(self) -> Digest:
-        """The block hash: SHA-256 over all header fields."""
         return digest_of(
             "header",
             self.height,

@@ -21,7 +21,6 @@ class Chain:
 
     @property
     def height(self) -> Sequence:
-        """The height of the tip; 0 is genesis."""
         tip = self._tip
         return 0 if tip is None else tip.height
 
@@ -61,13 +60,13 @@ class Chain:
         return self._blocks[max(0, first - lowest) : max(0, last - lowest + 1)]
 
     def start_at(self, base: Header, kept: list[Block]) -> None:
-        """Restart the chain at the header ``base``; ``kept`` are blocks that end there."""
+        """Reset the chain so that ``base`` is its tip; ``kept`` are retained blocks up to it."""
         assert not kept or kept[-1].header == base
         self._base, self._blocks, self._weight = base, list(kept), weight_of(kept)
 
     def forget_below(self, height: Sequence, needed: Sequence = 0, budget: int = 0) -> None:
-        """Prune the blocks below ``height``. Those from ``needed`` on stay, newest first, as far
-        as their weight fits ``budget``."""
+        """Prune the blocks below ``height``, but keep the newest of those from ``needed`` on, up to
+        a total of ``budget`` blocks and transactions."""
         if height > self.height:
             return
         allowed = budget + weight_of(self.between(height, self.height))

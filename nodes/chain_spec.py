@@ -33,8 +33,8 @@ class Clients(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """Bytes added to every reply."""
 
     def replies_needed(self, committee: Committee) -> int:
-        """The equal replies to wait for. Whatever the committee has become, they include an honest
-        one, and a quorum can give them."""
+        """The number of equal replies that make a result final: the configured number, but at least
+        enough to include an honest validator's, and at most a quorum."""
         if isinstance(self.replies, int):
             return max(committee.weak_quorum, min(self.replies, committee.quorum))
         return committee.quorum if self.replies == "quorum" else committee.weak_quorum
@@ -61,7 +61,7 @@ class ChainSpec(msgspec.Struct, frozen=True, kw_only=True):
     directory: tuple[NodeId, ...] = ()
     """All nodes that keep the ledger, whether or not they are in the validator set."""
     replica: Callable[[Environment], ConsensusProtocol] | None = None
-    """Makes the replicas of an external protocol or an old run; None: ``protocol`` names them."""
+    """A replica factory for an external protocol or an old run; None: look up ``protocol``."""
     clients: Clients = Clients()
 
     @property

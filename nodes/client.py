@@ -61,15 +61,13 @@ LATER_REPLIES: Final = 512
 
 
 def max_retry_us(parameters: Parameters) -> int:
-    """The longest interval between retransmissions of a client's oldest request. It exceeds the
-    doubled time-out only if a view change takes longer than that."""
+    """The longest interval between retransmissions of a client's oldest request: the fully
+    backed-off request time-out, or the view-change time-out if that is longer."""
     doubled_us = parameters.request_timeout_us << MAX_DOUBLINGS
     return max(doubled_us, parameters.view_change_timeout_us)
 
 
 class _Outstanding:
-    """A pending request and the replies received for it."""
-
     __slots__ = (
         "answers",
         "due_us",
@@ -87,7 +85,7 @@ class _Outstanding:
         self.since_us = self.due_us = due_us
         self.sent = 1
         self.skipped = self.made_up = False
-        """Whether the rate limit skipped the last retransmission; whether one was made up for."""
+        """Whether the rate limit skipped the last retransmission; whether it was sent later."""
         self.answers: dict[NodeId, bytes] = {}
         """Each validator's first answer; a later one never replaces it (rule 32)."""
         self.views: dict[NodeId, View] = {}
@@ -141,7 +139,7 @@ class Client:
         self._timer_due_us: int | None = None
         self._highest_final = 0
         self._quiet_until_us = 0
-        """Half a time-out after the last result; until then the network counts as moving."""
+        """Half a time-out after the last result; until then, the network is assumed to work."""
         self._next_repeat_us = 0
         """When the budget allows the next repeated retransmission."""
         self._has_skipped = self._has_backed_off = False
@@ -181,7 +179,7 @@ class Client:
         )
 
     def idle(self, now_us: int) -> Idle | None:
-        """Declare that the client only retransmits, once the interval has stopped growing."""
+        """Describe the client's periodic retransmissions, so that idle time can be skipped."""
         since_us = max((it.since_us for it in self._outstanding.values()), default=0)
         silent_us = self._elapsed.peek(now_us) - max(since_us, self._quiet_until_us)
         if silent_us <= (SILENCE_SHARE + 2) * self._max_retry_us:
@@ -190,7 +188,7 @@ class Client:
         return Idle(state=state, timers={RETRANSMIT: self._max_retry_us + self._late_us})
 
     def skip(self, skip: Skip) -> None:
-        """Move all retransmissions past the skipped time."""
+        """Postpone all retransmissions by the idle time that the simulator has skipped."""
         moved_us = skip.moved_us[RETRANSMIT]
         for open_ in self._outstanding.values():
             open_.due_us += moved_us
@@ -237,7 +235,7 @@ class Client:
         return [*effects, *self._retransmit(now_us)]
 
     def _enqueue(self, submit: Submit, now_us: int) -> list[Effect]:
-        """Queue a submission. A ticket gap means a lost disk, so request numbers skip ahead."""
+        """Queue a submission. A gap in tickets reveals a lost disk, so skip request numbers."""
         if submit.ticket > self._ticket + 1:
             self._skip_ahead(now_us)
         self._ticket = max(self._ticket, submit.ticket)
@@ -247,7 +245,7 @@ class Client:
         return self._send_queued(now_us)
 
     def _skip_ahead(self, now_us: int) -> None:
-        """Advance the next request number to the clock reading, which cannot have been used."""
+        """Set the next request number to the time in microseconds, which no request has used."""
         self._log.number = max(self._log.number, now_us)
 
     def _send_queued(self, now_us: int) -> list[Effect]:
@@ -299,7 +297,7 @@ class Client:
         return signed(request, self._signer), 1 + len(request.cosignatures)
 
     def _on_reply(self, reply: Reply, now_us: int) -> list[Effect]:
-        """Counts a distinct validator's verified answer; enough equal ones make it final."""
+        """Count a validator's verified reply; enough equal replies make the request final."""
         open_ = self._outstanding.get(reply.number)
         if open_ is None or reply.client != self.party or reply.chain != self._chain:
             return []
@@ -373,13 +371,13 @@ class Client:
         return [SetTimer(RETRANSMIT, interval_us)]
 
     def _outage_us(self, open_: _Outstanding, now_us: int) -> int:
-        """The retransmission interval in an outage: a capped fraction of the time unanswered."""
+        """The retransmission interval during an outage: a capped fraction of the request's wait."""
         silent_us = now_us - max(open_.since_us, self._quiet_until_us)
         self._has_backed_off |= silent_us // SILENCE_SHARE > self._retransmit_us << MAX_DOUBLINGS
         return min(silent_us // SILENCE_SHARE, self._max_retry_us)
 
     def _holds_back(self, open_: _Outstanding, now_us: int) -> bool:
-        """Whether an overdue request is not retransmitted now; if so, it gets a new due time."""
+        """Whether to skip this retransmission of an overdue request; if so, set a new due time."""
         number = open_.request.number
         if number < self._highest_final:
             return False

@@ -63,7 +63,7 @@ CLIENT_FORMATS: Final[dict[Area, Format]] = {
 
 
 class Superblock(msgspec.Struct, frozen=True):
-    """Disk metadata: the owner, whether it has booted, and how much of each file is synced."""
+    """Disk metadata: the owner, whether it has ever booted, and each file's synced length."""
 
     owner: str
     booted: bool
@@ -111,8 +111,8 @@ def read_superblock(data: bytes, owner: str) -> Superblock | None:
 def find(image: Mapping[str, bytes], owner: str, known: Mapping[Area, Format]) -> Found:
     """Read and validate ``owner``'s files in ``image``. Never raises.
 
-    Before acting on the result, the caller must truncate each file to its reading's ``length``,
-    sync it and advance the marks, so that the next crash cannot lose that data.
+    Before acting on the result, the caller must truncate each file to its valid ``length``, sync it
+    and update the superblock, so that the next crash cannot lose that data.
     """
     if not any(image.values()):
         return Found({}, "its disk is empty, and it isn't new here")

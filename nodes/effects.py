@@ -28,8 +28,8 @@ class StateInstalled(Effect, frozen=True):
 
 
 class RequestSigned(Effect, frozen=True):
-    """A client signed ``request``, has stored it and is about to send it: for the first time, or
-    again after a start. ``ticket`` is that of its ``events.Submit``."""
+    """A client has signed and stored ``request``, and is about to send it, or to resend it after a
+    restart. ``ticket`` is the number of the ``events.Submit`` that asked for it."""
 
     request: Request
     ticket: int = 0
@@ -57,8 +57,8 @@ class RequestFinal(Effect, frozen=True):
 
 
 class BlocksProven(Effect, frozen=True):
-    """A light observer verified the quorum-signed ``header``. Of the blocks since its previous one,
-    ``proven`` are linked by hash (including ``header``) and ``skipped`` were unavailable."""
+    """A light observer verified the quorum-signed ``header``. ``proven`` counts the new blocks that
+    it linked by hash, including this one; ``skipped`` counts those that were unavailable."""
 
     header: Header
     proven: int

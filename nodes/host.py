@@ -169,7 +169,7 @@ class Host:
             yield effect
 
     def sync(self) -> int:
-        """Start an fsync if one is needed and none runs; return the writes covered, or 0."""
+        """Start an fsync if one is needed and none runs; return how many writes it covers, or 0."""
         disk = self._disk
         if disk.appended != disk.started == disk.synced:
             return disk.start()
@@ -182,7 +182,7 @@ class Host:
             yield messages.popleft()[1]
 
     def arm_synced(self, now_us: int) -> bool:
-        """Arm the delayed timers whose preceding writes are now durable; False if there is none."""
+        """Arm the timers that waited for writes that are now durable; return whether any were."""
         awaited, before = self._awaited, len(self._awaited)
         while awaited and awaited[0][0] <= self._disk.synced:
             _, effect = awaited.popleft()

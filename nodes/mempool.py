@@ -41,7 +41,7 @@ def _wire_bytes(request: Request) -> int:
 
 
 def _byte_limit(parameters: Parameters) -> tuple[int, Callable[[Request], int]]:
-    """The limit on a block's bytes, and how much of it a request takes."""
+    """The limit on a block's size in bytes, and the function that measures a request for it."""
     max_bytes = parameters.block_max_bytes
     return (BATCH_BYTES, _content_bytes) if max_bytes is None else (max_bytes, _wire_bytes)
 
@@ -53,7 +53,7 @@ def block_room(parameters: Parameters, request: Request) -> int:
 
 
 def limit_reached(parameters: Parameters, requests: Sequence[Request]) -> str:
-    """The parameter that leaves a block no room for another request of average size, or ""."""
+    """The name of the size limit that a block of ``requests`` has reached; "" if it has room."""
     if len(requests) >= parameters.block_max_txs:
         return "block_max_txs"
     limit, size_of = _byte_limit(parameters)
@@ -70,8 +70,6 @@ def _contains(ordered: list[int], number: int) -> bool:
 
 
 class _Queue:
-    """The waiting requests of one client."""
-
     __slots__ = ("fresh", "numbers", "waiting")
 
     def __init__(self) -> None:
@@ -150,7 +148,7 @@ class Mempool:
         return True
 
     def fills_block(self, limit: int) -> bool:
-        """Whether the unproposed requests reach ``limit`` or ``block_max_bytes``."""
+        """Whether the unproposed requests fill a block: ``limit`` of them, or its byte limit."""
         return self._fresh >= limit or self._fresh_bytes >= self._max_bytes
 
     def select(self, limit: int) -> tuple[Request, ...]:
@@ -190,7 +188,7 @@ class Mempool:
         return tuple(chosen)
 
     def mark_selected(self, requests: tuple[Request, ...]) -> None:
-        """Exclude the numbers of ``requests`` from selection, even if they arrive later."""
+        """Mark ``requests`` as proposed, so that they aren't selected even if they arrive later."""
         for request in requests:
             client, number = request.sender, request.number
             queue = self._queues.get(client)
@@ -246,11 +244,11 @@ class Mempool:
             self._drop(client, queue, queue.waiting[queue.numbers[0]])
 
     def oldest(self) -> Mapping[NodeId, int]:
-        """Each client's lowest waiting number (rule 18): a live, read-only view."""
+        """Each client's lowest waiting request number (rule 18), as a live, read-only view."""
         return MappingProxyType(self._oldest)
 
     def newest(self) -> dict[NodeId, int]:
-        """Each client's highest waiting number (rule 20)."""
+        """Each client's highest waiting request number (rule 20)."""
         return {client: queue.numbers[-1] for client, queue in self._queues.items()}
 
     def _usable(self, held: Request) -> bool:

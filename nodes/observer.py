@@ -59,8 +59,8 @@ _SENT: Final = " sent "
 
 
 def blamed(cause: str) -> NodeId:
-    """The node that a ``liar-caught`` milestone blames. The milestone is hashed into the run's
-    digest, so it can be neither reworded nor given a field for the node."""
+    """Parse the blamed node's name from the text of a ``liar-caught`` milestone. That text is
+    hashed into the run's digest, so the name can't become a field of its own."""
     return cause.partition(_SENT)[0]
 
 
@@ -197,7 +197,7 @@ class Observer:
         return self._out
 
     def idle(self, _now_us: int) -> Idle | None:
-        """Declare that the observer only polls the members in turn, until its trust expires."""
+        """Describe the observer's periodic polling, so that the simulator can skip idle time."""
         n, made_us = self.committee.n, self._anchor.time_us
         longest_us = n * (self._poll_us + 2 * (n + len(self._directory)) * self._answer_us)
         if self._round is not None or not 0 < self._cycle_us <= longest_us:
@@ -209,7 +209,7 @@ class Observer:
         )
 
     def skip(self, skip: Skip) -> None:
-        """Move the times of past polls, so that the next cycle is measured correctly."""
+        """Shift the recorded poll times by the idle time that the simulator has skipped."""
         for turn in self._polled_us:
             self._polled_us[turn] += skip.moved_us[POLL]
 
@@ -225,7 +225,7 @@ class Observer:
         self._polled_us[turn] = self._now_us
 
     def _wait_for_poll(self) -> None:
-        """Abandon the running verification and await the next poll, or stop if trust expired."""
+        """Abandon any verification and await the next poll; stop if the last block is too old."""
         self.phase, self._round, self._question = Phase.RESTING, None, None
         if self._is_too_old():
             self._stop("the last checkpoint that it trusts is too old to follow from")
@@ -450,7 +450,7 @@ class Observer:
         self._ask()
 
     def _finish_round(self, round_: Round) -> None:
-        """Emit the results of a completed round and move the trust anchor to its target."""
+        """Emit the results of a completed verification, and trust its checkpoint from now on."""
         self._out.append(BlocksProven(round_.tip, len(round_.headers), round_.skipped))
         for subject, receipts in round_.receipts.items():
             self._out.extend(ReceiptProven(subject, receipt) for receipt in receipts)

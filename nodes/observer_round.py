@@ -73,7 +73,7 @@ class Round:
 
     @property
     def top(self) -> Sequence:
-        """The highest block whose header is missing; below ``lowest`` if none is."""
+        """The height of the newest header still to fetch; below ``lowest`` if all have arrived."""
         return self.target.sequence - len(self.headers)
 
     @property
@@ -84,7 +84,7 @@ class Round:
 
     @property
     def first(self) -> Sequence:
-        """The lowest height of the next header request."""
+        """The height at which the next request for headers starts."""
         return max(self.lowest, self.top - MAX_HEADERS + 1)
 
     def add_headers(self, answer: Headers) -> str:
@@ -99,13 +99,13 @@ class Round:
 
     @property
     def contradicts(self) -> bool:
-        """Whether the new headers do not extend the anchor, so quorums signed two histories."""
+        """Whether the new headers conflict with the last verified block, which proves a fork."""
         low = self.headers.get(self._anchor.height + 1)
         return low is not None and low.parent != self._anchor.hash
 
     @property
     def skipped(self) -> int:
-        """The number of blocks between anchor and target whose headers were not obtained."""
+        """The number of blocks since the last verified one whose headers were not obtained."""
         return self.target.sequence - self._anchor.height - len(self.headers)
 
     # -- balances ------------------------------------------------------------------------
@@ -127,11 +127,11 @@ class Round:
 
     @property
     def from_block(self) -> Sequence:
-        """The first height of the next receipts request."""
+        """The height at which the next request for receipts starts."""
         return max(self.read, self.top) + 1
 
     def add_receipts(self, answer: ReceiptProof) -> str:
-        """Verify and store the current subject's receipts; return any reason for rejection."""
+        """Verify and store receipts of a watched account or party; return why not, if rejected."""
         subject = self.unread[0]
         found: list[Receipt] = []
         place = (self.from_block, -1)
@@ -162,7 +162,7 @@ class Round:
         return ""
 
     def skip_older_half(self) -> None:
-        """Give up the older half of the blocks, and read the receipts of the rest again."""
+        """Stop verifying the older half of the blocks, and fetch the others' receipts again."""
         self.lowest = self.top + 1 + len(self.headers) // 2
         for height in range(self.top + 1, self.lowest):
             del self.headers[height]

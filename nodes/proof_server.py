@@ -76,7 +76,7 @@ class ProofServer:
         }
 
     def keep(self, sequence: Sequence, tree: StateTree) -> None:
-        """Retain the state tree of checkpoint ``sequence``, evicting the oldest unleased ones."""
+        """Retain a checkpoint's state tree, evicting the oldest ones that no observer is using."""
         if not self._observers:  # only they may ask, and old trees are large
             return
         self._trees.pop(sequence, None)
@@ -86,7 +86,7 @@ class ProofServer:
             del self._trees[height]
 
     def settle(self, now_us: int) -> tuple[Sequence, ...]:
-        """At a new stable checkpoint, record and return those that observers still use."""
+        """Record and return the checkpoints that observers still use, when a new one is stable."""
         self.leased = self.leases.heights(now_us)
         return self.leased
 

@@ -68,8 +68,8 @@ class Responder:
         """Handlers of (message, local time) by type; a None result defers to the replica."""
 
     def _answer_again(self, request: Request, _now_us: int) -> list[Effect] | None:
-        """Resend the cached reply to an executed request, or ``PASSED`` if it is below the window
-        (rule 30). Return None for a new request.
+        """Resend the cached reply to an executed request, or ``PASSED`` if the request is too old
+        for the cache (rule 30). Return None for a new request.
 
         The request must be signed (rule 32), but any key is accepted: a client that lost the reply
         to its own key rotation retransmits under the old key. A recent reply costs neither a

@@ -59,7 +59,7 @@ class Snapshots:
     """Serves and assembles checkpoint states; implements ``consensus.protocol.StateStore``."""
 
     def __init__(self, own: Callable[[], Trees], limits: Limits = DEFAULT_LIMITS) -> None:
-        """``own`` returns the current local trees, so that only differences are fetched."""
+        """``own`` returns the validator's current hash trees, so only differences are fetched."""
         self._own: Final = own
         self._limits: Final = limits
         self._held: Final[SortedDict[Sequence, Snapshot]] = SortedDict()
@@ -76,7 +76,7 @@ class Snapshots:
     # -- serving -----------------------------------------------------------------------
 
     def keep(self, snapshot: Snapshot) -> None:
-        """Retain the snapshot of a checkpoint, evicting the oldest unleased ones if necessary."""
+        """Retain a checkpoint's snapshot, evicting the oldest ones that no peer is fetching."""
         self._held[snapshot.state.sequence] = snapshot
         self._evict()
 
@@ -92,7 +92,7 @@ class Snapshots:
     def settle(self, sequence: Sequence, leased: tuple[Sequence, ...] = ()) -> None:
         """Mark ``sequence`` as stable and drop snapshots older than the previous stable one.
 
-        They stay while a peer has a lease, because its request for any of them may be under way.
+        All stay while any peer is fetching a state (``leased``), as it may ask for any of them.
         """
         self._stable = [*self._stable, sequence][-STABLE_KEPT:]
         self.leased = leased
@@ -102,7 +102,6 @@ class Snapshots:
 
     @property
     def oldest(self) -> Sequence:
-        """The height of the oldest retained snapshot; 0 if there is none."""
         return next(iter(self._held), 0)
 
     def piece(self, sequence: Sequence, path: str) -> bytes | None:
@@ -163,7 +162,6 @@ class Snapshots:
         return True
 
     def take(self) -> Snapshot:
-        """Return the completely fetched snapshot."""
         assert self._target is not None
         assert self._header is not None
         assert self._entries is not None

@@ -45,12 +45,11 @@ class Branch(msgspec.Struct, frozen=True, eq=False, gc=False):
 
     @property
     def bitmap(self) -> int:
-        """Bit i says whether child i exists."""
+        """A bit mask in which bit i is set if child i exists."""
         return self.hashed[1] << 8 | self.hashed[2]
 
     @property
     def hashes(self) -> tuple[Digest, ...]:
-        """The hashes of ``children``."""
         starts = range(_HASHES_START, len(self.hashed), DIGEST_SIZE)
         return tuple(self.hashed[start : start + DIGEST_SIZE] for start in starts)
 
@@ -98,14 +97,14 @@ def path_of(key: bytes) -> str:
 
 
 class Level(msgspec.Struct, frozen=True):
-    """One branch on a path: which children exist, and the hashes of those off the path."""
+    """One step of a Merkle proof: a branch's bitmap of children, and the sibling hashes."""
 
     bitmap: int
     others: tuple[Digest, ...]
 
 
 class Proof(msgspec.Struct, frozen=True):
-    """The branches from the root down to where a key is, or would be."""
+    """A Merkle proof: the branches from the root down to where a key is, or would be."""
 
     levels: tuple[Level, ...]
     neighbour: tuple[str, Digest] | None = None
@@ -236,7 +235,7 @@ def _aligned(before: Branch, after: Branch) -> tuple[list[Node | None], list[Nod
 
 
 def _merge(node: Node | None, items: list[_Change], depth: int) -> Node | None:
-    """Apply changes, sorted by path and all under its prefix, to the subtree ``node``."""
+    """Apply the changes ``items``, sorted by path, to the subtree ``node`` that contains them."""
     if not isinstance(node, Branch):
         return build(_with_leaf(node, items), depth)
     bitmap, children, hashed = node.bitmap, list(node.children), bytearray(node.hashed)
@@ -311,7 +310,7 @@ def _built(leaves: list[tuple[str, Leaf]], depth: int) -> Node:
 
 
 def _groups(items: Sequence[_Change], depth: int) -> list[tuple[int, int, int]]:
-    """(child's bit, start, end) of the runs of ``items`` that share the digit at ``depth``."""
+    """Split sorted ``items`` by their path digit at ``depth``, as (child's bit, start, end)."""
     groups = []
     start, digit = 0, items[0][0][depth]
     for index, (path, _) in enumerate(items):

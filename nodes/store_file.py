@@ -75,7 +75,7 @@ class StoreFile:
         rewrite_after: int,
         backs: Backs | None,
     ) -> None:
-        """``opening``: the genesis state. ``backs`` maps a log record to the vote it permits."""
+        """``opening`` is the genesis state; ``backs`` maps a log record to the vote it permits."""
         self._owner: Final = owner
         self._backs: Final = backs
         self._opening: Final = opening
@@ -189,7 +189,7 @@ class StoreFile:
         )
 
     def replayed(self, snapshot: Snapshot) -> list[Effect]:
-        """Return the write for a snapshot reached during replay, if the crash had lost it."""
+        """Return the write that stores a snapshot rebuilt at boot, if the crash had lost it."""
         if snapshot.state.sequence not in self._recorded:
             return [self.snapshot(snapshot)]
         self._last = snapshot.trees
@@ -212,8 +212,8 @@ class StoreFile:
 
 
 def _backed(records: Sequence[Any], log: Sequence[Any], owner: NodeId, backs: Backs) -> int:
-    """Count the records before the first block whose certificate has a vote of ``owner`` that the
-    vote log does not back (PBFT rule 23).
+    """The number of leading records that are safe to use. They end at the first block whose
+    certificate has a vote of ``owner`` that is missing from the vote log (PBFT rule 23).
 
     A torn write may keep a block but lose its prepared certificate. No message had left by then, so
     dropping the block is safe; without the certificate, a view change could not preserve it.

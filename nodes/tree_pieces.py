@@ -104,7 +104,7 @@ class Puzzle:
         return not self._missing
 
     def resume(self, before: Puzzle) -> None:
-        """Reuse the pieces that ``before`` collected for an earlier state."""
+        """Reuse the pieces that ``before``, an unfinished transfer of an older state, collected."""
         self._found.update(before._found)
         self._branches.update(before._branches)
         missing = list(self._missing.items())

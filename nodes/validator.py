@@ -116,7 +116,7 @@ class Validator:
         break_cycles(getattr(replica, "core", None), replica, responder.proofs, responder, self)
 
     def stop(self, now_us: int) -> None:
-        """Announce the end of the process to a replica whose state is in another process."""
+        """Tell a replica that runs in an external process that its node has stopped."""
         stop = getattr(self.replica, "on_process_end", None)
         if stop is not None:
             stop(now_us)
@@ -135,7 +135,7 @@ class Validator:
         return self.full.waits_for()
 
     def idle(self, now_us: int) -> Idle | None:
-        """The replica's declaration that it only repeats itself, if it makes one."""
+        """The replica's description of its periodic activity if it is idle, else None."""
         return self.full.idle(now_us)
 
     def skip(self, skip: Skip) -> None:
@@ -158,7 +158,7 @@ class Validator:
 
     @property
     def turn(self) -> tuple[Sequence, View]:
-        """A (height or 0, view) pair that increases with every change of leader."""
+        """A (height, view) pair that grows with each leader change; PBFT's height here is 0."""
         replica = self.replica
         return (replica.executed if self._declared.rounds else 0), replica.view
 
@@ -198,7 +198,7 @@ class Validator:
     # -- execution --------------------------------------------------------------------
 
     def _consume(self, now_us: int, effects: list[Effect]) -> list[Effect]:
-        """Replace the replica's requests to the validator, such as executing, by their results."""
+        """Carry out the replica's effects that are meant for the validator; return the host's."""
         own = self._own_effects
         for effect in effects:
             if type(effect) in own:
@@ -263,7 +263,7 @@ class Validator:
         )
 
     def _supply(self, _now_us: int, order: SupplyBlocks) -> list[Effect]:
-        """Certified batches from the store for a replica that fell behind (rule 17)."""
+        """Send stored blocks, as certified batches, to a replica that fell behind (rule 17)."""
         effects: list[Effect] = []
         for block in self.chain.between(order.first, order.last):
             message = self._responder.signed(
@@ -306,7 +306,8 @@ class Validator:
         return StateInstalled(header, self.ledger.state_root, self.ledger.reply_root, replayed)
 
     def _settle(self, now_us: int, order: Settle) -> list[Effect]:
-        """Prune old blocks and snapshots after a checkpoint became stable, except leased ones.
+        """Prune old blocks and snapshots at a stable checkpoint, except those that peers are
+        fetching.
 
         The time of a transfer grows with the state, and so does the budget for leased blocks.
         """

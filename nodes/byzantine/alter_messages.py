@@ -38,19 +38,19 @@ RECENT_PACKETS: Final = 64
 PPM: Final = 1_000_000
 HALF: Final = PPM // 2
 FIELD_COUNTS: Final = (0, 1, 1, 1, 1, 2, 2, 3)
-"""The numbers of fields that a plan may alter."""
+"""The choices for the number of fields that the attacker alters."""
 AFFECTED: Final = 850_000
 """Probability (ppm) that a plan applies to a given kind of message."""
 SILENT: Final = 200_000
 """Probability (ppm) that the attacker sends nothing in a term that it leads."""
 EXTRA: Final = 250_000
-"""Probability (ppm) that a plan replays, that it withholds, and that it adds true messages."""
+"""Probability (ppm) of each extra deviation: replaying, withholding, adding the true message."""
 REDRAWN: Final = (0, 300_000, PPM, PPM)
-"""The probabilities (ppm), of which an attacker picks one, that a new round gets a new plan."""
+"""The choices for the probability (ppm) that an attacker picks new alterations in a new round."""
 
 
 class Plan:
-    """One consistent way to deviate: the fault's ``changes``, or else a random one.
+    """The alterations that an attacker applies: the fault's ``changes``, or else random ones.
 
     The same field changes in the same way in every message, because a single false message rarely
     does harm: a false proposal also needs its sender's votes.
@@ -65,10 +65,10 @@ class Plan:
         self._fields: Final = [draws.pick(fields) for _ in range(count)]
         self._kinds: Final[dict[str, bool]] = {}
         self.substitutes: Final[dict[tuple[str, bytes], Any]] = {}
-        """The replacement value for each field and true value; once drawn, it stays the same."""
+        """The replacement for each field and true value; chosen at random once, and then kept."""
         ids = attacker.committee.ids
         self.offset: Final = FAR + (ids.index(attacker.id) - term - FAR) % len(ids)
-        """The amount that the change ``far`` adds; under rotation, the attacker leads that term."""
+        """The amount that the change ``far`` adds, to reach a term that the attacker leads."""
         self.receivers: Final = options.receivers or (*self._some(attacker.peers), attacker.id)
         """The nodes that get altered messages. By default they include the attacker itself."""
         self.replays: Final = REPLAY in options.changes or self.drawn(EXTRA)
@@ -79,7 +79,7 @@ class Plan:
         """Whether the true message follows the altered one."""
 
     def drawn(self, ppm: int) -> bool:
-        """Whether a deviation with this probability happens; never if the changes are given."""
+        """Return True with probability ``ppm``; always False if the scenario lists ``changes``."""
         return not self._is_given and self._draws.chance(ppm)
 
     def _some(self, peers: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
@@ -92,7 +92,7 @@ class Plan:
         return self._kinds[kind]
 
     def operation(self, name: str, value: Any) -> str:
-        """The change to make to a field; empty for none."""
+        """The name of the alteration to apply to the field ``name``; empty to leave it alone."""
         suitable = OPERATIONS.get(type(value), (ANOTHER,))
         if name in self._fields and name not in self._operations:
             self._operations[name] = self._draws.pick(suitable)
@@ -101,8 +101,8 @@ class Plan:
 
 
 class AlterMessages(Behaviour):
-    """Sends chosen peers messages with altered fields, earlier messages of its own, and echoes: its
-    own last message of a kind, with the field values that a peer has just sent."""
+    """Sends chosen peers altered messages, replays of its own earlier messages, and copies of its
+    own last message that carry the field values which a peer has just sent."""
 
     IDLE = "no message had a mutable field to alter, and no replay was drawn"
     NEEDS = (Packet,)
@@ -168,7 +168,7 @@ class AlterMessages(Behaviour):
             yield from self._send(self._recent(self._sent), send.to, {}, "replays")
 
     def _revise(self, round_: tuple[int, int]) -> None:
-        """Draw a new plan when new fields are known, and sometimes in a new round."""
+        """Choose new random alterations if new fields were seen, and sometimes in a new round."""
         is_new, self._round = round_ > self._round, max(self._round, round_)
         is_redrawn = is_new and self.attacker.draws.chance(self._redrawn_ppm)
         if is_redrawn or len(self._values) > self._planned_fields:
@@ -230,7 +230,7 @@ class AlterMessages(Behaviour):
         return items[-1 - draws.below(1 + draws.below(len(items)))]
 
     def _send(self, packet: Packet, to: NodeId, values: dict[str, Any], verb: str) -> list[Effect]:
-        """Send ``packet`` to a peer with ``values`` in its mutable fields, and note that."""
+        """Send ``packet`` with ``values`` in its mutable fields, and trace the changes."""
         data, changes = packet.data, []
         if values:
             document = msgspec.json.decode(data)

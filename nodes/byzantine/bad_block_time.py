@@ -13,8 +13,8 @@ class BadBlockTime(OwnProposals):
     """Sets a batch's block time to zero with probability ``chance``, and otherwise ``delay`` ahead
     (default: three request time-outs beyond the drift bound).
 
-    Rule 8: block time never falls, and a validator holds a proposal that is ahead of its own clock,
-    so deadlines don't pass early.
+    Rule 8: block time never falls, and a validator postpones a proposal that is ahead of its own
+    clock, so deadlines don't pass early.
     """
 
     STOPPED_BY = (8,)

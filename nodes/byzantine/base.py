@@ -3,7 +3,7 @@
 A behaviour may change its own node's events and effects. It holds only its own keys and those of
 accomplices that the scenario names (``collude``), so it cannot sign for other nodes. It knows the
 public chain id, parameters and committee. It has its own random stream, so adding or removing it
-changes no other draw.
+changes no other random choice.
 
 A behaviour gets an ``Attacker`` and has no other access to the simulation.
 """
@@ -38,7 +38,7 @@ class Draws(Protocol):
     """Seeded random numbers for the decisions of one Byzantine node."""
 
     def below(self, limit: int) -> int:
-        """Draw uniformly from 0 to ``limit - 1``."""
+        """Return a uniformly random integer from 0 to ``limit - 1``."""
         ...
 
     def chance(self, ppm: int) -> bool:
@@ -112,7 +112,8 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         return self.committee.others(self.id)
 
     def sign(self, message: M, **changes: Any) -> M:
-        """Apply ``changes`` to ``message`` and sign it with the attacker's key, unguarded."""
+        """Apply ``changes`` to ``message`` and sign it, bypassing the check against
+        equivocation."""
         if changes:
             message = msgspec.structs.replace(message, **changes)
         return signed(message, self.signer)
@@ -142,8 +143,8 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         return msgspec.structs.replace(self, committee=committee, signer=mine)
 
     def sign_for(self, message: M) -> M:
-        """Sign ``message`` with the key of its sender: the attacker or an accessory. Raises
-        ``KeyError`` for any other sender."""
+        """Sign ``message`` with its sender's key. Raises ``KeyError`` unless the sender is the
+        attacker or a member of its coalition."""
         if message.sender == self.id:
             return self.sign(message)
         held = {accessory.id: accessory.keys for accessory in self.accessories}
@@ -151,7 +152,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         return signed(message, _key_in(self.committee, message.sender, keys) or keys[-1])
 
     def concerns(self, request: Request) -> bool:
-        """Whether the attack targets the request's client or type; true if it names no targets."""
+        """Whether the attack targets this request; an attack without a filter targets all."""
         clients, kinds = self.options.clients, self.options.transactions
         if not clients and not kinds:
             return True

@@ -22,9 +22,9 @@ LEAPS: Final = (1, 2, 3, 10, 1000)
 
 
 class BogusCheckpoint(Rewriter):
-    """Signs CHECKPOINTs with a false digest: one for all peers, or one per group. Along with a vote
-    or STATUS, it also claims a checkpoint far ahead with a quarter of the probability ``chance``,
-    alone or with a proof of forged signatures."""
+    """Signs CHECKPOINTs with a false digest: one for all peers, or one per group. With a quarter of
+    the probability ``chance``, it also adds to a vote or STATUS a forged checkpoint far ahead, with
+    or without a forged proof."""
 
     STOPPED_BY = (10, 22)
     IDLE = "no checkpoint was reached"

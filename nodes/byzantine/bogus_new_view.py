@@ -47,7 +47,7 @@ class BogusNewView(Rewriter):
         return [message]
 
     def _kind(self, view: View) -> int:
-        """The kind of forgery for ``view``, drawn on first use."""
+        """The kind of forgery for ``view``, chosen at random on first use."""
         if view not in self._kinds:
             for known in (self._kinds, self._forged, self._stripped):
                 while len(known) >= MAX_REMEMBERED:

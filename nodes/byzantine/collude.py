@@ -18,8 +18,8 @@ class Collude(Rewriter):
     gets both), and sends each group the votes of all members for its batch. The
     other members stay silent in that view. While no member leads, all behave honestly.
 
-    With at most f members no group has a quorum. With as many as two quorums share, both batches
-    are decided, and rule 34 convicts the members.
+    With at most f members no group has a quorum. If the coalition is as large as the overlap of two
+    quorums, both batches are decided, and rule 34 convicts the members.
     """
 
     STOPPED_BY = (1, 34)
@@ -50,7 +50,7 @@ class Collude(Rewriter):
         return self.attacker.options.members
 
     def _groups(self) -> tuple[tuple[NodeId, ...], tuple[NodeId, ...]]:
-        """The two groups from the options, or else the honest validators split in half."""
+        """The two groups that get different batches: as configured, or the honest peers halved."""
         if self.attacker.options.groups:
             return self.attacker.halves()
         members = self._members()

@@ -46,7 +46,7 @@ def with_list(value: Any, path: Path, items: tuple[Message, ...]) -> Any:
 
 
 def _subject(message: Message) -> tuple[Any, ...]:
-    """The subject of a message: (epoch, view, sequence, digest or None)."""
+    """The (epoch, view, sequence, digest or None) that a message is about."""
     return message.epoch, *message.slot(), getattr(message, "digest", None)
 
 
@@ -65,9 +65,9 @@ class Archive:
         groups[subject].setdefault(message.sender, getattr(message, "header", message))
 
     def nearest(self, items: tuple[Message, ...], draws: Draws) -> tuple[Message, ...]:
-        """Pick recorded messages to replay in place of ``items``; empty if there are too few. Those
-        with the most similar epoch, view, sequence and digest are preferred, as the hardest to
-        reject."""
+        """Pick archived messages to put in place of the certificate entries ``items``; empty if
+        there are too few. Prefer the most similar epoch, view, sequence and digest, as the hardest
+        to reject."""
         wanted = _subject(items[0])
         found: dict[int, list[tuple[Message, ...]]] = {}
         for subject, group in self._kept.get(type(items[0]), {}).items():

@@ -17,8 +17,9 @@ MAX_REMEMBERED: Final = 4_096
 
 
 class FalseReply(Behaviour):
-    """Answers each request (of ``clients`` or of the types in ``transactions``; default: all) on
-    first sight with OK, at the first position of block 1, in a later view. It drops the real reply.
+    """Answers each targeted request at once with a false OK (first position of block 1, a later
+    view), and drops the real reply. ``clients`` and ``transactions`` select the requests; default:
+    all.
 
     All validators with this behaviour send equal results. A client accepts f+1 equal replies and
     the lowest of their views (rule 31), so f such validators cannot deceive it, but f+1 can.

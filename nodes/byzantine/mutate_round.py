@@ -2,7 +2,7 @@
 
 After Winter et al., "Randomized Testing of Byzantine Fault Tolerant Algorithms" (ByzzFuzz, OOPSLA
 2023): most bugs need few wrong messages, and these are close to right ones (small-scope mutations).
-A round is a view and the message types of one phase in it. Nothing is drawn; the scenario gives
+A round is a view and the message types of one phase in it. Nothing is random; the scenario gives
 every value.
 """
 

@@ -23,7 +23,7 @@ from nodes.byzantine.base import Attacker
 ANOTHER: Final = "another"
 OLDER: Final = "older"
 SIGNATURE: Final = "signature"
-"""The field that isn't signed again after it was changed."""
+"""The name of the signature field; a message is not re-signed after this field is altered."""
 VALUES: Final[dict[type[inspect.Type], tuple[str, ...]]] = {
     inspect.IntType: ("next", "previous", "far", "empty", ANOTHER, OLDER),
     inspect.BoolType: ("next",),
@@ -141,8 +141,8 @@ def _with(
 def _place(
     items: tuple[Any, ...], path: tuple[str, ...], attacker: Attacker
 ) -> tuple[int, tuple[str, ...]]:
-    """Return the index of the item that ``path`` enters, and the remaining path. In a list, prefer
-    an item that the attacker can re-sign, else the last."""
+    """Return the index of the item to alter in ``items``, and the rest of ``path``. In a list,
+    prefer an item that the attacker can re-sign, else the last."""
     if not isinstance(items[-1], msgspec.Struct | tuple):
         return int(path[0]), path[1:]
     mine = [i for i, item in enumerate(items) if getattr(item, "sender", "") == attacker.id]

@@ -106,10 +106,10 @@ class ReplayProofs(Rewriter):
         return [forged for forged in made if forged != message] or [message]
 
     def _forged(self, message: Message, way: str) -> Message:
-        """Falsify one embedded list: replay ``all`` of it or ``one`` item from another slot, put in
-        an own item that is ``moved`` to another slot, or use only the attacker's signature. Or keep
-        the lists, and use them for a ``later`` view.
-        ``field``, and any way that doesn't apply, alters one field, preferably an outer one."""
+        """Falsify a list of messages inside ``message``. ``way`` replays ``all`` items or ``one``
+        from another slot, inserts an own item ``moved`` to another slot, uses only the attacker's
+        signature, or reuses the lists in a ``later`` view. ``field``, and any way that doesn't
+        apply, alters one field instead."""
         attacker, lists = self.attacker, list(lists_in(message))
         if way == "later" and lists and "view" in message.__struct_fields__:
             return self._in_a_later_view(message)
@@ -126,7 +126,7 @@ class ReplayProofs(Rewriter):
         return changed(message, change, attacker, donor, donor) or message
 
     def _in_a_later_view(self, message: Message) -> Message:
-        """Advance each view that the message names; for a proposal, to the attacker's next turn."""
+        """Raise the views in ``message``; a proposal gets the attacker's next view as leader."""
         attacker = self.attacker
         step = attacker.committee.n if isinstance(message, attacker.protocol.proposal) else 1
         views = {name: getattr(message, name, None) for name in ("view", "prepared_view")}

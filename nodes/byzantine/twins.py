@@ -27,7 +27,7 @@ ROUND_US: Final = 2_000_000
 
 
 class Twins:
-    """Implements ``nodes.node.Node``: two equal nodes behind one name.
+    """A ``Node`` that runs two honest copies of a validator under one name and key.
 
     Each peer talks to one of them at a time. ``options.groups`` fixes the division; without it, it
     is redrawn every ``ROUND_US``. Several pairs of groups divide by view, as Twins divides its
@@ -51,7 +51,7 @@ class Twins:
         """The copies that each peer is currently connected to."""
         self._by_view: Final = _divisions(attacker)
         self._view: View = 0
-        """The highest view seen that has its own pair of groups."""
+        """The highest view seen so far for which the scenario configures a network split."""
         self._second_runs = False
         self._armed: dict[TimerKey, None] = {}
         """The keys of the second copy's armed timers, with their suffix."""
@@ -61,11 +61,11 @@ class Twins:
         return self._attacker.id
 
     def timers(self) -> tuple[TimerKey, ...]:
-        """The second copy's timer keys, some of which may have fired already."""
+        """The keys of the second twin's timers, some of which may have fired already."""
         return tuple(self._armed)
 
     def handle(self, event: Event) -> list[Effect]:
-        """Give the event to the copy that it is meant for, and send its effects to its peers."""
+        """Pass the event to the right twin, and send its messages only to that twin's peers."""
         self._divide(event.now_us)
         self.touched.chances += 1
         if not self._second_runs:
@@ -98,7 +98,7 @@ class Twins:
         self._of = {id_: (attacker.draws.below(2),) for id_ in attacker.peers}
 
     def _copies_for(self, peer: NodeId, message: Message, default: Copies) -> Copies:
-        """The copies connected to ``peer`` for ``message``; ``default`` for an unlisted peer."""
+        """The twins that exchange ``message`` with ``peer``; ``default`` for a peer in no group."""
         if len(self._by_view) < 2:
             return self._of.get(peer, default)
         of = self._of

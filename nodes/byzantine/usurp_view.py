@@ -14,9 +14,9 @@ TURNS: Final = (1, 2, 1000)
 
 
 class UsurpView(Behaviour):
-    """As soon as a quorum wants a view, it sends two NEW-VIEWs with the true VIEW-CHANGEs and what
-    follows from them: one for that view, which another validator leads, and one for a far view that
-    it leads itself."""
+    """Once a quorum requests a view change, sends two well-formed NEW-VIEWs out of turn: one for
+    the requested view, which another validator leads, and one for a distant view that the attacker
+    leads."""
 
     STOPPED_BY = (15,)
     NEEDS = (ViewChange, NewView)

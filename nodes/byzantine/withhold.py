@@ -9,7 +9,7 @@ from nodes.byzantine.base import Rewriter
 
 class Withhold(Rewriter):
     """Drops messages of ``options.types`` (default: votes) for ``options.receivers`` (default:
-    all). Any opaque message may be a vote."""
+    all). If the protocol hides its message types, every message counts as a vote."""
 
     STOPPED_BY = (1, 17)
     IDLE = "it had no such message to send"

@@ -15,8 +15,8 @@ OFF: Final = 1
 
 
 class WrongAllotment(OwnProposals):
-    """Each AUCTION_ALLOT in its batches is replaced: the first bid gets one paisa of face value
-    more, at the cost of the second.
+    """Alters each AUCTION_ALLOT that it proposes, moving one paisa from the second bid to the
+    first.
 
     It doesn't have the key of the central bank, so it signs that name with its own key. The
     signature verifies in the envelope (rule 3). At execution every validator notices whose key it

@@ -18,7 +18,7 @@ from nodes.byzantine.equivocate import another
 
 
 class WrongDigest(Rewriter):
-    """Sends its second group a different batch under the original digest, in proposals and fetch
+    """Sends one group of peers a different batch under the original digest, in proposals and fetch
     responses. Its votes for peers' proposals carry an invented digest.
 
     A PRE-PREPARE's signature covers only the digest, so this leaves no evidence. Validators compare

@@ -76,7 +76,7 @@ class ClientAttacker(msgspec.Struct, frozen=True, kw_only=True):
         return self.request(number, self.transfer(self.purse.account, target, amount))
 
     def transfer(self, source: str, target: str, amount: int = SMALLEST) -> bytes:
-        """The operation of a TRANSFER of the purse's asset."""
+        """Encode a TRANSFER operation in the asset that the attacker holds."""
         body = Transfer(source=source, target=target, amount=Money(self.purse.asset, amount))
         return Transaction(body).encode()
 

@@ -69,7 +69,7 @@ SHAPES: Final[tuple[Callable[[ClientAttacker, Request], Message], ...]] = (
     _bad_sender,
     _validator_message,
 )
-"""The ways to malform a request, drawn uniformly."""
+"""The ways to malform a request, all equally likely."""
 
 
 class Malformed(Attack):

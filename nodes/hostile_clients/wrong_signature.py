@@ -13,7 +13,7 @@ from nodes.hostile_clients.base import Attack, ClientAttacker
 
 
 def _in_anothers_name(attacker: ClientAttacker, request: Request, owner: str) -> Request:
-    """Use the owner's name with the attacker's key; only the ledger can reject this (rule 3)."""
+    """Sign in the owner's name with the attacker's key; only the ledger notices (rule 3)."""
     return attacker.sign(replace(request, sender=owner))
 
 
@@ -48,7 +48,7 @@ FORGERIES: Final[tuple[Callable[[ClientAttacker, Request, str], Request], ...]] 
     _missing,
     _countersigned_for_another,
 )
-"""The ways to forge a signature, drawn uniformly."""
+"""The ways to forge a signature, all equally likely."""
 
 
 class WrongSignature(Attack):

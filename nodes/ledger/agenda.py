@@ -20,12 +20,13 @@ from nodes.ledger.payment_lines import PaymentLines
 from nodes.ledger.records import Balance, Day
 
 Blockers: TypeAlias = Mapping[Key, int]
-"""What a blocked item waits for: state keys, each with the level to reach (0: any change)."""
+"""The state keys that block a payment or trade, each with the value it needs (0: any change)."""
 WAITING: Final = ("QUEUED", "MATCHED")
 
 
 def level(value: object) -> int:
-    """The number that an item can wait for: a free balance, a date's ordinal, or else 0."""
+    """Reduce a state value to a number that blocked payments and trades compare with their needs: a
+    balance's free amount, a date's ordinal, or else 0."""
     if type(value) is Balance:
         return value.free
     return value.date.toordinal() if type(value) is Day else 0
@@ -44,13 +45,13 @@ class Agenda:
         """The trades to retry, keyed by their order of arrival."""
         self._blockers: Final[dict[Key, Blockers]] = {}
         self._sleepers: Final[dict[Key, list[tuple[int, Key]]]] = {}
-        """The blocked payments and trades by what blocks them, sorted by the level they need."""
+        """The blocked payments and trades by blocking state key, sorted by the value they need."""
 
     def __len__(self) -> int:
         return len(self._items)
 
     def update(self, keys: Iterable[Key], get: Callable[[Any], object]) -> None:
-        """Read the current values of ``keys``, and mark the items that wait for them for retry."""
+        """Re-read the state entries ``keys``, and mark unblocked payments and trades for retry."""
         for key in keys:
             value = get(key)
             if key[0] == BALANCE:
@@ -81,7 +82,7 @@ class Agenda:
             yield trade
 
     def sleep(self, key: Key, blockers: Blockers) -> None:
-        """Skip the payment or trade ``key`` until one of ``blockers`` changes enough."""
+        """Skip the payment or trade ``key`` until a change in ``blockers`` may let it settle."""
         self._unlist(key)
         self._blockers[key] = blockers
         for blocker, wanted in blockers.items():
@@ -119,7 +120,7 @@ class Agenda:
                 self._awake.add((_number(item), key))
 
     def _unlist(self, key: Key) -> None:
-        """Remove an item from the lists of blocked items, or from the trades to retry."""
+        """Remove the payment or trade ``key`` from the blocked lists and from the retry list."""
         if key not in self._blockers:
             self._awake.discard((_number(self._items[key]), key))
             return

@@ -18,7 +18,7 @@ from nodes.ledger.state import State
 
 
 class _ByKind:
-    """The keys and values of each kind, in key order."""
+    """The state's keys and values, grouped by kind of entry and sorted by key."""
 
     def __init__(self, values: Mapping[Key, Any]) -> None:
         self._lists: defaultdict[str, list[tuple[Key, Any]]] = defaultdict(list)

@@ -56,7 +56,7 @@ class Approval(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Approvals(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The approvals of one transaction, and the terms on which they are given."""
+    """The signatures that approve one transaction, with their nonce and deadline."""
 
     nonce: Annotated[bytes, msgspec.Meta(min_length=16, max_length=16)]
     """Distinguishes transactions with equal content."""

@@ -65,7 +65,7 @@ ENVELOPE: Final = frozenset({E_SIG, E_NONCE, E_CHAIN, E_EXPIRED, E_SCHEMA})
 
 class Refused(Exception):
     """Raised by a handler to fail its transaction with ``code``. ``detail`` is hashed into the
-    receipt, so its wording must never change. One with amounts has a template in ``details``."""
+    receipt, so its wording must never change. Details with amounts use the module ``details``."""
 
     def __init__(self, code: str, detail: str = "") -> None:
         super().__init__(code, detail)

@@ -67,7 +67,7 @@ class BlockScope:
         self.written: Final = Written(self.changes)
 
     def get(self, key: ReadKey[Value, *Parts]) -> Value | None:
-        """The value at this point of the block, or None."""
+        """The state value at ``key``, including the block's changes so far; None if absent."""
         return self.changes[key] if key in self.changes else self.values.get(key)
 
     @property
@@ -115,7 +115,7 @@ class TxContext:
     # Reading and writing
 
     def get(self, key: ReadKey[Value, *Parts]) -> Value | None:
-        """The value at this point of the transaction, or None."""
+        """The state value at ``key``, including the transaction's own writes; None if absent."""
         # Each look-up hashes the key again, so empty overlays are skipped.
         if self._changes and key in self._changes:
             return self._changes[key]
@@ -131,7 +131,7 @@ class TxContext:
         return value
 
     def put(self, key: KeyOf[Value, *Parts], value: Value | None) -> None:
-        """Set a value; None removes it."""
+        """Write a state entry in this transaction; None deletes it."""
         self._changes[key] = value
 
     def note(self, name: str, value: object) -> None:
@@ -144,17 +144,17 @@ class TxContext:
 
     @property
     def rules_version(self) -> int:
-        """The number of the version in force. To decide on a rule, ask ``rules``."""
+        """The number of the rules version in force. Handlers test the flags of ``rules``."""
         return self.block.rules_version
 
     @property
     def rules(self) -> RuleSet:
-        """The rules in force, as flags."""
+        """The ledger rules in force, as feature flags."""
         return RuleSet(self.block.rules_version)
 
     @property
     def closed(self) -> frozenset[date]:
-        """The holidays in force. ``genesis.closed`` lacks those added since."""
+        """The calendar's holidays: those of genesis, and those added since."""
         return closed_days(self.block.genesis, self.get(kinds.HOLIDAYS))
 
     def party(self, id_: str) -> Party | None:
@@ -188,8 +188,8 @@ class TxContext:
         return stopped_us(self.get(kinds.STOPPED), self.block.time_us)
 
     def has_passed(self, deadline_us: int, before_us: int | msgspec.UnsetType) -> bool:
-        """Whether a deadline has passed; ``before_us`` is the value of ``stopped_us`` when it was
-        set."""
+        """Whether a deadline has passed, allowing for pauses of the ledger. ``before_us`` is the
+        value that ``stopped_us`` had when the deadline was set."""
         return self.block.time_us - self.stopped_us > deadline_us - (before_us or 0)
 
     def group(self, *name: str, after: str = "") -> Iterator[str]:
@@ -224,8 +224,8 @@ class TxContext:
         self.postings.append(Posting(account, asset, partition, delta))
 
     def note_holding(self, account: str, asset: str) -> None:
-        """Save a holding and its freezes as of past record dates, before either changes. Only the
-        first change after a record date makes a copy."""
+        """Before a holding changes, save its balance and freezes for each unpaid coupon whose
+        record date has passed. Only the first change after a record date saves them."""
         upcoming = self.get((kinds.UPCOMING, asset))
         if upcoming is None:
             return
@@ -265,7 +265,7 @@ class TxContext:
         return held.locked_cents * amount // held.total if held.locked_cents else 0
 
     def add_discount(self, account: str, asset: str, change: int) -> None:
-        """Change the discount at which a holding of a taxed bill was issued."""
+        """Add ``change`` to a bill holding's issue discount, which is taxed at redemption."""
         if change:
             key = (kinds.DISCOUNT, account, asset)
             self.put(key, (self.get(key) or 0) + change or None)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 PKR: Final = "PKR"
-"""The only currency of securities under the first rules, and the currency of the presets."""
+"""The only currency of securities under rules version 1, and the currency of the presets."""
 USD: Final = "USD"
 """The currency of the programme cap, against which all exchange rates are quoted."""
 

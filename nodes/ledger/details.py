@@ -16,7 +16,7 @@ from nodes.ledger.currencies import USD
 
 
 class Fields(msgspec.Struct, frozen=True):
-    """The values in a detail. ``amount`` and ``other`` are minor units of the same asset."""
+    """The values in a refusal's detail text. ``amount`` and ``other`` are in minor units."""
 
     amount: int
     other: int = 0
@@ -28,7 +28,7 @@ class Fields(msgspec.Struct, frozen=True):
 
 
 class Template(msgspec.Struct, frozen=True):
-    """The wording of a detail, with the names of ``Fields`` in braces."""
+    """The format string of a refusal's detail text, with the names of ``Fields`` in braces."""
 
     wording: str
     unit: str = ""
@@ -39,7 +39,7 @@ class Template(msgspec.Struct, frozen=True):
     def text(
         self, amount: int, other: int = 0, *, asset: str = "", name: str = "", bid: int = 0
     ) -> str:
-        """The detail as the receipt has it."""
+        """Format the refusal's detail text as the receipt stores it."""
         return self.wording.format(amount=amount, other=other, asset=asset, name=name, bid=bid)
 
 
@@ -66,7 +66,7 @@ TEMPLATES: Final = tuple(it for it in globals().values() if isinstance(it, Templ
 
 
 def parse(detail: str) -> tuple[Template, Fields] | None:
-    """The template and the fields that give ``detail``; None if it contains no amount."""
+    """Parse a refusal's detail text into its template and values; None if it has no amount."""
     for template in TEMPLATES:
         words = split(template.wording, detail)
         if words and all(word.split() == [word] for word in words.values()):

@@ -122,7 +122,7 @@ class Ledger:
 
     @property
     def closed(self) -> frozenset[date]:
-        """The holidays in force."""
+        """The calendar's holidays: those of genesis, and those added since."""
         return closed_days(self.genesis, self._state.values.get(kinds.HOLIDAYS))
 
     def install(self, height: int, time_us: int, entries: StateTree, replies: StateTree) -> None:
@@ -138,7 +138,7 @@ class Ledger:
         self.stop_sharing()
 
     def stop_sharing(self) -> None:
-        """Execute all further blocks here: shared results would hide state lost in recovery."""
+        """Stop using other ledgers' cached block results, which could hide a faulty recovery."""
         self._memo = None
 
     @property
@@ -166,12 +166,11 @@ class Ledger:
         return self._state.values.get(key)
 
     def values(self, kind: Kind[Value, *Parts]) -> list[Value]:
-        """All values of a kind, in key order. Reads everything."""
+        """All state values of one kind, in key order. Scans the whole state."""
         return [value for _, value in of_kind(self._state.values, kind)]
 
     @property
     def size(self) -> int:
-        """The number of entries in the state."""
         return len(self._state.values)
 
     def entries(self) -> dict[Key, object]:
@@ -203,7 +202,7 @@ class Ledger:
         return self._replies.root
 
     def audit(self) -> list[str]:
-        """Every internal invariant that doesn't hold; empty if all do. Reads everything."""
+        """Describe each ledger invariant that is violated. Scans the whole state."""
         return audit(self.genesis, self._state)
 
 
@@ -222,7 +221,7 @@ def _settle_queues(block: BlockScope, first: int) -> tuple[Receipt, ...]:
 
 
 def _change_committee(block: BlockScope, number: int) -> tuple[Receipt, ...]:
-    """At the end of a block, activate a due committee or else schedule a queued removal."""
+    """At the end of a block, activate a scheduled committee or schedule a validator's removal."""
     ctx = TxContext(block, None)  # an action that returns False writes nothing
     for action, type_name in (
         (validators.end_epoch, EPOCH_END),

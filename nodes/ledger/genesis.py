@@ -119,7 +119,7 @@ class Policies(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Predecessor(msgspec.Struct, frozen=True, kw_only=True):
-    """The last block and the state of the retired chain that a successor continues."""
+    """The last block and final state of a retired chain, from which a new chain starts."""
 
     chain: Digest
     height: int
@@ -144,8 +144,8 @@ older chains keep their id."""
 
 
 def _hashed(value: msgspec.Struct) -> msgspec.Struct:
-    """A copy for hashing that omits newer fields at their defaults, so old chain ids stay valid.
-    ``msgspec.UNSET`` wouldn't do: 16 fields need a longer header, even if some are unset."""
+    """Copy ``value`` for hashing, without newer fields that have their default, so that old chain
+    ids stay valid. ``msgspec.UNSET`` won't do: from 16 fields on, MessagePack's header changes."""
     kept = {
         field.name: getattr(value, field.name)
         for field in msgspec.structs.fields(value)
@@ -189,7 +189,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def rules(self) -> RuleSet:
-        """The rules of the first block, as flags."""
+        """The ledger rules in force at the first block, as feature flags."""
         return RuleSet(self.rules_version)
 
     @lazy
@@ -214,7 +214,6 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def closed(self) -> frozenset[date]:
-        """The calendar's holidays as a set."""
         return frozenset(self.holidays)
 
     def knows(self, day: date) -> bool:
@@ -231,7 +230,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return scale
 
     def currency_of(self, asset: str) -> str:
-        """The currency of a series of genesis; for any other asset, the home currency."""
+        """The currency of ``asset`` if it is a series in genesis, else the home currency."""
         return self._currencies_of.get(asset, self.currency)
 
     @lazy

@@ -74,7 +74,7 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
 
 
 def is_indexed(value: object) -> bool:
-    """Whether secondary indexes list a value: not a deletion or an ended trade or payment."""
+    """Whether secondary indexes list ``value``; they omit deletions, ended trades and payments."""
     if type(value) is Instruction:
         return value.status in LIVE
     if type(value) is Payment:
@@ -83,7 +83,7 @@ def is_indexed(value: object) -> bool:
 
 
 class Written:
-    """Finds an overlay's writes by secondary index, examining each key only once.
+    """Looks up uncommitted writes by secondary index, examining each key only once.
 
     It relies on an entry's indexes never changing. The exception is "matched", which a trade joins
     later, so only a committed state can list that.
@@ -97,7 +97,7 @@ class Written:
         self._seen = 0
 
     def members(self, name: Key) -> dict[str, bool]:
-        """The written members of the index ``name``, and whether each belongs to it now."""
+        """The ids in the index ``name`` that were written, each with whether it is still listed."""
         changes = self._changes
         for key in islice(reversed(changes), len(changes) - self._seen):
             for index, member in groups_of(key, changes[key]):

@@ -22,11 +22,11 @@ Parts = TypeVarTuple("Parts")
 
 
 class _Source(str, Generic[Value_co, *Parts]):
-    """A kind as readers see it. It is covariant, so a value can be read where any object fits."""
+    """The read-only, covariant type of a kind of state entry; for the type checker only."""
 
 
 class Kind(_Source[Value, *Parts]):
-    """The static type of a kind's name. It has no instances, because keys hold plain strings."""
+    """The static type of the name of a kind of state entry. At run time the name is a string."""
 
 
 KeyOf: TypeAlias = tuple[Kind[Value, *Parts], *Parts]
@@ -53,13 +53,13 @@ _DECODERS: Final[dict[str, msgspec.msgpack.Decoder[Any]]] = {}
 
 
 def _kind(name: str, *parts: *Parts, value: type[Value]) -> Kind[Value, *Parts]:
-    """Declare a kind. ``parts`` name the strings that follow it in a key."""
+    """Declare a kind of state entry. ``parts`` name the further strings of its keys."""
     _DECODERS[name] = msgspec.msgpack.Decoder(value)
     return cast("Kind[Value, *Parts]", name)
 
 
 def _optional(*parts: str) -> tuple[str, ...]:
-    """Parts that a key may leave out. The length of such a key is not checked."""
+    """Mark key parts as optional, which turns off the static check of the key's length."""
     return parts
 
 

@@ -193,7 +193,7 @@ class BidEntry(msgspec.Struct, frozen=True, kw_only=True):
     """The dealer's own bid number."""
     amount: int
     price_e4: int | None
-    """None for a non-competitive bid, and where bids are rates."""
+    """The bid's price; None for a non-competitive bid, and in an auction of rates."""
     rate_e4: int | None
     """Yield or coupon rate in percent, where bids are rates."""
     cash_account: str
@@ -234,7 +234,7 @@ class Offer(msgspec.Struct, frozen=True, kw_only=True):
         return divmod(ordered // unit * (self.size // unit), self.demand // unit)
 
     def rank(self, account: str, ordered: int, unit: int) -> tuple[int, str]:
-        """The key by which shares are rounded up: largest remainder first, then by account."""
+        """The sort key for rounding up orders' shares: largest remainder first, then account."""
         return -self.share(ordered, unit)[1], account
 
 

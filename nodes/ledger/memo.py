@@ -45,7 +45,7 @@ class Execution(msgspec.Struct, frozen=True):
 
     @property
     def size(self) -> int:
-        """The memory that the result keeps alive, in changed entries."""
+        """The memory cost of caching this result, measured in changed state entries."""
         replies = sum(len(window.results) for _, window in self.windows)
         return len(self.changes) + replies // REPLIES_PER_CHANGE
 

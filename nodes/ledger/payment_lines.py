@@ -1,4 +1,4 @@
-"""The queued payments by payer, cached between blocks so that netting retries only changes.
+"""Caches queued payments by payer, so that netting retries only those that may now settle.
 
 After a settlement cycle, no set of the remaining payments can settle. So a later solution must
 include a woken payment: one that is new, is no longer forbidden, follows a removed one, or whose
@@ -21,7 +21,7 @@ Holding: TypeAlias = tuple[str, str]
 
 
 class _Line:
-    """The queued payments out of one holding, oldest first."""
+    """One payer's queue of payments from one account in one asset, oldest first."""
 
     __slots__ = ("dropped", "entries", "free", "left", "spare")
 
@@ -39,11 +39,11 @@ class _Line:
         return islice(self.entries, len(self.entries) - self.dropped)
 
     def can_pay(self, number: int) -> bool:
-        """Whether the payer's queue still has a payment with arrival ``number`` or later."""
+        """Whether a payment with arrival number ``number`` or later has not been ruled out yet."""
         return self.dropped < len(self.entries) and self.entries[~self.dropped][0] >= number
 
     def drop(self, payees: set[_Line]) -> None:
-        """Rule out the payer's last payments while it is overdrawn; collect their ``payees``."""
+        """Rule out the payer's newest payments until it isn't overdrawn; add to ``payees``."""
         entries, dropped, balance = self.entries, self.dropped, self.left + self.spare
         while balance < 0:
             dropped += 1
@@ -107,7 +107,8 @@ class PaymentLines:
 
 
 def _downstream(start: _Line, number: int, found: set[_Line], touched: set[_Line]) -> set[_Line]:
-    """The new queues that ``start`` pays into; none if it can't pay up to ``number``.
+    """The queues beyond ``found`` that ``start`` pays into, directly or not; empty if ``start``
+    can't fund its payments up to arrival ``number``.
 
     On the way it drops payments from the ``touched`` lines, as ``netting.resolve`` does. That
     usually rules out a new payment long before the end of a gridlock's lines.

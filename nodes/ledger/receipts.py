@@ -97,7 +97,7 @@ class BlockOutcome(msgspec.Struct, frozen=True):
     time_us: int
     """Effective block time: max(parent's, proposed), of a null block the parent's (rule 8)."""
     receipts: tuple[Receipt, ...]
-    """One per request, in order."""
+    """One receipt per request, in order."""
     system_receipts: tuple[Receipt, ...]
     """Receipts of the ledger's own actions. At the start of the block expired DvPs are released; at
     its end queued payments and matched trades settle, and the committee may change."""

@@ -58,7 +58,7 @@ class Party(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Referenced(msgspec.Struct, frozen=True, kw_only=True):
-    """The result of the first transaction with a reference."""
+    """The stored result of the first transaction that used an idempotency key (``reference``)."""
 
     content: bytes
     """The digest of the transaction's content, from ``references.content_of``."""
@@ -165,7 +165,7 @@ class Claims(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Minter(msgspec.Struct, frozen=True, array_like=True):
-    """The (token, largest supply) pairs of one authorised issuer, sorted by token."""
+    """The tokens that one issuer may mint, as sorted (token, maximum supply) pairs."""
 
     limits: tuple[tuple[str, int], ...]
 
@@ -208,7 +208,7 @@ class Programme(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class FxFix(msgspec.Struct, frozen=True, kw_only=True):
-    """The central bank's rate of a business date: units of a currency for one USD, 10^-4."""
+    """The central bank's exchange rate on a business date: currency units per USD, in 10^-4."""
 
     date: datetime.date
     rate_e4: int

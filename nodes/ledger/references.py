@@ -23,7 +23,7 @@ from nodes.ledger.transactions import Transaction
 
 CONFLICT: Final = "the reference belongs to another transaction"
 REPEAT: Final = "REPEAT"
-"""The code under which summaries and exports show a repetition; no hashed receipt has it."""
+"""The code that summaries and exports show for a resubmitted transaction; receipts lack it."""
 _REPETITION: Final = (
     "repeats request {number} in block {height} at index {index} of chain {chain}: {code} {detail}"
 )
@@ -36,7 +36,7 @@ def content_of(transaction: Transaction) -> bytes:
 
 
 def check(block: BlockScope, sender: str, transaction: Transaction) -> None:
-    """Refuse a transaction whose reference the sender has used before."""
+    """Refuse with E_DUP a transaction whose idempotency key the sender has used before."""
     first = block.get((REFERENCE, sender, str(transaction.reference)))
     if first is None:
         return
@@ -46,7 +46,7 @@ def check(block: BlockScope, sender: str, transaction: Transaction) -> None:
 
 
 def record(block: BlockScope, transaction: Transaction, receipt: Receipt) -> None:
-    """Keep the result of the first transaction with a reference."""
+    """Store the transaction's result under its idempotency key."""
     key = (REFERENCE, receipt.client, str(transaction.reference))
     if block.get(key) is None:
         block.changes[key] = Referenced(
@@ -61,12 +61,12 @@ def record(block: BlockScope, transaction: Transaction, receipt: Receipt) -> Non
 
 
 def shown_code(code: str, detail: str) -> str:
-    """``REPEAT`` for a receipt that only repeats an earlier result, otherwise its own code."""
+    """The result code to display: ``REPEAT`` for a resubmitted transaction, otherwise ``code``."""
     return REPEAT if code == E_DUP and _first_result(detail) else code
 
 
 def repeated(transaction: Transaction, code: str, detail: str) -> Referenced | None:
-    """The first result, if ``code`` and ``detail`` say that ``transaction`` was a repetition."""
+    """The original result if the receipt says that ``transaction`` was resubmitted, else None."""
     first = _first_result(detail)
     if first is None or code != E_DUP or transaction.reference is msgspec.UNSET:
         return None
@@ -74,7 +74,7 @@ def repeated(transaction: Transaction, code: str, detail: str) -> Referenced | N
 
 
 def _first_result(detail: str) -> Referenced | None:
-    """The result that ``detail`` repeats, without its content; None for any other detail."""
+    """Parse the original result from the detail of a resubmission's receipt; else None."""
     if not (fields := details.split(_REPETITION, detail)):
         return None
     try:

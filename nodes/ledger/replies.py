@@ -20,7 +20,7 @@ from nodes.state_tree import StateTree
 MAX_NUMBER: Final = 2**62
 """The highest valid request number; the lowest is 1."""
 PASSED: Final = encode((E_NONCE, 0, 0, "below the window: what came of it is forgotten"))
-"""The reply for a number below the window."""
+"""The reply to a request whose number is too old for the party's window."""
 
 Entry = tuple[int, bytes]
 """A request number and its result, paired as they are encoded in the reply table."""
@@ -70,12 +70,12 @@ class Window:
 
     @classmethod
     def decode(cls, data: bytes) -> Window:
-        """The inverse of ``encode``. Raises ``msgspec.DecodeError`` on anything else."""
+        """Decode an encoded request window. Raises ``msgspec.DecodeError`` if it is malformed."""
         highest, bitmap, results = _WINDOWS.decode(data)
         return cls(highest, int(bitmap), {entry[0]: entry for entry in results})
 
     def encode(self) -> bytes:
-        """Canonical bytes, independent of the order of use."""
+        """Encode the window canonically, whatever the order in which its numbers were used."""
         return encode((self.highest, str(self.bitmap), tuple(self.results.values())))
 
 
@@ -123,7 +123,7 @@ class ReplyTable:
         return self.tree.update([(party.encode(), window.encode()) for party, window in changed])
 
     def adopt(self, changed: Iterable[tuple[str, Window]], tree: StateTree) -> None:
-        """Commit a block's windows, which must not change again, and their ``rehashed`` tree."""
+        """Commit a block's changed request windows and their hash tree; don't mutate them later."""
         self._windows.update(changed)
         self.tree = tree
 
@@ -137,7 +137,7 @@ class ReplyTable:
 
 
 class ReplyScope:
-    """The reply table while a block executes: changed windows are copies."""
+    """A copy-on-write view of the reply table, used while one block executes."""
 
     __slots__ = ("_base", "_changed", "_width")
 

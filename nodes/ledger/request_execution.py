@@ -30,7 +30,7 @@ from nodes.ledger.transactions import (
 
 
 def handler_of(body: type[Body]) -> Callable[[TxContext, Any], None]:
-    """The public function in the module of ``body`` whose parameters are ``ctx`` and that body."""
+    """Find the handler of a transaction body class: the function ``(ctx, body)`` in its module."""
     found = [
         function
         for name, function in inspect.getmembers(inspect.getmodule(body), inspect.isfunction)
@@ -69,7 +69,7 @@ def decode_result(result: bytes) -> Result:
 def execute(
     block: BlockScope, replies: ReplyScope, index: int, request: Request
 ) -> tuple[Receipt, bytes | None]:
-    """Execute one request on the block's overlay: its receipt, and the reply's result."""
+    """Execute one request within ``block``; return its receipt and the result for the reply."""
     sender, number = request.sender, request.number
     window = parties.numbers_of(block, sender)
     transaction = decode_under(block.rules_version, request.operation)
@@ -121,7 +121,7 @@ def execute(
 def _authorised_upgrade(
     block: BlockScope, replies: ReplyScope, window: str, request: Request
 ) -> Transaction | None:
-    """The request's RULES_UPGRADE, if it will succeed.
+    """Decode the request as a RULES_UPGRADE if it is one that will succeed; else None.
 
     One that fails stays malformed, as it is for validators that run an earlier release. Otherwise
     any party could make old and new releases disagree on a receipt.
@@ -172,7 +172,7 @@ def open_envelope(
 def _cosigners(
     block: BlockScope, sender: Party, request: Request, transaction: Transaction
 ) -> tuple[Party, ...]:
-    """The parties that co-signed, each once, under its registered key (or its own new one)."""
+    """The request's co-signers; E_SIG unless each signs once, with its registered or new key."""
     found: dict[str, Party] = {}
     for cosignature in request.cosignatures:
         party = block.get((PARTY, cosignature.party))

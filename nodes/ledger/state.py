@@ -42,7 +42,7 @@ from nodes.ledger.records import (
 from nodes.state_tree import Proof, StateTree
 
 MAX_UNSEEN: Final = 1_000
-"""The agenda is rebuilt once its changed keys outnumber its items by this many."""
+"""The ``Agenda`` is rebuilt once its changed keys outnumber its waiting items by this many."""
 
 
 @lru_cache(maxsize=1 << 12)
@@ -73,7 +73,7 @@ class State:
         return state
 
     def copy(self) -> State:
-        """An independent state; values and tree nodes are shared, being immutable."""
+        """Copy the state cheaply: its immutable values and tree nodes are shared."""
         state = State()
         state.values.update(self.values)
         state.tree = self.tree
@@ -172,7 +172,7 @@ class State:
         return [id_ for _, id_ in self._deadlines[:passed]]
 
     def stale_indexes(self) -> list[str]:
-        """The derived structures that differ from what the entries give. Reads everything."""
+        """Name the indexes that disagree with the state's entries. Scans the whole state."""
         fresh = State()
         fresh.adopt(self.values, self.tree)
         names = (it for it in self._groups | fresh._groups if self._differs(fresh, it))
@@ -199,7 +199,7 @@ class State:
 
 
 def of_kind(entries: Mapping[Key, Any], kind: Kind[Value, *Parts]) -> list[tuple[Key, Value]]:
-    """All (key, value) of a kind in key order. Reads everything: not for execution."""
+    """The sorted (key, value) pairs of one kind. Scans all entries, so it is not for handlers."""
     return [(key, entries[key]) for key in sorted(key for key in entries if key[0] == kind)]
 
 
@@ -217,7 +217,7 @@ def stopped_us(stopped: Stopped | None, now_us: int) -> int:
 
 
 def latest_fx_key(genesis: Genesis, currency: str) -> KeyOf[FxFix, *Key]:
-    """The key of a currency's latest rate; the key of a day's rate adds the date."""
+    """The state key of a currency's latest exchange rate; append a date for that day's rate."""
     return (kinds.FX,) if currency in ("", genesis.currency) else (kinds.FX, currency)
 
 

@@ -22,8 +22,9 @@ from nodes.ledger.state import State, of_kind, opening_state
 def successor_of(
     old: Genesis, last: Predecessor, validators: tuple[Seat, ...], party_keys: Mapping[str, bytes]
 ) -> Genesis:
-    """The genesis that continues from ``last``. ``party_keys`` replace the keys of those parties;
-    an unknown id is registered as a party that only validates."""
+    """Build the genesis of a new chain that continues from a retired chain's state ``last``.
+    ``party_keys`` replace parties' keys; an unknown id is registered as a party that only
+    validates."""
     entries = _entries(last)
 
     def every(kind: Kind[Value, *Parts]) -> tuple[Value, ...]:

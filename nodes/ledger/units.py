@@ -1,4 +1,4 @@
-"""Checks the units in which a sender stated the bare amounts of a body (``Transaction.units``).
+"""Checks the units that a sender declared for a transaction's amounts (``Transaction.units``).
 
 Such amounts are quantities of one series: in its currency as face value, or counted by its id.
 """

@@ -46,8 +46,8 @@ class ClaimAdd(Body, frozen=True, kw_only=True, tag="CLAIM_ADD"):
 
 
 def add(ctx: TxContext, body: ClaimAdd) -> None:
-    """CLAIM_ADD: renews a claim of the same issuer, subject, topic and scope. Approvals aren't
-    renewed; each is a claim of its own."""
+    """CLAIM_ADD: add a claim about a party, replacing one of the same issuer, topic and scope.
+    Transfer approvals accumulate instead."""
     _check_trusted(ctx, body.topic)
     if ctx.party(body.subject) is None:
         raise Refused(E_UNVERIFIED, f"no party {body.subject}")
@@ -76,7 +76,7 @@ class ClaimRevoke(Body, frozen=True, kw_only=True, tag="CLAIM_REVOKE"):
 
 
 def revoke(ctx: TxContext, body: ClaimRevoke) -> None:
-    """CLAIM_REVOKE: revokes a claim of the sender, also one that it made by registering a party."""
+    """CLAIM_REVOKE: revoke one of the sender's claims, even one implied by registering a party."""
     key = _key(body.subject, body.topic, body.scope)
     claims = _claims(ctx, key)
     left = tuple(claim for claim in claims if claim.issuer != ctx.sender.id)
@@ -114,8 +114,7 @@ def _check_trusted(ctx: TxContext, topic: str) -> None:
 
 
 def is_verified(ctx: TxContext, party: Party) -> bool:
-    """Whether a trusted issuer has verified the party's identity, today, and the party isn't
-    barred."""
+    """Whether the party has a trusted identity claim that is valid today, and isn't barred."""
     if ctx.get((BARRED, party.id)) is not None:
         return False
     return party.verified or has_claim(ctx, party.id, IDENTITY)

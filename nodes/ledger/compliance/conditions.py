@@ -60,8 +60,8 @@ def check_licensed(ctx: TxContext, id_: str) -> None:
 
 
 def firm_of(ctx: TxContext, account: Account) -> Party | None:
-    """The VASP that keeps ``account``, as its custodian or its owner; None if there is none.
-    Accounts at a dealer depend on no licence, even if their owner is also the client of a VASP."""
+    """The exchange (VASP) that is the custodian or owner of ``account``; None if there is none. An
+    account at a dealer has none, even if its owner is also an exchange's client."""
     if account.custodian:
         custodian = ctx.party(account.custodian)
         return custodian if custodian is not None and custodian.role == "vasp" else None
@@ -70,8 +70,8 @@ def firm_of(ctx: TxContext, account: Account) -> Party | None:
 
 
 def check_inflow(ctx: TxContext, account: Account) -> None:
-    """Raise E_LICENCE if the firm that keeps ``account`` may not take in assets now. Policy may
-    allow it before licensing, with a no-objection certificate and anti-money-laundering
+    """Raise E_LICENCE if the licence of the exchange that keeps ``account`` forbids deposits.
+    Policy may allow them with only a no-objection certificate and anti-money-laundering
     registration."""
     firm = firm_of(ctx, account)
     if firm is None:
@@ -97,7 +97,8 @@ def check_not_frozen(ctx: TxContext, account: Account) -> None:
 
 
 def check_covered(ctx: TxContext, account: str, asset: str, amount: int, shortfall: str) -> None:
-    """Refuse unless ``amount`` is spendable: E_FROZEN if a freeze is why, else ``shortfall``."""
+    """Refuse unless ``amount`` is spendable: E_FROZEN if it is frozen, else the code
+    ``shortfall``."""
     source = ctx.account(account)
     if source is not None:
         check_not_frozen(ctx, source)
@@ -169,8 +170,8 @@ def check_rules(
     *,
     consume: bool = True,
 ) -> None:
-    """Check the rules of a series for a transfer from one identity to another. With ``consume`` the
-    transfer happens now: it counts towards the sender's window and uses up an approval."""
+    """Check a transfer between two owners against the series' compliance rules. With ``consume``,
+    also count it towards the sender's transfer limit and use up its approval."""
     series = ctx.series(asset)
     if series is None or source.owner == target.owner:
         return
@@ -188,7 +189,7 @@ def check_rules(
 def _check_window(
     ctx: TxContext, series: Series, owner: str, amount: int, *, consume: bool
 ) -> None:
-    """E_WINDOW if the holder would send more than the limit in one window of business dates."""
+    """Raise E_WINDOW if ``amount`` takes the holder over the series' per-period transfer limit."""
     today = ctx.get(DAY)
     if today is None:
         raise Refused(E_WINDOW, "no business day is open")

@@ -55,7 +55,7 @@ def revoke(ctx: TxContext, body: MinterRevoke) -> None:
 
 
 def limits_of(ctx: TxContext, party: str) -> dict[str, int]:
-    """The largest supply of each token that a party may mint."""
+    """The tokens that ``party`` may mint, each with its limit on total supply."""
     minter = ctx.get((MINTER, party))
     return {} if minter is None else dict(minter.limits)
 
@@ -65,7 +65,7 @@ def _store(ctx: TxContext, party: str, limits: dict[str, int]) -> None:
 
 
 def check_authority(ctx: TxContext, token: str, minted: int) -> None:
-    """Refuse unless the sender is the central bank, or may add ``minted`` (0 for a burn)."""
+    """Refuse unless the sender may mint ``minted`` more of ``token``; pass 0 to check a burn."""
     if ctx.sender.role == "sbp":
         return
     limit = limits_of(ctx, ctx.sender.id).get(token)

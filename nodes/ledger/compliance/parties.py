@@ -125,7 +125,8 @@ def _change_key(ctx: TxContext, party: Party, public_key: bytes) -> None:
 
 
 def numbers_of(scope: BlockScope | TxContext, party: str) -> str:
-    """The party's key in the reply table: its id, unless KEY_RECOVER restarted its numbering."""
+    """The key of the party's used request numbers in the reply table. It is the party's id, unless
+    KEY_RECOVER has restarted the numbering."""
     return scope.get((NUMBERS, party)) or party
 
 

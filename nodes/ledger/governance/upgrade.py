@@ -24,7 +24,7 @@ class RulesUpgrade(Body, frozen=True, kw_only=True, tag="RULES_UPGRADE"):
 
 
 def upgrade(ctx: TxContext, body: RulesUpgrade) -> None:
-    """RULES_UPGRADE: the version applies from the next transaction on, and never falls."""
+    """RULES_UPGRADE: switch to a later rules version, from the next transaction on."""
     version = max(ctx.rules_version, body.version)
     ctx.put(RULES_VERSION, version)
     ctx.note("version", version)

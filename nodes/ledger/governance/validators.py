@@ -35,7 +35,7 @@ from nodes.ledger.records import Configuration, Removals
 __all__ = ["ValidatorUpdate"]
 
 FEWEST: Final = 4
-"""A smaller committee tolerates no Byzantine member (PBFT rule 28)."""
+"""The minimum number of validators; fewer tolerate no Byzantine member (PBFT rule 28)."""
 IN_PROGRESS: Final = "a change takes effect after block"
 """The start of the receipt's detail if an update is refused because another is scheduled."""
 
@@ -100,9 +100,9 @@ def queue_removal(ctx: TxContext, id_: str) -> bool:
 
 
 def remove_queued(ctx: TxContext) -> bool:
-    """Schedule the first queued removal. False if there is none, or if it must wait. Don't call
-    this in the last block of an epoch: the new committee's first block is the earliest in which it
-    can change again."""
+    """Schedule the first queued removal of a validator; False if there is none or it must wait.
+    Don't call this in an epoch's last block: the new committee can change only from its first block
+    on."""
     queue = ctx.get(REMOVALS)
     if queue is None:
         return False
@@ -141,8 +141,7 @@ def _changed(
 
 
 def _fresh_key(ctx: TxContext, body: ValidatorUpdate) -> bytes:
-    """The new key, which must never have voted before: an erased key must not return (PBFT rule
-    29)."""
+    """The update's new validator key. Refuses a key that any validator has had (PBFT rule 29)."""
     key = body.public_key
     if key is None:
         raise Refused(E_KEY, "the new key is missing")

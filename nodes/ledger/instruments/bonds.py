@@ -118,7 +118,7 @@ def accrued_e4(series: Series, settlement: date, ex_coupons: int = 0) -> Fractio
 
 
 def _flows(series: Series, settlement: date, ex_coupons: int) -> list[tuple[Decimal, Decimal]]:
-    """(compounding periods since the flow before, payment per 100) of the buyer's cash flows."""
+    """The buyer's cash flows, as (periods since the previous flow, payment per 100 of face)."""
     terms, first = conventions(series), _current(series, settlement)
     day_count = terms.yield_day_count or terms.day_count
     flows = []
@@ -181,8 +181,9 @@ def price_at_yield_e4(
     ex_coupons: int = 0,
     rules_version: int = RULES_V2,
 ) -> Fraction:
-    """The clean price that a yield bid pays, in 10^-4, rounded half up to ``price_decimals``.
-    From rules version 3, that of a simple yield is exact unless the series sets the term."""
+    """The clean price for a bid's yield, in 10^-4, rounded half up to ``price_decimals``. From
+    rules version 3, a simple yield's price is not rounded unless the series sets
+    ``price_decimals``."""
     terms = conventions(series)
     is_stated = series.terms and series.terms.price_decimals is not None
     is_exact = RuleSet(rules_version).exact_simple_yields and not is_stated

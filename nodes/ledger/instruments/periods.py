@@ -29,8 +29,8 @@ YEAR: Final[dict[DayCount, int]] = {
 
 
 def count_days(day_count: DayCount, start: date, end: date) -> int:
-    """The time from ``start`` to ``end`` under a day-count convention other than ACT/ACT-ICMA, in
-    the units of which ``YEAR`` gives the number per year."""
+    """The days from ``start`` to ``end`` under a day-count convention other than ACT/ACT-ICMA.
+    Divide the result by the convention's entry in ``YEAR`` to get years."""
     if day_count == "ACT/ACT-ISDA":
         return _isda_position(end) - _isda_position(start)
     if day_count in ("30/360", "30E/360"):
@@ -102,6 +102,6 @@ def periods(series: Series) -> tuple[Period, ...]:
 
 
 def _is_regular_by_preset(series: Series) -> bool:
-    """Whether the first coupon is always full: the tenor is whole years, with no stub rule."""
+    """Whether the instrument's defaults make the first coupon a full one: whole years, no stub."""
     has_stub_rule = bool(series.terms and series.terms.stub)
     return PRESETS[series.instrument].tenor == "years" and not has_stub_rule

@@ -56,7 +56,7 @@ class Preset(msgspec.Struct, frozen=True, kw_only=True):
     """The instrument's name in messages."""
     conventions: Conventions
     denomination: int = 1
-    """The usual unit in paisa; under the first rules, the only one."""
+    """The usual denomination in paisa; under rules version 1, the only one allowed."""
     tenor: Literal["any", "years", "weeks", "none"] = "any"
     """The unit of the tenor: whole years or weeks, unless there is a stub; or no maturity."""
     backing: Literal["", "underlying", "metal"] = ""

@@ -29,7 +29,7 @@ __all__ = [
 ]
 
 CURRENCY: Final = PKR
-"""The currency of all securities under the first rules."""
+"""The currency of all securities under rules version 1."""
 
 
 class Instrument:

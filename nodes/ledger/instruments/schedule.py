@@ -57,7 +57,7 @@ def schedule(series: Series, closed: frozenset[date]) -> tuple[CouponDate, ...]:
 
 @lru_cache(maxsize=8)
 def _schedules(closed: frozenset[date]) -> Callable[[Series], tuple[CouponDate, ...]]:
-    """A cache for each recent calendar, so that superseded calendars are freed."""
+    """A cached function from a series to its coupon dates, under the holidays ``closed``."""
     return lru_cache(maxsize=1 << 10)(partial(_schedule, closed=closed))
 
 
@@ -71,7 +71,7 @@ def _schedule(series: Series, closed: frozenset[date]) -> tuple[CouponDate, ...]
 
 
 def ex_coupons(series: Series, closed: frozenset[date], settlement: date) -> int:
-    """The number of coupons that are due after ``settlement`` but recorded before it."""
+    """The number of coupons paid after ``settlement`` whose record date is before it."""
     day = payment_day(settlement, closed, "preceding")
     return sum(
         it.record_date < day and settlement < it.unadjusted for it in schedule(series, closed)
@@ -81,7 +81,8 @@ def ex_coupons(series: Series, closed: frozenset[date], settlement: date) -> int
 def first_coupon(series: Series, closed: frozenset[date], due: date) -> int:
     """The number of the first coupon that goes to the buyer in a deal that is due on ``due``.
 
-    This is the one decision on cum or ex coupon: ``accrued_e4`` charges for the same coupons.
+    Only this function decides between cum and ex coupon: ``accrued_e4`` charges for the same
+    coupons.
     """
     due = min(max(due, series.issue_date), series.maturity_date)
     return 1 + sum(day <= due for day in coupon_dates(series)) + ex_coupons(series, closed, due)
@@ -98,7 +99,7 @@ def upcoming(series: Series, closed: frozenset[date], first_payment: date) -> Up
 def recorded_by(
     series: Series, closed: frozenset[date], number: int, today: date
 ) -> Iterator[CouponDate]:
-    """Coupons from ``number`` on whose record date lies before ``today``."""
+    """Yield the coupons, from ``number`` on, whose record date is before ``today``."""
     for coupon in schedule(series, closed)[number - 1 :]:
         if coupon.record_date >= today:
             return

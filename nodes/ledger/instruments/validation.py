@@ -1,7 +1,7 @@
 """Validation of the terms of a series.
 
-A receipt quotes the first error, so the wording and order of errors that the first rules can
-report are part of old chains.
+A receipt quotes the first error, so the wording and order of the errors of rules version 1 must
+never change.
 """
 
 from __future__ import annotations

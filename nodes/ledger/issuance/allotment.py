@@ -45,13 +45,13 @@ class Offer(msgspec.Struct, frozen=True):
 
 
 def pro_rata_step(genesis: Genesis, series: Series) -> int:
-    """The face value in multiples of which bids at the cut-off price are allotted pro rata."""
+    """The rounding step, in face value, for pro-rata allotments at the cut-off price."""
     step = genesis.policies.pro_rata_step if series.currency == genesis.currency else 1
     return step + -step % series.denomination
 
 
 def fine_step(series: Series, rules: RuleSet) -> int:
-    """The rounding step for amounts too small for ``pro_rata_step``; 0 if the rules have none."""
+    """The finer rounding step for small pro-rata allotments; 0 if the rules version has none."""
     return series.denomination if rules.fine_pro_rata else 0
 
 
@@ -83,7 +83,7 @@ def clearing(bids: Iterable[Offer], target: int) -> tuple[int, int]:
 def allot(
     bids: Sequence[Offer], cutoff_e4: int, amount: int, step: int = PRO_RATA_STEP, unit: int = 0
 ) -> dict[int, int]:
-    """Face value by bid number; bids that get nothing are left out. ``unit`` is ``fine_step``.
+    """Allot ``amount`` to the bids, and return the non-zero face values by bid number.
 
     Raises ``ValueError`` if the bids above the cut-off already exceed ``amount``.
     """

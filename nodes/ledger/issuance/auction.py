@@ -136,7 +136,7 @@ def take_bid(ctx: TxContext, body: Bid) -> None:
 
 
 def for_bids(ctx: TxContext, id_: str, *, sealed: bool) -> Auction:
-    """The auction ``id_``; E_STATE if it is unknown, or if ``sealed`` doesn't match its format."""
+    """The auction ``id_``; E_STATE unless it exists and takes this kind of bid, sealed or open."""
     auction = find(ctx, id_)
     if auction is None:
         raise Refused(E_STATE, f"no auction {id_}")

@@ -46,7 +46,7 @@ def bids_of(ctx: TxContext, auction: Auction) -> list[BidEntry]:
 
 
 class BidTerms(Body, frozen=True, kw_only=True):
-    """The fields that an open bid and a revealed one share."""
+    """The fields that BID and BID_REVEAL share."""
 
     auction: Name
     reference: Index
@@ -94,7 +94,7 @@ def sets_coupon(series: Series, auction: Auction) -> bool:
 
 
 class Quotes:
-    """Converts between an auction's prices and yields, on the basis with which it opened."""
+    """Converts between an auction's prices and yields, using the terms as of its opening."""
 
     def __init__(self, series: Series, auction: Auction) -> None:
         basis = auction.basis or PricingBasis()
@@ -106,7 +106,7 @@ class Quotes:
         self._ex_coupons: Final = basis.ex_coupons
 
     def price_e4(self, quote_e4: int) -> Fraction | int:
-        """The clean price that a bid's or the cut-off's price or rate stands for."""
+        """Convert a quoted price or rate to a clean price per 100 of face, in 10^-4."""
         if not self._auction.by_rate:
             return quote_e4
         if sets_coupon(self._series, self._auction):
@@ -119,7 +119,7 @@ class Quotes:
         return bonds.accrued_e4(self._series, self._day, self._ex_coupons)
 
     def yield_pct(self, quote_e4: int) -> Decimal:
-        """The yield that a price or rate stands for; ``ValueError`` if there is none."""
+        """Convert a quoted price or rate to a yield in percent; ``ValueError`` if there is none."""
         quote = Decimal(quote_e4).scaleb(-4)
         if self._auction.by_rate:
             return quote

@@ -114,7 +114,8 @@ def _first_difference(
 def _allotments(
     ctx: TxContext, auction: Auction, bids: list[BidEntry]
 ) -> tuple[dict[int, int], int]:
-    """Face value by bid number, and the price of non-competitive bids (0 if they get nothing).
+    """The face value allotted by bid number, and the price of non-competitive bids (0 if they get
+    nothing).
 
     If no competitive bid gets anything (all rejected, or rounded to nothing at the cut-off), there
     is no price to pay, and no other bid gets anything either.
@@ -163,7 +164,7 @@ class AuctionSettle(Body, frozen=True, kw_only=True, tag="AUCTION_SETTLE"):
 
 
 def settle(ctx: TxContext, body: AuctionSettle) -> None:
-    """AUCTION_SETTLE: mint each allotment against its price plus accrued interest, or lapse it."""
+    """AUCTION_SETTLE: mint each allotment for its price plus interest, or let it lapse."""
     auction = in_state(ctx, body.auction, "ALLOTTED")
     if ctx.today() < auction.settlement_date:
         raise Refused(E_DATE, f"settles on {auction.settlement_date}")

@@ -1,4 +1,4 @@
-"""An auction as the central bank publishes it: one row per bid, drawn from receipts alone.
+"""An auction as the central bank publishes it: one row per bid, built from receipts alone.
 
 The columns up to ``cum_realised_final_pkr_m`` are those of the State Bank's bid log, at its
 precision: amounts in millions of the series' currency with 3 decimals, prices and yields with 4 (a
@@ -124,7 +124,7 @@ class _Bid(msgspec.Struct):
 
     @property
     def sold(self) -> int:
-        """The face value that the bid buys; all that it asks for until the auction is allotted."""
+        """The face value that the bid buys; before the allotment, the full amount of the bid."""
         return {"BID": self.amount, "LAPSED": 0}.get(self.outcome, self.allotted)
 
 

@@ -141,8 +141,8 @@ def _commodity(ctx: TxContext, id_: str) -> Series:
 
 
 def locked_cents(ctx: TxContext, series: Series, units: int) -> int:
-    """The US cents that an issue of metal takes from the programme. Refuses unless attestation,
-    price and exchange rate are recent."""
+    """The value in US cents that minting ``units`` of metal counts against the issuance cap.
+    Refuses unless the attestation, the price and the exchange rate are recent."""
     _check_attested(ctx, series)
     return value_cents(units, current_price(ctx, series.metal).price_e4, current_fx(ctx).rate_e4)
 

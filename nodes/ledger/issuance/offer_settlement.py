@@ -96,7 +96,7 @@ def settle(ctx: TxContext, body: OfferSettle) -> None:
 
 
 def _allotted(offer: Offer, unit: int, account: str, ordered: int, served: int) -> int:
-    """The face value allotted to an order that follows orders totalling ``served``."""
+    """The face value allotted to an order; ``served`` is the total of the orders before it."""
     if offer.status == "CANCELLED":
         return 0
     if offer.demand <= offer.size:

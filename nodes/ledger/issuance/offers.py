@@ -248,7 +248,7 @@ def close(ctx: TxContext, body: OfferClose) -> None:
 
 
 def _last_raised(ctx: TxContext, offer: Offer, unit: int) -> tuple[int, str]:
-    """The rank of the last order whose pro-rata share is rounded up."""
+    """The sort key (``Offer.rank``) of the last order whose pro-rata share is rounded up."""
     left, ranks = offer.size // unit, []
     for account in ctx.group("placements", offer.id):
         ordered = ctx.existing((PLACEMENT, offer.id, account)).amount
@@ -266,7 +266,7 @@ def find(ctx: TxContext, id_: str) -> tuple[Offer, Series]:
 
 
 def accrued_on(ctx: TxContext, series: Series, day: date) -> Fraction:
-    """The interest per 100 of face, in 10^-4, that a delivery due on ``day`` pays for."""
+    """The accrued interest per 100 of face, in 10^-4, for a delivery that is due on ``day``."""
     return accrued_e4(series, day, ex_coupons(series, ctx.closed, day))
 
 

@@ -87,8 +87,8 @@ def from_body(body: SeriesDefine) -> Series:
 
 
 def _first_payment(ctx: TxContext) -> date:
-    """The first business day on which a coupon may be due. It isn't today: today's coupon belongs
-    to yesterday's holders, and a new series has none."""
+    """The first day on which a new series may pay a coupon. This is after today, because today's
+    coupons belong to earlier holders, and a new series has none."""
     today = ctx.get(kinds.DAY)
     if today is None:
         return ctx.genesis.first_business_day

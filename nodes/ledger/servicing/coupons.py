@@ -143,7 +143,6 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
 
 
 def coupon_key(series: str, number: int) -> KeyOf[Coupon, str, str]:
-    """The state key of a declared coupon."""
     return (COUPON, series, str(number))
 
 
@@ -172,7 +171,7 @@ def credit(
 ) -> None:
     """Pay ``amount`` into an account, of which ``frozen`` stays frozen under freeze ``orders``.
 
-    The orders share it in proportion to what each keeps (or kept) frozen; the oldest takes the
+    The orders share ``frozen`` in proportion to the amounts that they froze; the oldest takes the
     remainder of the rounding.
     """
     if amount - frozen:

@@ -52,8 +52,8 @@ def add(ctx: TxContext, body: HolidaysAdd) -> None:
 
 
 def _reschedule(ctx: TxContext, id_: str, before: frozenset[date], today: date) -> None:
-    """Update a series' next record date. E_LATE if one would move to or from a closed day, whose
-    holdings the ledger no longer has."""
+    """Update a series' next record date after holidays were added. E_LATE if it would move to or
+    from a past day, whose holdings the ledger no longer has."""
     series, upcoming = ctx.existing((SERIES, id_)), ctx.existing((UPCOMING, id_))
     coupons = schedule(series, ctx.closed)
     for old, new in zip(schedule(series, before), coupons, strict=True):

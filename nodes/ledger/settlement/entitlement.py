@@ -95,9 +95,9 @@ class Income:
         return self.earned_by(held) - self.earned_by(max(0, held - quantity))
 
     def carried_by(self, account: str, quantity: int) -> int:
-        """The coupon amount that passes on when ``account`` delivers ``quantity`` of face value. If
-        it is within half a unit's coupon of all that the account can pass on, all of that
-        passes."""
+        """The coupon amount that passes to the buyer when ``account`` delivers ``quantity``. To
+        absorb rounding, an amount within half a unit's coupon of ``transferable`` becomes exactly
+        that."""
         received = max(0, quantity - self._held(account))
         amount = self.earned_on(account, quantity) + self.earned_by(received)
         left = self.transferable(account)
@@ -189,8 +189,8 @@ def _owner(ctx: TxContext, id_: str) -> str:
 def is_cum_coupon(ctx: TxContext, deal: Deal, due: date, coupon: CouponDate) -> bool:
     """Whether a delivery that is due on ``due`` includes the coupon.
 
-    A deal without ``first_coupon`` follows the calendar in force. If the record date moved back
-    because it became a holiday, such deliveries that are due that day keep the coupon.
+    A deal without ``first_coupon`` follows the calendar in force. If the record date became a
+    holiday and moved back, a deal due on that holiday keeps the coupon.
     """
     if deal.first_coupon:
         return coupon.number >= deal.first_coupon
@@ -212,7 +212,7 @@ def close_day(ctx: TxContext, day: date) -> None:
 
 
 def _traded(ctx: TxContext) -> Iterator[str]:
-    """The assets that live trades deliver, each once."""
+    """The distinct assets that pending trades are to deliver."""
     after = ""
     while member := next(ctx.group("trades", after=after), ""):
         asset = member.partition(SEPARATOR)[0]
@@ -271,7 +271,7 @@ def pass_on(ctx: TxContext, instruction: Instruction) -> None:
 
 
 def _recorded_since(ctx: TxContext, series: Series, deal: Deal, due: date) -> Iterator[int]:
-    """Yield the numbers of coupons past their record date that a delivery on ``due`` includes."""
+    """Yield the numbers of the coupons that a late delivery includes after their record date."""
     upcoming = ctx.get((kinds.UPCOMING, series.id))
     for coupon in schedule(series, ctx.closed):
         if coupon.record_date < ctx.today() and is_cum_coupon(ctx, deal, due, coupon):
@@ -301,7 +301,7 @@ def _transfer(
 def owe_since(
     ctx: TxContext, series: Series, deal: Offer | Auction, account: str, quantity: int
 ) -> None:
-    """Grant the buyer of an issue the coupons that it paid for, but whose record date is past."""
+    """Credit the buyer of a late-settling issue with the coupons recorded since its due date."""
     if is_issuers(ctx, series, account):
         return
     for coupon in schedule(series, ctx.closed):
@@ -325,7 +325,7 @@ def owe_since(
 def move_coupons(ctx: TxContext, asset: str, quantity: int, source: str, target: str) -> None:
     """Move the recorded, unpaid coupons on ``quantity`` along with a forced transfer.
 
-    Refuses with E_STATE if a paged payment has passed the target but not the source.
+    Refuses with E_STATE if a paged payment has already paid the target but not the source.
     """
     series, upcoming, day = ctx.series(asset), ctx.get((kinds.UPCOMING, asset)), ctx.get(kinds.DAY)
     if series is None or upcoming is None or day is None:

@@ -53,7 +53,7 @@ def match(ctx: TxContext, body: DvpMatch) -> None:
 
 
 def shortfall(ctx: TxContext, instruction: Instruction) -> Blockers:
-    """The date that a trade waits for, or else a balance that is too low; empty if neither."""
+    """The settlement date or the balance that a matched trade still waits for; empty if neither."""
     due = instruction.settlement_date
     if due and level(ctx.get(DAY)) < due.toordinal():
         return {DAY: due.toordinal()}
@@ -66,7 +66,7 @@ def shortfall(ctx: TxContext, instruction: Instruction) -> Blockers:
 def blockers(block: BlockScope, instruction: Instruction) -> Blockers:
     """The state entries whose change could let a refused matched trade settle.
 
-    Its conditions on the parties come first, because they don't read the busy balances.
+    The parties are checked first, because their entries change less often than balances.
     """
     probe = Probe(block)
     with suppress(Refused):

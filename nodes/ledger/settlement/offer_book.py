@@ -15,8 +15,8 @@ def live_offers(ctx: TxContext) -> list[Offer]:
 
 
 def withdraw_for_order(ctx: TxContext, account: str, asset: str, wanted: int) -> int:
-    """Withdraw an account's subscriptions or tenders, in order of offer id, until ``wanted`` is
-    free for an authority's order. Returns the amount that is still missing."""
+    """Withdraw an account's subscriptions or tenders, by offer id, to free ``wanted`` for a freeze
+    or forced transfer. Return the amount that is still missing."""
     for id_ in list(ctx.group("placed", account)):
         placement = ctx.existing((PLACEMENT, id_, account))
         if wanted <= 0 or placement.asset != asset:

@@ -128,7 +128,7 @@ def finish(
 
 
 def enter(ctx: TxContext) -> Arrival:
-    """Count one more queued payment or trade of the sender; E_CAP if the queue is full."""
+    """Increment the sender's count of queued payments and trades; E_CAP if the queue is full."""
     for key, limit, whose in (
         ((QUEUE, ctx.sender.id), MAX_WAITING_PER_PARTY, f" of {ctx.sender.id}"),
         ((QUEUE,), MAX_WAITING, ""),
@@ -141,7 +141,7 @@ def enter(ctx: TxContext) -> Arrival:
 
 
 def leave(ctx: TxContext, party: str, arrival: Arrival) -> None:
-    """Count one queued payment or trade of ``party`` less, and put its wait in the receipt."""
+    """Decrement the party's count of queued payments and trades; note the wait in the receipt."""
     for key in ((QUEUE, party), (QUEUE,)):
         count = ctx.existing(key)
         ctx.put(key, QueueCount(count.entered, count.waiting - 1))

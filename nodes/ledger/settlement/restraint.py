@@ -85,7 +85,7 @@ class UnfreezeOrder(_FreezeTarget, frozen=True, kw_only=True, tag="UNFREEZE"):
 
 
 def unfreeze(ctx: TxContext, body: UnfreezeOrder) -> None:
-    """UNFREEZE: lifts only what the sender froze under that order."""
+    """UNFREEZE: release only what the sender itself froze under the given order reference."""
     if body.amount is None:
         _lift(ctx, body)
         return
@@ -108,7 +108,7 @@ def unfreeze(ctx: TxContext, body: UnfreezeOrder) -> None:
 
 
 def _lift(ctx: TxContext, body: UnfreezeOrder) -> None:
-    """Lift one order on an account or a party; other orders stay."""
+    """Remove one freeze order from a whole account or party; other freeze orders stay."""
     key = _blanket_key(body)
     orders = _orders(ctx, key)
     left = tuple(order for order in orders if order != Order(ctx.sender.id, body.order, 0))
@@ -181,7 +181,7 @@ def _take_frozen(ctx: TxContext, body: ForcedTransfer, left: int) -> None:
 
 
 def orders_on(ctx: TxContext, account: str, asset: str) -> tuple[Order, ...]:
-    """The orders that freeze some of a holding, oldest first."""
+    """The freeze orders on amounts of one holding, oldest first."""
     return _orders(ctx, (FREEZE, account, asset))
 
 
@@ -221,7 +221,6 @@ class Unpause(Body, frozen=True, kw_only=True, tag="UNPAUSE"):
 
 
 def unpause(ctx: TxContext, body: Unpause) -> None:
-    """UNPAUSE: ends the pause."""
     if ctx.get(PAUSED) is None:
         raise Refused(E_STATE, "not paused")
     ctx.put(PAUSED, None)

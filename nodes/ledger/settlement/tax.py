@@ -32,5 +32,5 @@ def withhold(ctx: TxContext, series: Series, account: str, income: int) -> int:
 
 
 def net_part(part: int, gross: int, tax: int) -> int:
-    """A frozen or reserved ``part`` of a payment, less its share of the tax; rounded down."""
+    """The frozen or reserved ``part`` of a payment after its share of the tax, rounded down."""
     return part * (gross - tax) // gross if tax else part

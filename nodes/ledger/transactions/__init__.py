@@ -91,7 +91,6 @@ class Transaction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def type(self) -> str:
-        """Name of the body's type, as in ``BODIES``."""
         return TYPES[type(self.body)]
 
     def encode(self) -> bytes:
@@ -115,7 +114,7 @@ def decode(operation: bytes) -> Transaction | None:
 
 
 def decode_under(rules_version: int, operation: bytes) -> Transaction | None:
-    """Decode an operation as a version of the rules does: later additions are malformed."""
+    """Decode an operation under ``rules_version``; None if it is malformed or needs a later one."""
     transaction = decode(operation)
     if transaction is None or transaction.body.rules_needed() > rules_version:
         return None
