@@ -174,7 +174,7 @@ class CheckSuite:
         return check(context, self.cluster) if issubclass(check, ClusterCheck) else check(context)
 
     def listen(self, recorder: Recorder) -> None:
-        """Subscribe the checks to the trace; coverage checks only if it isn't sealed yet."""
+        """Subscribe the checks to the trace; coverage checks only during the measured run."""
         self.cluster.listen(recorder)
         for check in self.checks:
             if recorder.sealed and check.kind == "coverage":
@@ -193,7 +193,7 @@ class CheckSuite:
         return all(check.is_decided(now_us) for check in self.checks)
 
     def on_message_cap(self, until_us: int) -> bool:
-        """Whether a run that has reached the cap on messages gets a verdict by ``until_us``."""
+        """Whether some check can reach a verdict by ``until_us`` in a run at its message limit."""
         return any(check.on_message_cap(until_us) for check in self.checks)
 
     def wants_more(self, now_us: int, nodes: Mapping[NodeId, NodeStatus]) -> bool:
@@ -220,5 +220,4 @@ class CheckSuite:
             check.catch_up()
 
     def finish(self, end: RunEnd) -> tuple[CheckResult, ...]:
-        """Return the verdict of each check. Call once, when the run is over."""
         return tuple(check.finish(end) for check in self.checks if check.is_listed())

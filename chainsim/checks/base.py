@@ -34,7 +34,7 @@ NOBODY_HONEST: Final = "no validator is honest throughout the run"
 
 
 class Stall(msgspec.Struct, frozen=True, kw_only=True):
-    """Explains missing progress in three sentences, from the state in which the check failed."""
+    """Explains a lack of progress: who is stuck, what the validators did, and the likely cause."""
 
     stuck: str
     """A sentence that says who is stuck, and since when."""
@@ -102,8 +102,8 @@ class CheckResult(msgspec.Struct, frozen=True):
     """A warning that the run's closing line shows first although the check passes, if any."""
 
     def selection(self) -> list[Finding]:
-        """The first ``FINDINGS_SHOWN`` distinct findings, in order. Findings that differ only in
-        numbers or digests are added only until the list has ``FILLED_TO``."""
+        """Select up to ``FINDINGS_SHOWN`` findings to show, in their original order. Those that
+        differ from another only in numbers or digests just pad the list to ``FILLED_TO``."""
         first: dict[tuple[str, str], Finding] = {}
         for finding in self.findings:
             first.setdefault((finding.category, _FIGURES.sub("", finding.what)), finding)
@@ -152,7 +152,7 @@ class Check:
         """Processes any buffered records, bringing ``findings`` up to date."""
 
     def finish(self, end: RunEnd) -> CheckResult:
-        """The verdict; called once, when the run is over."""
+        """Return the check's verdict. Call once, when the run is over."""
         self.at_end(end)
         return self.result()
 
@@ -168,8 +168,8 @@ class Check:
         return True
 
     def on_message_cap(self, until_us: int) -> bool:
-        """Note that settling has used up its messages without a request becoming final. Returns
-        whether the check will have a verdict if the run continues to ``until_us``."""
+        """Called when the extra time after a run reaches its message limit with no new result.
+        Returns whether the check will have a verdict if the run continues to ``until_us``."""
         return False
 
     def wants_more(self, now_us: int, nodes: Mapping[NodeId, NodeStatus]) -> bool:
@@ -200,7 +200,6 @@ class Check:
     def fail(
         self, at_us: int, node: NodeId, height: Sequence, what: str | Stall, category: str = ""
     ) -> None:
-        """Add a violation of the checked property to ``findings``."""
         self._breaches += 1
         if len(self.findings) < FINDINGS_KEPT:
             stall, when = None if isinstance(what, str) else what, moment(self.context.clock, at_us)

@@ -109,7 +109,7 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self.protocol.conduct(self.parameters)
 
     def block_limit(self, batch: Batch) -> str:
-        """The setting under ``consensus`` that left a block no room for another request, or ""."""
+        """The name of the ``consensus`` setting that limited the size of ``batch``, or ""."""
         execute_us = self.execute_us.get(batch.proposer, 0)
         room = self.conduct.block_txs(self.parameters.block_max_txs, execute_us)
         is_timed_out = 0 < room <= len(batch.requests)

@@ -43,9 +43,8 @@ class Epochs:
         return next(known, self._begins[-1][1])
 
     def all(self) -> tuple[Committee, ...]:
-        """The committees of all epochs so far, oldest first."""
         return tuple(committee for _, committee in self._begins)
 
     def begun(self) -> tuple[tuple[Sequence, Committee], ...]:
-        """(first height, committee) of all epochs so far, oldest first."""
+        """Return (first height, validator set) for each epoch so far, oldest first."""
         return tuple(self._begins)

@@ -20,7 +20,7 @@ ENVELOPE_CODES = frozenset({"E_SIG", "E_NONCE", "E_CHAIN", "E_EXPIRED", "E_SCHEM
 
 
 class Outcome(msgspec.Struct, frozen=True, array_like=True):
-    """A reply's result, as a client reads it: the receipt's code and its place in the chain."""
+    """A client's view of a request's result: the receipt's code and its position in the chain."""
 
     code: str
     height: Sequence
@@ -56,7 +56,6 @@ class Numbers:
         return self._next - 1 + len(self._beyond_gap)
 
     def add(self, number: int) -> bool:
-        """Add ``number``; return whether it was new."""
         if number in self:
             return False
         if number != self._next:
@@ -120,5 +119,5 @@ def body_in(request: Request) -> Body | None:
 
 
 def label(receipt: Receipt) -> str:
-    """A transaction as findings name it: ``TRANSFER 7 of bank-a``."""
+    """Name a receipt's transaction for a finding's text: ``TRANSFER 7 of bank-a``."""
     return f"{receipt.type} {receipt.number} of {receipt.client}"

@@ -74,8 +74,6 @@ class Events:
 
 
 class Sometimes(Check):
-    """Checks that each event that the scenario requires, such as a view change, occurred."""
-
     name = "sometimes"
     kind = "coverage"
     needs_honest = False
@@ -141,7 +139,7 @@ class Sometimes(Check):
 
 
 def hidden_events(names: Iterable[str], protocol: Declaration) -> list[str]:
-    """The events among ``names`` that ``protocol`` doesn't show."""
+    """The coverage events among ``names`` that can't be observed under ``protocol``."""
     return [name for name in names if name in HIDDEN and protocol.opaque]
 
 

@@ -43,7 +43,7 @@ class MessageTable:
         return found
 
     def named_by(self, message: NewView) -> set[Label]:
-        """Identifies, by their content, the VIEW-CHANGE messages that a NEW-VIEW refers to."""
+        """The labels (content without signatures) of the VIEW-CHANGEs that a NEW-VIEW cites."""
         return {self._labels.digest(digest) for _, digest in message.view_changes}
 
 
@@ -211,7 +211,7 @@ class Actors:
         return not isinstance(event, str) and is_vote(self.mail.messages[event])
 
     def _thresholds(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
-        """Yield the steps of the reduced search, which skips deliveries that change nothing.
+        """Yield the groups of messages to deliver in one step, skipping those without effect.
 
         Matching votes arrive together until a quorum is complete, and then again, to expose double
         counting. A VIEW-CHANGE arrives only where it is counted, and a NEW-VIEW arrives with the

@@ -142,9 +142,9 @@ class Host:
                 self._execute(effect)
 
     def _conflict(self, report: Report) -> bool:
-        """Whether a report of misbehaviour shows two different messages for one slot. The search
-        ignores these: ``_send`` detects real conflicts at their sender, and here the first message
-        may come from another path to a merged state."""
+        """Whether a misbehaviour report shows two different messages for one slot. The search
+        ignores such reports, because merged states can cause false ones; ``_send`` detects real
+        conflicts."""
         first, second = report.misbehaviour.first, report.misbehaviour.second
         one, other = (getattr(it, "digest", it.digest_bytes) for it in (first, second))
         same_slot = (first.TYPE, first.slot()) == (second.TYPE, second.slot())

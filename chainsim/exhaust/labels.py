@@ -56,8 +56,7 @@ class Labels:
     """Converts messages and replica states to hashable values (labels), to compare and print."""
 
     def __init__(self, batches: Iterable[Batch], *, proofs: bool, votes: bool) -> None:
-        """With ``proofs``, labels include the signers of certificates; with ``votes``, also votes
-        that have not formed a quorum."""
+        """``proofs`` adds certificate signers to labels; ``votes`` adds votes short of a quorum."""
         self._proofs = proofs
         self._votes = votes
         self._digests: dict[bytes, Any] = {NULL_DIGEST: "null"}

@@ -28,7 +28,7 @@ TIMER: Final = "timer "
 
 
 class BadSchedule(Refused):
-    """The file is not a valid schedule, or contains a step that is not enabled."""
+    """The file is not a valid schedule, or one of its steps is impossible when it is replayed."""
 
 
 class Move(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -95,7 +95,7 @@ def read(path: Path) -> Schedule:
 def play(schedule: Schedule) -> Iterator[tuple[Move, str]]:
     """Replay a schedule on fresh replicas; yield each step with its violation, or "".
 
-    Raises ``BadSchedule`` at a step that is not enabled.
+    Raises ``BadSchedule`` at a step that is impossible.
     """
     try:
         scenario = load_text(schedule.scenario)

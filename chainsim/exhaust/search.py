@@ -60,7 +60,6 @@ class Coverage(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def states_per_min(self) -> int:
-        """Explored states per minute of CPU time."""
         return self.explored * 60_000_000_000 // max(1, self.cpu_ns)
 
 
@@ -232,7 +231,7 @@ def is_dead(bound: Bound, replicas: Sequence[tuple[Facts, Collection[str]]]) -> 
 
 
 def _forms(state: tuple[Local, ...]) -> list[int]:
-    """Return one key of the state per renaming of replicas; symmetric states share the smallest."""
+    """Return a state's key under each renaming of replicas; the smallest is canonical."""
     return list(map(sum, zip(*(local.forms for local in state), strict=True)))
 
 

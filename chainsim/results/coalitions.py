@@ -42,12 +42,12 @@ class Share(msgspec.Struct, frozen=True):
 
     @property
     def have(self) -> int:
-        """The number of validators in the largest group."""
+        """The number of validators of the role, or of the city or owner that has the most."""
         return max(self.counts.values(), default=0)
 
     @property
     def spare(self) -> int:
-        """How many more validators the largest group needs to halt or fork; at most 0 if none."""
+        """The number of validators that the largest group lacks to halt or fork the network."""
         return self.needed - self.have
 
 
@@ -93,8 +93,8 @@ def closest(
     committees: Iterable[Committee],
     needed: Callable[[int, Tolerance], int],
 ) -> Share:
-    """The validators of ``group`` in the first epoch in which it is closest to the number
-    ``needed`` (``to_halt`` or ``to_fork``)."""
+    """Count the validators of a role, or per city or owner (``group``), in the epoch in which they
+    come closest to ``needed``, the threshold for halting or forking the network."""
     nodes = {node.id: node for node in ledger_nodes(scenario)}
 
     def counts(ids: Iterable[str]) -> Counter[str]:
@@ -111,7 +111,7 @@ def closest(
 
 
 def sittings(scenario: Scenario) -> Iterator[Sitting]:
-    """The committee at the start, and after each change of members that the faults plan."""
+    """The validator set at the start, and after each membership change in the scenario's faults."""
     known = {node.id: node for node in ledger_nodes(scenario)}
     members = [seat.id for seat in seats(scenario)]
     yield Sitting(0, "", tuple(known[id_] for id_ in members))

@@ -24,7 +24,7 @@ class Equivocations:
     """Compares the proposals of Byzantine validators to collect evidence of equivocation."""
 
     def __init__(self, history: History, context: CheckContext) -> None:
-        """Proofs go into the history's ``evidence``."""
+        """The proofs that are found are added to ``history.evidence``."""
         self._evidence: Final = history.evidence
         self._epochs: Final = history.epochs
         self._context: Final = context

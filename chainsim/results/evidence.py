@@ -87,7 +87,7 @@ class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     """Checksum of the other fields. Detects corruption, not forgery."""
 
     def sealed(self) -> Self:
-        """A copy with ``sha256`` filled in."""
+        """Return a copy of the file's content with its ``sha256`` checksum filled in."""
         bare = msgspec.structs.replace(self, sha256="")
         return msgspec.structs.replace(bare, sha256=sha256(_text(bare)).hexdigest())
 

@@ -158,7 +158,7 @@ def _compared(
 
 
 def _measured(name: str, value: int, bound: int) -> str:
-    """Formats a metric as its bound is written, unrounded if it would look equal to the bound."""
+    """Format a metric's value, unrounded if rounding would make it look equal to ``bound``."""
     rounded = FORMATS[METRICS[name].unit]
     if METRICS[name].value == NUMBER or (value != bound and rounded(value) == rounded(bound)):
         return shown(name, value)

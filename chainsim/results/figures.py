@@ -27,7 +27,7 @@ RECOVERIES_PER_DAY: Final = 12
 
 
 class AtLeast(NamedTuple):
-    """A lower bound, with an upper bound if one is known."""
+    """A figure known only by a lower bound, and perhaps an upper one, as a wait hadn't ended."""
 
     value: int
     at_most: int | None = None
@@ -59,8 +59,8 @@ def percentile(ordered: Sequence[int], percent: int) -> int:
 
 
 def _percentile(percent: int, ended: Sequence[int], waiting: Sequence[tuple[int, int]]) -> Value:
-    """A percentile of waits. ``ended`` are those that are over. ``waiting`` has, for each of the
-    others, its length so far and how much longer it turned out to take."""
+    """A percentile of waiting times, or bounds on it if unfinished waits affect it. ``ended`` has
+    the finished waits; ``waiting`` has (time so far, remaining time) of the others."""
     if not ended and not waiting:
         return None
 
@@ -105,9 +105,11 @@ def _mean_finality(tables: Tables) -> Value:
 
 
 def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
-    """The hourly rate at which requests took a step. It runs from the first due time to the latest
-    of the last due time, the last such step and, if a request has yet to take it, the end.
-    With opening hours, only the requests, the steps and the time within them count."""
+    """The hourly rate at which requests reached a stage, whose time ``step`` returns.
+
+    The period runs from the first planned request to the last activity, or to the end of the run if
+    a request is still pending. If there are opening hours, only they count.
+    """
     requests, rows, hours = tables.requests, tables.requests.rows, tables.service.hours
     if hours:
         rows = [row for row in rows if row.due_us in hours]
@@ -122,7 +124,7 @@ def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
 
 
 def _against_baseline(name: str, tables: Tables) -> Value:
-    """A figure of the workload, in millionths of that in the run without faults."""
+    """The ratio, in ppm, of a workload's figure to the same figure in the run without faults."""
     if tables.baseline is None:
         return None
     one, other = (measure(name, it.of_workload) for it in (tables, tables.baseline))
@@ -138,12 +140,12 @@ def _against_baseline(name: str, tables: Tables) -> Value:
 
 
 def _of_service(formula: Callable[[Service], Value]) -> Formula:
-    """Wraps a formula over the service timeline; the result is None if part of that is unknown."""
+    """Wraps a formula over the service periods; it returns None if any period is unknown."""
     return lambda t: formula(t.service) if t.service.periods and not t.service.unknown_us else None
 
 
 def _share(*states: State) -> Formula:
-    """A formula for the share of time in these service states; None before the market opens."""
+    """Build a formula for the share of time spent in the given service states."""
     return _of_service(lambda it: it.share_ppm(*states) if it.totals_us() else None)
 
 

@@ -87,7 +87,7 @@ def ledger_status(validator: Validator) -> LedgerStatus:
 
 
 def balance_of(end: RunEnd) -> Callable[[str, str, str], int]:
-    """Looks balances up in the ledger of an honest validator that is furthest ahead."""
+    """Returns a function that looks up final balances at the most advanced honest validator."""
     if not end.ledgers:
         return lambda account, asset, partition: 0
     balances = max(end.ledgers.values(), key=lambda ledger: ledger.height).balances

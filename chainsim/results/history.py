@@ -1,7 +1,7 @@
 """The history of a run: processes, faults, validator sets, views, leaders and proven misbehaviour.
 
-The figures, the service timeline, the report and the dashboard read this account. The checks
-keep a model of their own, so that a mistake here can't hide a violation.
+The figures, the service periods, the report and the dashboard read this history. The checks keep a
+model of their own, so that a mistake here can't hide a violation.
 """
 
 from __future__ import annotations
@@ -76,7 +76,7 @@ class History:
     def __init__(
         self, committee: Committee, protocol: Declaration, honest: Collection[NodeId] | None = None
     ) -> None:
-        """Only ``honest`` nodes (None: all) establish blocks, leaders and accusations."""
+        """Blocks, leaders and accusations count only from ``honest`` nodes (None: from all)."""
         self.protocol: Final = protocol
         self._honest: Final = honest
         self.epochs: Final = Epochs(committee)
@@ -148,11 +148,11 @@ class History:
         return self.elected or self.protocol.leader(committee, view, self._proposer or "")
 
     def leader_before(self, at_us: int) -> NodeId:
-        """The leader that a change at ``at_us`` replaces."""
+        """The validator that was the leader just before ``at_us``."""
         return next((it for it in reversed(self.leads) if it.at_us < at_us), self.leads[0]).node
 
     def change_of(self, record: Reached) -> ViewChange | None:
-        """The view change to which a validator's call for a view, or its entry, belongs."""
+        """The view change that a record of requesting or entering a view belongs to, if any."""
         return self.view_changes.get(self._place_of(record))
 
     def view_spans(self, node: NodeId, end_us: int) -> Iterator[tuple[int, int, View, bool]]:
@@ -178,7 +178,7 @@ class History:
         return len(asked) + len(self.terms.keys() - {view for _, _, view in asked})
 
     def failed_elections(self, from_us: int, until_us: int) -> int:
-        """The number of terms that began in a period, and gave way to another without a winner."""
+        """The number of terms in a period that ended without electing a leader."""
         begun = takewhile(lambda it: it[1] >= from_us, reversed(self.terms.items()))
         terms = sorted(term for term, at_us in begun if at_us <= until_us)
         won = takewhile(lambda it: it.at_us >= from_us, reversed(self.leads))

@@ -142,8 +142,10 @@ def _as_written(workload: int, row: LogRow, day: object) -> LogLine:
 
 
 def _as_sent(line: LogLine, first: Submission, day_us: int) -> tuple[LogLine, int]:
-    """Add the accounts, the id and any computed amount from a row's first transaction. Also return
-    the earliest time at which the row may settle."""
+    """Complete a log row with the accounts, id and amount of the first transaction sent for it.
+
+    Also return the earliest time at which the row may settle.
+    """
     start_us = first.at_us
     transaction = decode(first.operation)
     body = transaction and transaction.body

@@ -102,8 +102,8 @@ class Measurement:
             self._chain.add(record.sequence, record.block)
 
     def seal(self, ended: Ending, at_us: int) -> None:
-        """Freezes the run's digest and tables. Later events reach only the checks, and show when
-        the open requests became final."""
+        """End the measured part of the run, and freeze its digest and tables. Later events serve
+        only the checks, and show when open requests became final."""
         self._sealed = self._tables(ended, at_us)
         recorder = self._world.recorder
         recorder.seal()
@@ -117,13 +117,12 @@ class Measurement:
         return read_requests(self.log, at_us, service, plan, self._window)
 
     def tables(self, at_us: int) -> Tables:
-        """The three tables of a run that is still under way, at the present time, ``at_us``."""
+        """The tables of requests, service and obligations of an unfinished run at ``at_us``."""
         return self._with_value_date(self._tables("interrupted", at_us), "interrupted")
 
     def _tables(self, ended: Ending, at_us: int) -> Tables:
-        """Builds the final tables. If a simulation ended early, no fault can change its state any
-        more, so that state is extended over the workloads' whole period and the last day's opening
-        hours."""
+        """Builds the final tables. If a simulation ended early, its last service state is extended
+        to the end of the workloads and of the last day's opening hours."""
         scenario = self._scenario
         if ended == "interrupted" or self._world.KIND != "simulated":
             service = self.service.read(at_us)
@@ -159,8 +158,9 @@ class Measurement:
         baseline: RunResult | None = None,
         instead: Sequence[CheckResult] = (),
     ) -> RunResult:
-        """Builds the result from the snapshots before (``closing``) and after (``last``) settling.
-        ``baseline`` is the same run without faults. ``instead`` overrides the checks' verdicts."""
+        """Builds the run's result from snapshots at its end (``closing``) and after the extra time
+        for the checks (``last``). ``baseline`` is the run without faults; ``instead`` replaces
+        verdicts."""
         scenario, world, chain = self._scenario, self._world, self._chain
         at_us, end, messages = closing
         checks = self._checks(
@@ -241,7 +241,7 @@ class Measurement:
 
 
 def _resumed(requests: Requests) -> Requests:
-    """Records when service resumed, if the first result came after the end, during settling."""
+    """Records when service resumed, if that was in the extra time after the measured run."""
     service = requests.service
     results_us = (row.final_us or 0 for row in requests.later.values())
     resumed_us = min((at_us for at_us in results_us if at_us > service.length_us), default=None)

@@ -29,7 +29,7 @@ REASONS: Final = ("earlier-steps", "client-down", "request_window", "client-cpu"
 
 
 class Measures:
-    """The measurements of one run."""
+    """Derives the parts of a run's summary from its tables and figures."""
 
     def __init__(self, tables: Tables) -> None:
         self.tables: Final = tables
@@ -66,7 +66,7 @@ class Measures:
 
     @property
     def finality_over(self) -> tuple[str, ...]:
-        """The fields of ``finality`` that are lower bounds."""
+        """The names of the finality statistics that are only lower bounds, as requests are open."""
         names = self.fields("finality_us")
         return tuple(name for name in names if self.figures[f"finality_{name}"].at_least)
 

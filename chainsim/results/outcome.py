@@ -66,8 +66,8 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
 
 
 def idle_faults(run: RunResult | RunSummary) -> list[FaultLine]:
-    """The last period of each fault that had no effect in any period, so that the run didn't test
-    it. There are none in a run that was cut short, because their effects may have been to come."""
+    """The faults that never had an effect, each with its last active period. Empty for a run that
+    was cut short, because their effects might have come later."""
     if run.ended in ("interrupted", "failed"):
         return []
     effective = {it.index for it in run.faults if not it.nothing}

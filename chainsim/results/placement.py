@@ -23,7 +23,7 @@ NEEDED: Final = {"halt": to_halt, "fork": to_fork}
 def alone(
     scenario: Scenario, harm: Literal["halt", "fork"], group: Group, committees: Sequence[Committee]
 ) -> ExpectationLine:
-    """Whether a role, or each city or owner, is too small to do ``harm`` in every epoch."""
+    """Check that no single role, city or owner can halt or fork the network (``harm``) alone."""
     share = closest(scenario, group, committees, NEEDED[harm])
     wanted, got = f"fewer than {plural(share.needed, 'validator')}", str(share.have)
     if len(committees) > 1:

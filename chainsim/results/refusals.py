@@ -71,7 +71,7 @@ def refused_steps(
 
 
 def _is_partial(receipt: Receipt) -> bool:
-    """Whether a successful payment is a page that leaves accounts for a later one."""
+    """Whether a successful payout covered only some accounts, leaving the rest for later."""
     return receipt.type in ("COUPON_PAY", "REDEEM") and "days_late" not in dict(receipt.data)
 
 

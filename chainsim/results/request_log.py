@@ -72,7 +72,6 @@ class RequestRow(msgspec.Struct, gc=False):
 
     @property
     def open(self) -> bool:
-        """Whether the request still awaits a result."""
         return self.final_us is None and self.refused_us is None
 
     @property
@@ -126,7 +125,7 @@ class RequestLog:
         return self._sent.get((client, number))
 
     def planned_us(self, request: Digest) -> int | None:
-        """The planned time of a step of the plan that is being executed."""
+        """The time for which the scenario planned ``request``, which is being executed."""
         row = self._by_digest.get(request)
         return None if row is None or row.step is None else row.due_us
 
@@ -149,7 +148,7 @@ class RequestLog:
         self.deferred[record.step] = record.node
 
     def _on_submitted(self, record: Submitted) -> None:
-        """Matches a sent request to its row: a client sends in the order in which it got them."""
+        """Matches a sent request to its row; clients send requests in the order of queueing."""
         client = record.node
         self.history.stops.setdefault(client, [])  # it runs, even if no record has said so
         if not self._unsent.get(client):  # a trace without Offered records

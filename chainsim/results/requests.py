@@ -72,7 +72,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self._during(self.downtime.get(row.client), row)
 
     def uncounted_us(self, row: RequestRow) -> int:
-        """The part of a request's wait in which its client was down while the network served."""
+        """The part of a request's wait in which its client was down but the network served."""
         return self._during(self._uncounted.get(row.client), row)
 
     def outage_us(self, row: RequestRow) -> int:
@@ -84,7 +84,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return sum(self.outage_us(row) > 0 for row in self.rows) if self._outages else 0
 
     def finality_us(self, row: RequestRow) -> int | None:
-        """A request's time to finality, so far if it is open; None if it doesn't count."""
+        """A request's time to finality (so far, if open); None if the statistics exclude it."""
         if row.final_us is None and self.outcome(row) not in ("open", "held"):
             return None
         return self.wait_us(row) - self.uncounted_us(row)
@@ -125,7 +125,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return NEVER_US if final_us is None else final_us - self.end_us
 
     def by_client(self) -> dict[NodeId, list[RequestRow]]:
-        """The requests of each client, in the order in which it got them or will get them."""
+        """The requests of each client, in the order in which they are handed to that client."""
         found = defaultdict(list)
         for row in self.rows:
             found[row.client].append(row)
@@ -134,7 +134,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return found
 
     def parts(self, own: Sequence[RequestRow]) -> Iterator[tuple[RequestRow, Parts]]:
-        """Pairs each of one client's requests with the parts of its wait, which add up to it."""
+        """Split the waiting time of each of one client's requests (``own``) into its causes."""
         queued = [row for row in own if row.sent_us is not None or row.open]
         down = self.downtime.get(own[0].client) or _NONE
         number, first, room_us = 0, 0, 0
@@ -187,8 +187,8 @@ def read_requests(
     plan: Iterable[tuple[Submission, NodeId]] = (),
     window: int = 64,
 ) -> Requests:
-    """The table of a log's requests at ``end_us``, joined with the steps of the ``plan``, each of
-    which comes with its client."""
+    """Build the table of requests at ``end_us`` from the request log and the ``plan``, a list of
+    (planned transaction, client)."""
     later = {ticket: row for ticket, row in log.rows.items() if row.open}
     rows = log.rows | {ticket: copy(row) for ticket, row in later.items()} if later else log.rows
     held = {n: RequestRow(it.node, _UNISSUED + n, it.at_us, step=n) for n, it in log.held.items()}

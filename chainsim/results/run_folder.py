@@ -98,7 +98,7 @@ def keep_inputs(folder: Path, files: Iterable[Path]) -> None:
 
 
 def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path:
-    """Resolves a path, a unique name prefix or ``@last``; a prefix prefers runs not in ``taken``.
+    """Finds a run's folder by path, unique name prefix or ``@last``, preferring runs not ``taken``.
 
     Raises ``RunNotFound``, also for an unreadable folder or an unknown format.
     """
@@ -121,7 +121,7 @@ def rules_version(folder: Path) -> int | None:
 
 
 def _version(folder: Path, field: str) -> int | None:
-    """A version number of the summary: 1 if it predates the field, None if it is unreadable."""
+    """Reads a version field from a run's summary: 1 if absent, None if the file is unreadable."""
     try:
         summary = json.loads((folder / SUMMARY).read_bytes())
     except (OSError, ValueError, RecursionError):

@@ -127,8 +127,8 @@ def _standing(report: AuctionReport, settled_on: date | None) -> str:
 
 
 def _published(log: str, report: AuctionReport) -> dict[int, dict[str, str]]:
-    """The published bids of a real auction, read from the bundled CSV file, by bid number. The log
-    has every bid paid in full, so its cash is left out from the first bid that is not."""
+    """Reads a real auction's published bids from the bundled CSV file, by bid number. The file
+    assumes full payment, so cash columns are dropped from the first bid not paid in full."""
     rows = csv.DictReader(data_text(f"{log}-bids.csv").splitlines())
     published = {int(row["bid_no"]): row for row in rows}
     for row in dropwhile(lambda it: it.in_full, report.rows):

@@ -8,7 +8,7 @@ from chainsim.results.obligations.values import Obligations, ValueDate
 
 
 class Figure(msgspec.Struct, frozen=True, kw_only=True):
-    """One figure that the ledger computed, and the published one where there is one."""
+    """An auction figure as the ledger computed it, and as the central bank published it, if so."""
 
     ours: str
     published: str | None = None
@@ -81,7 +81,7 @@ class Liquidity(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Queues(msgspec.Struct, frozen=True, kw_only=True):
-    """Queued payments and matched trades."""
+    """Statistics of the ledger's queues of payments and of matched trades."""
 
     payments: QueueLine
     trades: QueueLine
@@ -89,7 +89,7 @@ class Queues(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class LogDelay(msgspec.Struct, frozen=True, kw_only=True):
-    """A row of a replayed log, with the fields of the ``log`` table."""
+    """A delayed or unsettled row of a replayed payment log, with the ``log`` table's fields."""
 
     reference: str
     date: str
@@ -102,7 +102,7 @@ class LogDelay(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class LogDelays(msgspec.Struct, frozen=True, kw_only=True):
-    """The delays of the replayed rows against their own times."""
+    """Statistics of how much later a replayed log's rows settled than the log says."""
 
     rows: int
     settled: int

@@ -12,7 +12,7 @@ NEVER_US: Final = 1 << 62
 
 
 class Spans:
-    """Sorted, disjoint intervals, each without its end. Queries take logarithmic time."""
+    """Sorted, disjoint, half-open time intervals. Queries take logarithmic time."""
 
     def __init__(self, spans: Iterable[tuple[int, int]] = ()) -> None:
         self._spans: Final = [span for span in spans if span[0] < span[1]]
@@ -29,7 +29,7 @@ class Spans:
         return Spans(part for span in self._spans for part in other._clipped(*span))
 
     def within(self, from_us: int, until_us: int) -> int:
-        """The length of the intervals between two times."""
+        """The total time that the intervals cover between ``from_us`` and ``until_us``."""
         return self._before(until_us) - self._before(from_us) if self._spans else 0
 
     def _before(self, at_us: int) -> int:

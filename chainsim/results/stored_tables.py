@@ -21,7 +21,7 @@ Row = tuple[object, ...]
 
 
 def request_rows(tables: Tables, clock: Clock) -> Iterator[Row]:
-    """Every request by its due time, then the planned ones that were never due."""
+    """Yields a table row for each request by due time, then for those planned after the end."""
     requests = tables.requests
     parts = {
         (row.client, row.ticket): found
@@ -61,14 +61,14 @@ def _payment(plan: Submission | None) -> Row:
 
 
 def service_rows(service: Service, clock: Clock) -> Iterator[Row]:
-    """Every period of the service timeline."""
+    """Yields a table row for each period of service or outage."""
     for it in service.periods:
         stamps = clock.stamp(it.from_us), clock.stamp(it.until_us)
         yield it.state, it.from_us, it.until_us, it.length_us, it.cause, *stamps
 
 
 def obligation_rows(batches: Iterable[Batch], day_us: int, clock: Clock) -> Iterator[Row]:
-    """Every amount that one account owed another."""
+    """Yields a table row for each amount that one account owed another."""
     for batch in batches:
         hours = round(business_minutes(batch.late_us, day_us) / 60, 2)
         due = (batch.due_date and batch.due_date.isoformat(), batch.due_us)

@@ -67,7 +67,7 @@ class Messages(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Transactions(msgspec.Struct, frozen=True, kw_only=True):
-    """Transaction counts; ``failed`` are final and refused, and ``by_code`` covers all final."""
+    """Transaction counts: ``failed`` counts final refusals, ``by_code`` all final results."""
 
     submitted: int
     final: int
@@ -96,7 +96,7 @@ class Transactions(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Finality(msgspec.Struct, frozen=True, kw_only=True):
-    """The figures ``finality_*``; all None if no request counts."""
+    """Statistics of the time to finality, in microseconds; None if no request was measured."""
 
     p50: int | None = None
     p99: int | None = None
@@ -114,7 +114,7 @@ class Wait(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Load(msgspec.Struct, frozen=True, kw_only=True):
-    """The figures ``*_rate``; None with fewer than two requests."""
+    """Hourly rates of offered, sent and final requests; None with fewer than two requests."""
 
     offered_per_hour: int | None = None
     sent_per_hour: int | None = None
@@ -213,7 +213,6 @@ class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def removed(self) -> bool:
-        """Whether the node has left the validator set."""
         return bool(self.terms) and self.terms[-1].until_height is not None
 
     @property
@@ -461,7 +460,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         return found
 
     def shown(self, place: Literal["label", "row", "plain"]) -> list[Measured]:
-        """The figures that have a label of this kind, and are worth showing."""
+        """The figures worth displaying whose metric has a label in the field ``place``."""
         return [it for it in worth_showing(self.measured) if getattr(it.metric, place)]
 
     @property
@@ -476,7 +475,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         return fails and any(it.state in OUTAGE_STATES for it in self.service.periods[-1:])
 
     def waits(self) -> dict[str, str]:
-        """What each lagging or view-changing node waits for; in a stall, every node."""
+        """Describe what each lagging or view-changing node waits for; in a stall, every node."""
         top = max((node.height for node in self.nodes), default=0)
         return {
             node.id: node.waits_for
@@ -496,14 +495,14 @@ def to_json(summary: RunSummary, *, indent: int = 0) -> str:
 
 
 def from_json(text: bytes) -> RunSummary:
-    """Reads what ``to_json`` wrote. Raises ``msgspec.MsgspecError`` for anything else."""
+    """Parses a summary written by ``to_json``. Raises ``msgspec.MsgspecError`` if it is invalid."""
     summary = decode_json(text, RunSummary)
     lines = tuple(map(_with_subject, summary.expectations))
     return msgspec.structs.replace(summary, expectations=lines)
 
 
 def _with_subject(line: ExpectationLine) -> ExpectationLine:
-    """Up to release 0.3.0, only the first word of an expectation's name gave its subject."""
+    """Fill in an expectation's ``subject`` from its name, for summaries up to release 0.3.0."""
     word = line.name.partition(" ")[0]
     other: Subject = "step" if "." in word else "refusals"
     subject = next((it for it in get_args(Subject) if it == word), other)

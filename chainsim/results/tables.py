@@ -48,12 +48,12 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def of_workload(self) -> Tables:
-        """The same tables with only the workload's requests, and not those that faults send."""
+        """A copy of the tables without the requests that faults send."""
         return self._of(self.by_workload.keys() - {None})
 
     @lazy
     def of_main_workload(self) -> Tables:
-        """The same tables with only the requests of the workload that has the most."""
+        """A copy of the tables with only the requests of the largest workload."""
         return self._of({it for it, _ in self.of_workload.by_workload.most_common(1)})
 
     @lazy

@@ -130,7 +130,7 @@ def concerns(run: RunResult | RunSummary, *, with_obligations: bool = False) -> 
 
 
 def short_outages(service: Service) -> str:
-    """A phrase for the total of several outages."""
+    """A phrase that gives the number and total length of several short outages."""
     length = long_duration(service.time_us(*OUTAGE_STATES))
     return f"no service for {length} in {len(service.outages()):,} short outages"
 
@@ -146,8 +146,10 @@ def held(work: Transactions) -> str:
 
 
 def without_effect(faults: Iterable[FaultLine], max_reasons: int | None = None) -> Iterator[str]:
-    """A phrase for the faults of each kind that did nothing for the same reason. The faults beyond
-    ``max_reasons`` phrases are only counted."""
+    """Yields a phrase for each group of faults that had no effect, by kind and reason.
+
+    After ``max_reasons`` phrases, the remaining faults are only counted.
+    """
     idle = Counter((fault.kind, fault.nothing) for fault in faults if fault.nothing)
     named = idle.most_common(max_reasons)
     for (kind, reason), count in named:
@@ -211,6 +213,6 @@ def saturation(resources: Sequence[ResourceUse]) -> Iterator[str]:
 
 
 def counted(summary: RunSummary) -> tuple[CheckLine, ...]:
-    """The checks that count for the verdict; coverage doesn't in an interrupted run."""
+    """The checks that decide the verdict; an interrupted run ignores coverage checks."""
     whole = summary.ended != "interrupted"
     return tuple(check for check in summary.checks if whole or check.kind != "coverage")

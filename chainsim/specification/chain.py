@@ -63,7 +63,7 @@ def may_execute(facts: Facts, node: Validator, block: Block) -> str:
 
 def result_fault(facts: Facts, block: Block) -> str:
     """Report a block whose result differs from another execution of the same batch on the same
-    parent (rule 7); "" if it doesn't."""
+    parent (rule 7); "" if the results agree."""
     found = (block.header, block.state, block.replies)
     if facts.results.get((block.parent, block.batch), found) != found:
         return f"rule 7: its result for block {block.sequence} differs from another validator's"
@@ -131,8 +131,8 @@ def may_change_epoch(facts: Facts, node: Validator, sequence: int) -> str:
 
 
 def boundary(facts: Facts, ordered: int) -> int:
-    """The epoch's last sequence B after a reconfiguration ordered at c = ``ordered``: the least
-    multiple of K >= c + L - 1 (rule 27)."""
+    """The last sequence number of an epoch whose reconfiguration was ordered at ``ordered``: the
+    first checkpoint at or after ``ordered`` + log window - 1 (rule 27)."""
     return -(-(ordered + facts.window - 1) // facts.interval) * facts.interval
 
 
@@ -144,7 +144,7 @@ def may_end_epoch(facts: Facts, sequence: int) -> str:
 
 
 def may_confirm(facts: Facts, answered: Iterable[str], number: int) -> str:
-    """Rule 31: a client may accept a result only on W matching replies of distinct validators."""
+    """Rule 31: a client may accept a result only on f+1 matching replies of distinct validators."""
     distinct = set(answered)
     members = [len(distinct.intersection(era.members)) for era in facts.eras]
     if not any(n >= era.weak_quorum for n, era in zip(members, facts.eras, strict=True)):

@@ -37,7 +37,7 @@ rules let a validator wait for a second STATUS, and forward a request only once 
 
 
 def discharge(node: Validator, action: str, peer: str | None = None) -> None:
-    """Clear a validator's duty to do ``action`` for ``peer`` (None: all), as it has done it."""
+    """Note that a validator has done the required ``action`` for ``peer`` (None: for all peers)."""
     if not node.owes:
         return
     for duty in [duty for duty in node.owes if duty.action == action and peer in (None, duty.peer)]:
@@ -81,7 +81,7 @@ def owes_new_view(
     facts: Facts, node: Validator, asker: str, view: int, executed: int, now: Moment
 ) -> str:
     """Rule 16: a validator in an active view must send the NEW-VIEW to a peer that is stuck at
-    ``executed``, waiting for ``view``. Members take turns, W of them for each STATUS (rule 17)."""
+    ``executed``, waiting for ``view``. Members take turns: f+1 answer each STATUS (rule 17)."""
     place = node.place
     if place is None or not place[2] or not 0 < view <= place[1]:
         return ""
@@ -94,7 +94,7 @@ def owes_new_view(
 
 
 def owes_joining(facts: Facts, node: Validator, message: ViewChange, now: Moment) -> str:
-    """Rule 19: a validator must join a view change once W others request a higher view."""
+    """Rule 19: a validator must join a view change once f+1 others request a higher view."""
     place = node.place
     if place is None or message.epoch != place[0] or message.view <= place[1]:
         return ""
@@ -143,7 +143,7 @@ def _place(facts: Facts, node: Validator) -> tuple[int, int, bool] | None:
 
 
 def _ignored_peers(facts: Facts, node: Validator, duty: Duty, now: Moment) -> list[str]:
-    """Count one request for ``duty``; return the peers that asked for it too often in vain."""
+    """Count one request for ``duty``; return the peers whose repeated requests went unanswered."""
     _remind(facts, node, duty, now)
     return [
         other.peer

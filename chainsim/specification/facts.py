@@ -27,13 +27,13 @@ NEW_VIEW: Final = "new-view"
 
 
 def quorum(n: int) -> int:
-    """Q = ceil((n + f + 1) / 2), f = floor((n - 1) / 3) (rule 1)."""
+    """The quorum of ``n`` validators: ceil((n + f + 1) / 2), f = floor((n - 1) / 3) (rule 1)."""
     f = (n - 1) // 3
     return -(-(n + f + 1) // 2)
 
 
 def weak_quorum(n: int) -> int:
-    """W = f + 1 (rule 1)."""
+    """The smallest number of validators that must include an honest one: f + 1 (rule 1)."""
     return (n - 1) // 3 + 1
 
 
@@ -82,7 +82,7 @@ class Duty(NamedTuple):
 
 
 class Moment(NamedTuple):
-    """A validator's clock reading and its counts of started and durable disk writes."""
+    """A validator's local time, and its counts of started and durable disk writes."""
 
     clock_us: int
     written: int = 0
@@ -255,7 +255,7 @@ class Facts:
         return certifiers
 
     def backers(self, validator: Validator, statement: Statement) -> set[str]:
-        """The members from which ``validator`` has this vote, itself included (rule 2)."""
+        """The validators whose vote for ``statement`` ``validator`` has, including its own."""
         era = self.era(statement[1])
         if era is None:
             return set()

@@ -35,7 +35,6 @@ class Signatures:
     """Verifies votes under the public keys of each epoch's members."""
 
     def __init__(self, chain: bytes, verify: Verify) -> None:
-        """``chain`` is the genesis hash."""
         self._chain: Final = chain
         self._verify: Final = verify
         self._keys: Final[dict[int, Mapping[str, bytes]]] = {}

@@ -23,7 +23,7 @@ from chainsim.specification.facts import (
 
 def may_leave(facts: Facts, node: Validator, view: int) -> str:
     """Rules 15 and 18 to 20: a validator may leave for the next view after a time-out or an invalid
-    NEW-VIEW, and for any higher view that W others request or exceed."""
+    NEW-VIEW, and for any higher view that f+1 others request or exceed."""
     place = node.place
     if place is not None and view <= place[1]:
         return f"rule 12: sent a VIEW-CHANGE for view {view} while in view {place[1]}"
@@ -124,8 +124,8 @@ def may_send_view_change(facts: Facts, node: Validator, message: ViewChange) -> 
 
 
 def selected(facts: Facts, view_changes: Iterable[ViewChange]) -> dict[int, frozenset[bytes]]:
-    """Rule 14: the digests that a NEW-VIEW may re-propose, by sequence: that of the highest view's
-    certificate (several if they conflict), else the null digest."""
+    """Rule 14: map each sequence number to the digests that a NEW-VIEW may re-propose for it: those
+    of the certificates with the highest view, or else the null digest."""
     voters = tuple(view_changes)
     low = max(message.stable for message in voters)
     entries = [e for message in voters for e in message.prepared if e.sequence > low]
@@ -186,7 +186,7 @@ class ViewEntry(NamedTuple):
 def may_enter(facts: Facts, node: Validator, view: int) -> tuple[str, list[ViewEntry]]:
     """Rule 15: entering a view needs a valid NEW-VIEW, and no own VIEW-CHANGE for a higher view.
 
-    Returns the violation and the possible entries: several if the epoch is unknown after a restart.
+    Returns the violation or "", and a ``ViewEntry`` for each NEW-VIEW that allows the step.
     """
     place = node.place
     entered = place is not None and view == place[1] and place[2] and not node.resuming

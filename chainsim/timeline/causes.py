@@ -23,9 +23,9 @@ MAX_COPIES: Final = 2
 
 
 def behind(steps: list[Step], ends: list[Step], index: int) -> Iterator[list[Step]]:
-    """Each of ``ends`` with its votes, and then what led to them, in order of distance.
+    """Yield the violating steps ``ends`` with their votes, then their causes, nearest first.
 
-    ``index`` is the log position at which they decide, or 0.
+    ``index`` is the log position that they decide, or 0.
     """
     numbered = {step.number: step for step in steps}
     voters = [{it.event.peer for it in (*_votes(steps, end), end)} for end in ends]
@@ -47,7 +47,7 @@ def _earlier(steps: list[Step], step: Step) -> list[Step]:
 
 
 def _proposal(steps: list[Step], end: Step, index: int) -> int:
-    """The number of the first step that sent what ``end`` decides at ``index``, or 0."""
+    """The number of the first step that proposed the value which ``end`` decides; 0 if none."""
     tokens = {it.tokens for it in end.effects if it.what == "decide" and it.index == index}
     for step in steps:
         for it in step.effects:
@@ -59,8 +59,8 @@ def _proposal(steps: list[Step], end: Step, index: int) -> int:
 def _reasons(
     earlier: list[Step], votes: list[Step], suspects: set[str], index: int
 ) -> Iterator[tuple[int, int]]:
-    """The distance and number of each step that explains ``votes``, after their node's ``earlier``
-    steps. The senders of a quorum are far, except the ``suspects``, who voted for both sides."""
+    """Yield (distance, step number) for the causes of ``votes``; nearer ones are shown first.
+    Senders of a quorum's votes rank as far, except ``suspects``, who voted for both outcomes."""
     for vote in votes:
         yield NEAR if len(votes) == 1 or vote.event.peer in suspects else FAR, vote.cause
     about = [it for it in earlier if not index or any(item.index == index for item in it.items)]
@@ -74,10 +74,10 @@ def _reasons(
 
 
 def _votes(steps: list[Step], step: Step) -> list[Step]:
-    """The earlier messages that a node may have counted together with the one of ``step``.
+    """The earlier steps in which a node received votes that match the message of ``step``.
 
-    They have its labels and, unless it decides, its kind. If a decision has no majority of them,
-    each other peer's last one of that kind and term is added: Raft's replies are cumulative.
+    Votes match by term and index and, unless the step decides, by kind. If a decision then lacks a
+    majority, each other peer's last vote in that term is added, as Raft's replies are cumulative.
     """
     event, decides = step.event, step.has("decide")
     if event.what != "receive":
@@ -99,9 +99,11 @@ def _votes(steps: list[Step], step: Step) -> list[Step]:
 
 
 def during_stall(steps: list[Step], index: int, node: str) -> Iterator[list[Step]]:
-    """The first and last step of a stall, and then the latest step of each pattern. These topics
-    take turns: the stuck ``node``, the undecided ``index``, lost messages, outages and elections,
-    and everything."""
+    """Yield the first and last step of a stall, then the latest example of each kind of step.
+
+    Examples alternate between the stuck ``node``, the undecided ``index``, lost messages, outages
+    and elections, and all other steps.
+    """
     yield [steps[0], steps[-1]]
     topics: tuple[Callable[[Step], bool], ...] = (
         lambda step: step.lane == node,

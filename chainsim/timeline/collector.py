@@ -44,7 +44,7 @@ Waiting = deque[tuple[Message, Sending]]
 
 
 class Collector:
-    """Collects steps. At its size limit it forgets the older half, or stops if it has enough."""
+    """Builds a run's timeline. When full, it drops the older half, or stops if ``has_enough``."""
 
     def __init__(self) -> None:
         self.timeline: Final = Timeline(format=2)
@@ -60,7 +60,7 @@ class Collector:
         """By lane and type: the syncs, and the messages to itself, that await their events."""
 
     def listen(self, recorder: Recorder) -> None:
-        """Subscribe, also for the time after the digest is sealed. Call it before ``build``."""
+        """Subscribe to the trace, also after the measured run. Call this before ``build``."""
         recorder.after_seal = self.listen
         recorder.subscribe(Handled, self._on_handled)
         recorder.subscribe(MessageMoved, self._on_moved)
@@ -192,7 +192,7 @@ def _waiting() -> Waiting:
 
 
 def _find(waiting: Waiting, message: Message, fate: str = "") -> Sending | None:
-    """The latest sending of this very object; an equal message may be another node's or twin's."""
+    """Find the latest send of ``message`` by identity, since other nodes may send equal ones."""
     found = (sending for it, sending in reversed(waiting) if it is message)
     return next((sending for sending in found if fate in sending[1].fate), None)
 

@@ -22,7 +22,7 @@ two changes of its state."""
 
 
 class Filter(msgspec.Struct, frozen=True):
-    """The steps that the user asks for; None and empty restrict nothing."""
+    """The user's choice of timeline steps to show; a field that is None or empty allows all."""
 
     nodes: tuple[str, ...] = ()
     index: int | None = None
@@ -31,7 +31,7 @@ class Filter(msgspec.Struct, frozen=True):
     everything: bool = False
 
     def admits(self, step: Step) -> bool:
-        """Whether a step is at one of the nodes, or is a fault, and within the period."""
+        """Whether a step lies in the chosen period, and is a fault or belongs to a chosen node."""
         is_at_node = not self.nodes or not {step.lane, step.lane.rstrip("'")}.isdisjoint(self.nodes)
         is_late = self.until_us is not None and step.at_us > self.until_us
         return (is_at_node or not step.lane) and step.at_us >= (self.since_us or 0) and not is_late
@@ -43,8 +43,8 @@ def brief(
     summary: RunSummary | None,
     fits: Callable[[list[Step]], bool],
 ) -> tuple[list[Step], str]:
-    """The steps that best explain the first violation, as many as ``fits`` accepts, and a
-    description of them. ``ends`` is the result of ``conflict``."""
+    """Select the steps that best explain the first violation, as many as ``fits`` accepts. Return
+    them with a description. ``ends`` are the violating steps, from ``conflict``."""
     violation = summary.first_violation if summary else None
     faults = summary.faults if summary else ()
     honest = honest_steps(steps, faults) or steps
@@ -68,7 +68,7 @@ def brief(
 
 
 def _faults(steps: list[Step], shown: list[Step], faults: Sequence[FaultLine]) -> list[Step]:
-    """The steps that begin and end the last faults under which a shown step took place."""
+    """The steps that start or end the latest faults that were active during the ``shown`` steps."""
     lanes = {step.lane for step in steps}
     active = [
         (not fault.hostile, -fault.from_us, fault.index)
@@ -92,7 +92,7 @@ def honest_steps(steps: list[Step], faults: Sequence[FaultLine]) -> list[Step]:
 
 
 def until_stall(steps: list[Step], violation: FirstViolation) -> list[Step]:
-    """The steps up to the moment that the finding about a stall describes."""
+    """The steps up to the time at which a stall was reported or diagnosed, whichever is later."""
     until_us = max(violation.at_us, violation.stall.seen_us if violation.stall else 0)
     return [step for step in steps if step.at_us <= until_us] or steps[:1]
 
@@ -150,8 +150,8 @@ def select(
 
 
 def conflict(timeline: Timeline, summary: RunSummary | None) -> list[Step]:
-    """The step of the first violation, after the first honest step that it contradicts, if any.
-    None stands out in a stall. A run without a summary failed in its last step."""
+    """Return the step of the first violation, preceded by any honest step that it contradicts.
+    Empty for a stall. If the run failed without a summary, return its last step."""
     steps = timeline.steps
     if summary is None:
         return steps[-1:]
@@ -184,8 +184,8 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[Step]:
 
 
 def _claiming(steps: list[Step], claim: ClaimLine) -> list[Step]:
-    """The step that made a claim, unless it was cut off. A claim may wait for the disk, so a later
-    step may have claimed another value for its key before it took effect."""
+    """Find the step that made ``claim``; empty if it is no longer in ``steps``. Claims take effect
+    only once durable, so this need not be the last step that claimed the same key."""
     found = [
         (item.text.replace(" ", "") == claim.value.replace(" ", ""), step.at_us, step)
         for step in steps
@@ -197,7 +197,7 @@ def _claiming(steps: list[Step], claim: ClaimLine) -> list[Step]:
 
 
 def _contradict(one: Item, other: Item) -> bool:
-    """Whether two decisions differ in their token, or in digests that both have."""
+    """Whether two decisions conflict: in the request decided, or in their block digests."""
     digests = {one.digest, other.digest} - {""}
     return one.tokens != other.tokens or len(digests) > 1
 
@@ -226,11 +226,10 @@ def folded(steps: list[Step]) -> list[Step]:
 
 
 def concerning(steps: list[Step], index: int) -> list[Step]:
-    """The steps about one log position, and of the elections around it.
+    """Select the steps about log position ``index``, and the elections around it.
 
-    A step is about a position if it has that label, or mentions a token that was decided there.
-    It is shown with its cascade: the timer, boot or submission that it follows from through
-    messages and syncs, and all else that follows from that.
+    A step is about a position if it names it, or mentions a request that was decided there. Each
+    comes with the timer, boot or submission that caused it, and with all other effects of that.
     """
     decided = [item for step in steps for item in step.effects if item.what == "decide"]
     own = {token for it in decided if it.index == index for token in it.tokens}

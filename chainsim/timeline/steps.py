@@ -66,17 +66,17 @@ class Item(Struct, omit_defaults=True):
 
     @property
     def shape(self) -> tuple[str, str]:
-        """What similar items share: the type and kind, or else the data without its numbers."""
+        """A key that groups similar items: the type with the kind, name or text without numbers."""
         return self.what, self.kind or self.name or _NUMBER.sub("", self.text)
 
     @property
     def subject(self) -> object:
-        """What the votes on one matter share: the labels, or else the data."""
+        """A key that groups votes on the same matter: (term, index), or else the message's text."""
         return self.text if self.term is None and not self.index else (self.term, self.index)
 
 
 class Step(Struct, omit_defaults=True):
-    """An event at one node with its effects, or a fault, whose lane is empty."""
+    """One timeline entry: an event at node ``lane`` with its effects, or a fault (no ``lane``)."""
 
     number: int
     at_us: int
@@ -99,11 +99,11 @@ class Step(Struct, omit_defaults=True):
 
     @property
     def pattern(self) -> frozenset[tuple[str, str]]:
-        """What similar steps share, at any node."""
+        """A key that groups steps with similar events and effects, whichever node took them."""
         return frozenset(item.shape for item in (self.event, *self.actions))
 
     def has(self, *whats: str) -> bool:
-        """Whether the event or an effect is of one of these types."""
+        """Whether the step's event or one of its effects has one of the given types."""
         return any(item.what in whats for item in self.items)
 
 
@@ -117,7 +117,7 @@ class Timeline(Struct):
 
 
 def of_line(line: wire.Line, node: str) -> Item:
-    """An event or effect of the pipe protocol."""
+    """Convert a line exchanged with an external protocol to a timeline item."""
     match line:
         case wire.Send(to, data, term, index, tokens, kind):
             text = shortened(_text(data))
@@ -150,7 +150,7 @@ def of_line(line: wire.Line, node: str) -> Item:
 
 
 def of_message(what: str, peer: str, message: Message) -> Item:
-    """The sending or receipt of a message."""
+    """Convert the sending or receipt of a message to a timeline item."""
     text = _text(Raw(message.data)) if isinstance(message, Packet) else _fields(message, "sender")
     kind = message.KIND if isinstance(message, Packet) else message.TYPE
     view, index = (0, 0) if isinstance(message, Request) else message.slot()
@@ -159,7 +159,7 @@ def of_message(what: str, peer: str, message: Message) -> Item:
 
 
 def of_event(event: events.Event) -> Item:
-    """An event of a protocol in chainsim's own process."""
+    """Convert an input event of an in-process protocol to a timeline item."""
     match event:
         case events.Receive(message=message):
             return of_message("receive", message.sender, message)
@@ -171,7 +171,7 @@ def of_event(event: events.Event) -> Item:
 
 
 def of_effect(effect: do.Effect) -> Iterator[Item]:
-    """An effect of a protocol in chainsim's own process, other than sending."""
+    """Convert an in-process protocol's effect, other than a send, to a timeline item."""
     match effect:
         case do.Persist("log", record):
             text = _fields(record)
@@ -199,12 +199,12 @@ def claimed_value(claim: do.Claim) -> str:
 
 
 def tokens_in(data: str) -> tuple[str, ...]:
-    """The tokens and digests in a protocol's data, whose structure chainsim doesn't know."""
+    """Extract the request tokens and digests from an external protocol's free-form data."""
     return tuple(dict.fromkeys(_TOKEN.findall(data)))
 
 
 def shortened(text: str, length: int = MAX_TEXT) -> str:
-    """A text without its middle if it is longer than ``length``: logs matter most at their end."""
+    """Shorten a text to ``length`` by cutting its middle, since a log's end matters most."""
     if len(text) <= length:
         return text
     return f"{text[: length // 2]} …{len(text) - length:,} more… {text[-length // 2 :]}"

@@ -28,7 +28,7 @@ def load(path: Path) -> Timeline:
 
 
 def _migrate(item: Item) -> None:
-    """Fill in the fields that format 1 has only within ``text``."""
+    """Upgrade an item from file format 1 by parsing its newer fields out of its ``text``."""
     item.tokens = tokens_in(item.text)
     if item.what in ("send", "receive") and (found := _LABELS.fullmatch(item.text)):
         item.text, item.term = found[1], int(found[2]) if found[2] else None

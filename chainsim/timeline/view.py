@@ -31,7 +31,7 @@ _OWN_KIND: Final = re.compile(r'(?:kind|type):"([^"]*)", ')
 
 
 class View:
-    """Formats steps of one timeline, with ``length`` characters of each message or record.
+    """Formats a timeline's steps, cutting each message or record to ``length`` characters.
 
     The shortest form shows only the claims about ``key``.
     """
@@ -49,7 +49,6 @@ class View:
         self._marked, self._width, self._length, self._key = marked, width, length, key
 
     def lines(self, shown: list[Step]) -> Iterator[str]:
-        """The lines of the ``shown`` steps."""
         name_width = max(map(len, self._lanes), default=0)
         indexes = {step.event.index for step in shown if step.lane}
         before = 0
@@ -77,7 +76,7 @@ class View:
         return self._length == COMPLETE or effect.what not in ("timer", "cancel")
 
     def _effects(self, step: Step, indexes: set[int]) -> list[str]:
-        """Describe a step's effects. Of too many, keep those about the ``indexes`` on display."""
+        """Describe a step's effects; if there are too many, prefer those about log ``indexes``."""
         effects = filter(self._is_shown, step.effects)
         groups = groupby(
             effects, lambda it: (it.what, it.kind, it.index, it.term, it.name, it.text)
@@ -136,7 +135,7 @@ def _pending(steps: list[Step]) -> list[str]:
 
 
 def _cut(text: str, length: int, tokens: set[str]) -> str:
-    """A text without its middle, or else without its end if that keeps one of ``tokens``."""
+    """Shorten a text by cutting its middle, or its end if that keeps one of ``tokens`` visible."""
     if len(text) <= length + MARGIN:
         return text
     end = max((text.find(it) + len(it) + MARGIN for it in tokens if it in text), default=0)

@@ -34,14 +34,13 @@ class Reminders:
         """Parties' keys that every validator accepts: in the genesis, and never replaced."""
 
     def executed(self, block: Block) -> None:
-        """Drop the cached public key of each party whose key ``block`` rotates or recovers."""
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             if receipt.type in ("KEY_ROTATE", "KEY_RECOVER") and receipt.code == "OK":
                 self._keys.pop(getattr(body_in(request), "party", request.sender), None)
 
     def sent(self, record: Sent) -> None:
-        """Process a sent message: mark any response that the protocol required of its sender as
-        given, and keep requests, view changes and certified batches for later comparison."""
+        """Note a sent message: it may fulfil a duty of its sender. Requests, view changes and
+        certified batches are stored, to recognise later whether they arrive intact."""
         message, node = record.message, self._facts.validators.get(record.node)
         if isinstance(message, Request):
             if node is not None:
@@ -74,7 +73,7 @@ class Reminders:
             self._statuses[node.name] = status
 
     def processed(self, node: Validator, record: Arrived) -> str:
-        """Count a message that obliges ``node`` to act; describe any overdue action."""
+        """Count a received message that obliges ``node`` to act; describe an overdue action."""
         facts, message = self._facts, record.message
         clock_us = self._clocks_us[node.name] = max(self._clocks_us[node.name], record.clock_us)
         now = Moment(clock_us, record.written, record.durable)

@@ -60,7 +60,7 @@ BATCH_SIZE: Final = 500
 
 
 def _rule(fault: str) -> str:
-    """The rule named by a violation, used as the finding's category."""
+    """The PBFT rule that a violation's message names, used as the finding's category."""
     return fault.partition(":")[0]
 
 
@@ -72,7 +72,7 @@ class _Tracked(NamedTuple):
 
 
 class FollowsSpecification(Check):
-    """Reports the first missed duty, and the first forbidden step, after which checking stops."""
+    """Reports the first required action that a validator omits, and its first forbidden step."""
 
     name = "specification"
     phrase = "a validator did not follow the protocol"
@@ -150,8 +150,7 @@ class FollowsSpecification(Check):
         self.fail(at_us, node, sequence, fault, _rule(fault))
 
     def result(self) -> CheckResult:
-        """The verdict: a safety failure for a forbidden step, even after a missed duty; a liveness
-        failure for a missed duty alone."""
+        """A forbidden step is a safety failure; an omitted action alone, a liveness failure."""
         if not self.findings:
             return super().result()
         last = self.findings[-1]
@@ -167,7 +166,7 @@ class FollowsSpecification(Check):
             tracked.order.withheld()
 
     def _published(self, tracked: _Tracked) -> None:
-        """Process the messages that were buffered behind the step just emitted."""
+        """Process the received messages that were buffered until the latest step was traced."""
         if tracked.order.waiting:
             self._read_late(tracked.node, tracked.order.published())
 

@@ -85,8 +85,8 @@ def _certificate(entry: Any) -> Certificate:
 
 
 def block_of(record: Executed, block: Any, facts: Facts, parties: Set[str]) -> Block:
-    """Convert an executed block to the PBFT specification's type. Requests and reconfigurations are
-    included only at its first execution. ``parties`` are those with honest clients."""
+    """Convert an executed block to the PBFT specification's type. Its requests are omitted if the
+    block was seen before. ``parties`` are the parties with honest clients."""
     header = block.header
     known = header.hash in facts.states
     return Block(

@@ -31,7 +31,7 @@ class Conditions(NamedTuple):
     """The share of messages that arrived."""
 
     def with_loss(self, time_us: int) -> int:
-        """Scale a time bound by the expected attempts to get a request through despite loss."""
+        """Multiply a time bound by the expected number of attempts under message loss."""
         return time_us * PPM**STEPS // self.delivery_ppm**STEPS
 
 
@@ -83,7 +83,8 @@ class Bounds:
         return self._lost.share_ppm if is_recent else self._context.loss_ppm
 
     def queue_us(self, node: NodeId, queue: Queue, since_us: int, by_us: int = FOREVER_US) -> int:
-        """The longest delay of work that was queued by ``by_us`` and unfinished at ``since_us``."""
+        """The longest delay in a node's CPU or disk queue, among the work items that were queued by
+        ``by_us`` and still unfinished at ``since_us``."""
         known = self._delays.get((node, queue))
         if not known:
             return 0
@@ -91,8 +92,7 @@ class Bounds:
         return max((delay_us for _, queued_us, delay_us in recent if queued_us <= by_us), default=0)
 
     def processing_us(self, node: NodeId, since_us: int, by_us: int = FOREVER_US) -> int:
-        """The longest time from an event at the node to its durable effect. At both CPU and disk,
-        the event waits once and is served once."""
+        """The longest time that a node needs to process an event and make its effect durable."""
         cpu_us = max(self._context.cpu_us, 2 * self.queue_us(node, "cpu", since_us, by_us))
         return cpu_us + 2 * max(
             self._context.fsync_us, self.queue_us(node, "disk", since_us, by_us)
@@ -130,7 +130,7 @@ class Bounds:
         )
 
     def _worst_link(self, since_us: int) -> tuple[int, int]:
-        """The highest latency of a usable link since then, and the highest loss from a fault."""
+        """The highest link latency and fault-induced loss rate since ``since_us``."""
         first = bisect_right(self._link_faults, (max(0, since_us), FOREVER_US)) - 1
         _, latencies, losses = zip(*self._link_faults[first:], strict=True)
         return max(self._context.delay_us, *latencies), max(losses)

@@ -1,9 +1,9 @@
 """Tracks when a lagging node last came closer to the tip of the chain (PBFT rule 22).
 
 The time to catch up depends on the size of the state and on the node's link, so no fixed bound
-covers it. A deadline counts from the node's last step instead. Only steps of which there are
-finitely many count: the pieces of a few states, and the blocks that bring its lag after such a
-state to a new minimum. A transfer that keeps restarting therefore misses its deadline.
+covers it. A deadline counts from the node's last step instead. Only two kinds of step count:
+receiving a piece of one of the first few snapshots, and executing a block that brings the node's
+lag to a new minimum. A transfer that keeps restarting therefore misses its deadline.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class CatchingUp:
         """The node's smallest lag, in blocks, since it installed one of ``_states``."""
 
     def fetched(self, state: Sequence, now_us: int, last_fault_us: int, lag: int = 0) -> None:
-        """Note that pieces of a state have arrived, or that it was installed with this ``lag``."""
+        """Note progress in fetching snapshot ``state``; ``lag`` is the node's lag in blocks."""
         if min(self._states.values(), default=now_us) < last_fault_us:
             self._states.clear()
         if state in self._states or len(self._states) < MAX_STATES:

@@ -42,7 +42,7 @@ RESOURCES: Final[dict[Queue, tuple[str, str]]] = {
 
 
 class Wait(NamedTuple):
-    """A wait of a client or validator, as seen at ``now_us``. Without a node, the network waits."""
+    """A period in which a client, a validator or (without ``node``) the network awaits progress."""
 
     node: NodeId
     number: int
@@ -59,7 +59,7 @@ class Wait(NamedTuple):
 
 
 class Cause(NamedTuple):
-    """A fixed name for the cause, a clause that explains it, and where the scenario sets it."""
+    """The likely cause of a stall: its name, an explanation, and the related setting and faults."""
 
     name: str
     clause: str
@@ -90,7 +90,6 @@ class Causes:
         self._timeout: Final = leader_timeout(self._context.protocol, self._context.parameters)
 
     def likely(self, wait: Wait) -> Cause:
-        """The most likely cause of a wait."""
         if wait.node in self._context.honest:
             rules = [self._restarts, self._overload, self._loss, self._fault, self._large_state]
         else:
@@ -132,7 +131,7 @@ class Causes:
         )
 
     def _absent(self) -> dict[NodeId, str]:
-        """The members on which the others cannot rely, each with the reason."""
+        """Map each validator that is down, cut off or Byzantine to a phrase that says which."""
         connectivity, group = self._connectivity, self._connectivity.largest_group()
         absent = {}
         for node in connectivity.committee.ids:
@@ -185,7 +184,7 @@ class Causes:
         return limit._replace(name="slow-transfer", clause=f"{clause}, as {limit.clause}")
 
     def _grown_timer(self, wait: Wait) -> Cause | None:
-        """The cause of a wait if much of it is a time-out that earlier failures had doubled."""
+        """Blame a long wait on a time-out that failed views had doubled, if that explains it."""
         grown_us = self._grown_us(wait)
         if grown_us <= max(self._cluster.bounds.timeout_us, (wait.now_us - wait.since_us) // 3):
             return None
@@ -196,8 +195,7 @@ class Causes:
         return Cause("grown-timer", f"{clause}, and validators waited for it to expire", setting)
 
     def _grown_us(self, wait: Wait) -> int:
-        """The longest time-out of the validators. The rules allow more doublings than they demand,
-        so the validators' own values count too."""
+        """The validators' longest actual time-out, capped at what the protocol's rules allow."""
         actual_us = max((it.request_timeout_us for it in wait.statuses.values()), default=0)
         return min(self._allowed_us(wait), actual_us)
 
@@ -255,7 +253,7 @@ class Causes:
         return Cause("overload", clause, setting, faults)
 
     def _copies(self, wait: Wait) -> Cause | None:
-        """An external protocol goes on deciding, but mostly the copies of resubmitted requests."""
+        """Blame a wait on an external protocol that fills its blocks with duplicate requests."""
         cluster, is_external = self._cluster, Packet in self._context.protocol.others
         if is_external and cluster.requests.excess_copies > 0 and cluster.filled_us > wait.since_us:
             clause = "the protocol kept every token, so most blocks held copies of earlier requests"
@@ -313,7 +311,7 @@ class Causes:
         return None
 
     def _recovery(self, wait: Wait) -> Cause | None:
-        """The cause of a wait if a fault began or ended within the shortest progress bound."""
+        """Blame a wait on recovery from a fault, if one began or ended very recently."""
         recent_us = wait.now_us - self._cluster.bounds.shortest_us
         changes = reversed(self._cluster.faults.values())
         faults = tuple(it.index for it in changes if it.at_us >= recent_us)

@@ -111,7 +111,6 @@ class ClusterState:
         subscribe(records.FaultTouched, self._on_fault_effects)
 
     def forget(self, last: Sequence) -> None:
-        """Drop what is known about heights up to ``last``."""
         self.block_us = _above(self.block_us, last)
         for state in self.validators.values():
             del state.reached[: bisect_left(state.reached, (last + 1,))]
@@ -126,7 +125,7 @@ class ClusterState:
         return max((self.connectivity.changed_us, *self._fault_changes.values()))
 
     def is_growing(self, since_us: int, until_us: int) -> bool:
-        """Whether blocks were still decided in the second half of this period."""
+        """Whether the latest block was decided after the midpoint of the given period."""
         return 2 * self.block_us[self.top] > since_us + until_us
 
     def leader(self, epoch: int, view: View) -> NodeId:
@@ -167,17 +166,18 @@ class ClusterState:
                 )
 
     def available_us(self, height: Sequence, sources: Iterable[NodeId]) -> int | None:
-        """Since when an honest one of ``sources`` has had a block; None if none has it."""
+        """The time at which the first honest node in ``sources`` reached ``height``, or None."""
         steps = (self.validators[node].reached for node in sources if node in self.context.honest)
         firsts = (it[bisect_left(it, (height,))] for it in steps if it and it[-1][0] >= height)
         return min((at_us for _, at_us in firsts), default=None)
 
     def lost_clients(self) -> list[NodeId]:
-        """The clients with open requests that no protocol could serve now."""
+        """The clients that have open requests but are stopped or cut off from the validators."""
         return sorted(filter(self.connectivity.is_lost, self.requests.waiting_clients()))
 
     def servable(self) -> list[tuple[NodeId, int]]:
-        """(client, request number) of the open requests of all other clients."""
+        """Return (client, request number) of each open request, except those of
+        ``lost_clients``."""
         lost = self.lost_clients()
         return [request for request in self.requests.all() if request[0] not in lost]
 

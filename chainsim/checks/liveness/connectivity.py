@@ -90,7 +90,7 @@ class Connectivity:
         return self._node_since.get(node, 0)
 
     def _peers_needed(self, node: NodeId) -> int:
-        """The members that a node must hear: f+1, or for a client the replies that it waits for."""
+        """The number of validators that a node must reach: f+1, or a client's reply threshold."""
         if node in self._clients:
             return self._client_settings.replies_needed(self.committee)
         return self.committee.weak_quorum
@@ -105,7 +105,7 @@ class Connectivity:
         return node in self.running and peers >= needed
 
     def is_lost(self, client: NodeId) -> bool:
-        """Whether the client is stopped or cut off, while the members could otherwise serve it."""
+        """Whether a client is stopped or cut off while the validators are able to serve."""
         enough = len(self._running_members()) >= self._peers_needed(client)
         return enough and not self.is_reachable(client) and self.may_have_quorum()
 
@@ -121,7 +121,7 @@ class Connectivity:
         return sum(len(running) - unheard[node] >= quorum for node in running) >= quorum
 
     def largest_group(self) -> frozenset[NodeId]:
-        """The running members, honest or not, with no cut link between any two."""
+        """The largest group of running validators, honest or not, with no cut link among them."""
         return _clique(self._running_members(), {_link(*link) for link in self._unbridged()})
 
     def _unbridged(self) -> frozenset[_Link]:
@@ -139,7 +139,7 @@ class Connectivity:
         return not is_cut and _link(one, other) not in self._impaired
 
     def clear_group(self) -> frozenset[NodeId]:
-        """The honest, healthy members with clear links between any two."""
+        """The largest group of honest, healthy validators with no impaired link among them."""
         return _clique(self._healthy_members(), self._impaired | {_link(*it) for it in self._cut})
 
     def interfering(self, group: Collection[NodeId]) -> list[NodeId]:
@@ -203,8 +203,7 @@ class Connectivity:
 
 
 def unbridged(cut: frozenset[_Link], relays: Collection[NodeId]) -> frozenset[_Link]:
-    """The cut (sender, receiver) links, except those between two ``relays`` that a path through
-    other relays replaces."""
+    """Return the cut (sender, receiver) links that gossip among ``relays`` can't bypass."""
     bridged: set[_Link] = set()
     for source in {sender for sender, _ in cut if sender in relays}:
         reached, left = [source], set(relays) - {source}
@@ -221,7 +220,7 @@ def _link(one: NodeId, other: NodeId) -> _Link:
 
 
 def _clique(nodes: Collection[NodeId], bad: Collection[_Link]) -> frozenset[NodeId]:
-    """Greedily drop nodes until no bad link joins two. Exact for partitions and isolation."""
+    """Greedily drop nodes until no two of the remaining ones share a ``bad`` link."""
     kept = set(nodes)
     links = [link for link in bad if kept.issuperset(link)]
     while links:

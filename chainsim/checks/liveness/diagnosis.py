@@ -128,7 +128,7 @@ class Diagnosis:
         )
 
     def observe(self, wait: Wait, after_us: int = FOREVER_US) -> Observation:
-        """Diagnose a wait now, unless its node's last diagnosis was made after ``after_us``."""
+        """Diagnose why a node is waiting; reuse its last diagnosis if newer than ``after_us``."""
         seen = self._seen.get(wait.node)
         if seen is None or seen.at_us <= after_us:
             describe = self._of_validator if wait.node in self._context.honest else self._of_client
@@ -210,7 +210,7 @@ class Diagnosis:
         return f"{who} lost with {plural(count, 'open request')}"
 
     def _holders(self, wait: Wait) -> str:
-        """A clause on the validators that have an unordered request; empty if all have it."""
+        """Name the validators that hold a waiting client's request; empty if all of them do."""
         if not wait.number or self._cluster.requests.is_ordered(wait.node, wait.number):
             return ""
         members = self._context.honest.intersection(self._connectivity.committee.ids)

@@ -116,7 +116,7 @@ class ObserverProgress(Rules):
         return settings.names if settings else ()
 
     def _could_fetch_balances(self, node: NodeId, checkpoint: Sequence) -> bool:
-        """Whether the observer surely got its balances at ``checkpoint``, which is the last one."""
+        """Whether nothing could have kept an observer from fetching balances at ``checkpoint``."""
         cluster = self._cluster
         if not self._context.lossless or checkpoint not in cluster.block_us:
             return False
@@ -128,7 +128,7 @@ class ObserverProgress(Rules):
         )
 
     def _served(self, node: NodeId, since_us: int) -> Iterator[tuple[Quorum, int, Conditions]]:
-        """Yield each live quorum that can answer the observer in time, and since when it could."""
+        """Yield each live quorum that can answer an observer in time, with its start and delays."""
         cluster = self._cluster
         for quorum in () if node in cluster.wrong_clocks else cluster.connectivity.quorums():
             connected_us = cluster.connectivity.connected_since(node, quorum)
@@ -139,7 +139,7 @@ class ObserverProgress(Rules):
                     yield quorum, start_us, conditions
 
     def _queries(self, node: NodeId, height: Sequence, start_us: int) -> int:
-        """An upper bound on the queries of a round that the observer begins by ``start_us``."""
+        """The maximum number of queries that an observer at ``height`` needs to catch up."""
         stable = self._stable
         last = stable[bisect_right(stable, start_us, key=attrgetter("at_us")) - 1]
         lowest = max(height, last.sequence - MAX_GAP)

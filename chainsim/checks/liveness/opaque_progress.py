@@ -77,9 +77,11 @@ class OpaqueLiveness(Liveness):
         return imposed.with_loss(bound_us)
 
     def _step_us(self, nodes: Collection[NodeId], since_us: int) -> int:
-        """The slowest step of these nodes since then. Retransmissions can fill queues for ever, so
-        work counts only if it was queued soon after that time or after the last served request.
-        After a whole cap of messages without a result, the queues are the protocol's own doing."""
+        """The longest time that one message step among ``nodes`` took since ``since_us``.
+
+        Endless retransmissions must not extend the bound. So queueing counts only for work queued
+        soon after ``since_us`` or the last served request, and not at the message limit.
+        """
         bounds = self.cluster.bounds
         if self._floods_since == self.cluster.requests.finals:
             return bounds.imposed(since_us).step_us
@@ -164,8 +166,7 @@ class OpaqueLiveness(Liveness):
         """Report stuck validators, unless a permanent fault excuses them from catching up."""
 
     def _report_open_requests(self, end: RunEnd) -> None:
-        """Report open requests if the protocol failed or none could succeed; else give the reason
-        why they are not judged."""
+        """Report requests that are open at the end, or note the fault that excuses them."""
         connectivity, quorum = self.cluster.connectivity, self._stability.quorum()
         waiting = sorted({client for client, _ in self.cluster.servable()})
         if self.findings or not all(map(connectivity.is_reachable, waiting)):
@@ -175,7 +176,7 @@ class OpaqueLiveness(Liveness):
         self._unjudged = next(filter(None, obstacles), "")
 
     def _unjudged_lag(self) -> str:
-        """A statement of the validators whose lag had no deadline; empty if there were none."""
+        """A note that names the lagging validators for which no deadline applied, or ""."""
         if not self._excused:
             return ""
         blocks, reason = max(self._excused.values())

@@ -138,7 +138,7 @@ class Participation(ClusterCheck):
                         self._absent[node] = absence, self._voted.get(node, (0, 0))[0], seen
 
     def _note_trailing(self, now_us: int, latest_us: int) -> None:
-        """Note the members that lack a block which they could have had since ``latest_us``."""
+        """Record the validators that could have fetched their next block before ``latest_us``."""
         cluster, before, self._trailing = self.cluster, self._trailing, {}
         for node in self._missed:
             since_us = cluster.block_us.get(cluster.validators[node].height + 1, now_us)
@@ -149,7 +149,7 @@ class Participation(ClusterCheck):
                 self._trailing[node] = known or self._diagnosis.observe(wait).cause.remark
 
     def _doubt(self) -> str:
-        """A warning that names a member that didn't keep up with the last blocks, if any."""
+        """A warning that names a validator that didn't keep up with the last blocks, if any."""
         for node, remark in self._trailing.items():
             return f"{node} could reach a quorum, but did not keep up with the chain{remark}"
         return ""
@@ -168,7 +168,6 @@ class Participation(ClusterCheck):
         return leader in self.context.honest
 
     def _members(self) -> list[NodeId]:
-        """The honest members of the validator set that have not halted."""
         ids = self.cluster.connectivity.committee.ids
         return [node for node in ids if node in self.context.honest and node not in self._halted]
 

@@ -82,8 +82,8 @@ class PendingWork:
                 self._changing = True
 
     def waits(self, node: NodeId, until_us: int, *, served: bool) -> bool:
-        """Whether work that arrived by ``until_us`` still waits for the node's primary.
-        ``served``: the primary works, so any Byzantine request that is left is invalid."""
+        """Whether a validator has unfinished work that arrived by ``until_us``. If ``served``, the
+        primary is known to work, so leftover Byzantine requests are ignored as invalid."""
         height = self._cluster.validators[node].height
         oldest_us = self._cluster.requests.unordered_since()
         return (
@@ -95,12 +95,12 @@ class PendingWork:
         )
 
     def has_backlog(self, since_us: int) -> bool:
-        """Whether a Byzantine client's request has waited since ``since_us`` while its others
-        executed. A backup that got only this one may time out a primary that is merely busy."""
+        """Whether a Byzantine client has a request pending since ``since_us`` while others of its
+        requests executed. That can make a backup time out a primary that is merely busy."""
         return any(self._served_us.get(it, -1) > since_us for it in self._waiting(since_us))
 
     def _waiting(self, until_us: int) -> Iterator[NodeId]:
-        """Yield the client of each Byzantine request that was sent by then and may yet execute."""
+        """Yield the Byzantine clients with a still executable request sent by ``until_us``."""
         for sent in self._byzantine.values():
             if sent is not None and sent.at_us <= until_us and not self._locked_out.get(sent.node):
                 yield sent.node

@@ -39,7 +39,7 @@ LOOKS_PER_INTERVAL = 4
 
 
 class Deadline(NamedTuple):
-    """A wait that a live quorum must have ended by ``due_us``."""
+    """The time ``due_us`` by which a live quorum must have served a waiting node."""
 
     since_us: int
     due_us: int
@@ -107,8 +107,8 @@ class Liveness(ClusterCheck):
         return self.context.within_us is not None and took_us > self.context.within_us
 
     def _on_timer(self, record: TimerExpired) -> None:
-        """Diagnose a wait when it misses its deadline, since the verdict may come much later. A
-        wait beyond ``within`` fails when it ends, so it is diagnosed again whenever it doubles."""
+        """Diagnose each waiting node as soon as it misses its deadline, while the cause is visible.
+        A wait that exceeds ``expect.within`` is diagnosed again whenever its length doubles."""
         now_us, interval_us = record.at_us, self.context.parameters.status_interval_us
         if now_us < self._next_look_us or (
             self.context.within_us is None and now_us <= self._next_due_us
@@ -139,7 +139,7 @@ class Liveness(ClusterCheck):
     # Deadlines under a live quorum
 
     def _waits(self) -> list[tuple[NodeId, int, int]]:
-        """(node, request number or height, since when) of each wait that is not overdue yet."""
+        """List (node, request number or height, start time) for each wait that isn't overdue."""
         waits = *self.cluster.requests.oldest(), *self.cluster.laggards()
         return [wait for wait in waits if wait[:2] not in self._overdue]
 
@@ -187,7 +187,7 @@ class Liveness(ClusterCheck):
         return (is_over or self._only_idles()) and not self._observers.is_pending(now_us)
 
     def _only_idles(self) -> bool:
-        """Whether all validators follow a chain of empty blocks, and only lost clients wait."""
+        """Whether only empty blocks are decided, and all waiting clients are down or cut off."""
         cluster = self.cluster
         return (
             self.context.conduct.empty_block_us is not None
@@ -245,8 +245,7 @@ class Liveness(ClusterCheck):
             self._likely = self._diagnosis.observe(self._open_wait(*rest[0], end)).cause.remark
 
     def _leader_change_us(self, end: RunEnd) -> int:
-        """The longest time-out that must expire to replace a leader: that of the last of f+1 other
-        connected members, or of a quorum if the rest doesn't join them (rule 19)."""
+        """The longest time-out that must expire before enough validators ask for a new leader."""
         committee = self.cluster.connectivity.committee
         group = self.cluster.connectivity.largest_group() & self.context.honest
         timeouts = sorted(it.request_timeout_us for node, it in end.nodes.items() if node in group)
@@ -256,7 +255,7 @@ class Liveness(ClusterCheck):
         )
 
     def _find_starvation(self, now_us: int) -> None:
-        """Correct the category of open requests that others overtook only after the deadline."""
+        """Reclassify overdue requests as starved if others have since been served before them."""
         for (node, number), (index, missed) in self._overdue.items():
             if index < len(self.findings) and number in self.cluster.requests.sent.get(node, ()):
                 category, _ = self._diagnosis.classify(Wait(node, number, missed.since_us, now_us))

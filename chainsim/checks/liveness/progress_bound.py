@@ -29,15 +29,15 @@ class ProgressBound:
 
     @property
     def blocks_per_turn(self) -> int:
-        """The number of successive agreements that it takes to serve each client once."""
+        """The number of consecutive rounds of agreement needed to serve each client once."""
         return max(1, -(-len(self._context.clients) // (self._block_txs * self._blocks_at_once())))
 
     def progress_us(self, quorum: Quorum, since_us: int, *waiting: NodeId) -> int:
-        """The time within which the quorum must serve these nodes, which have waited since then.
+        """The time within which ``quorum`` must serve the nodes that have waited since
+        ``since_us``.
 
-        Retransmissions can fill queues for ever in a stalled cluster. So that this can't hide the
-        stall, work counts only if it was queued within one time-out and one round of
-        retransmissions after the last protocol step.
+        Endless retransmissions in a stalled cluster must not extend this bound. So queueing counts
+        only for work queued within one time-out and one retransmission round of the last step.
         """
         cluster, bounds, context = self._cluster, self._cluster.bounds, self._context
         timeout_us = cluster.timeout_us(quorum, since_us)
@@ -68,8 +68,8 @@ class ProgressBound:
         return 1
 
     def _grown_timeout_us(self, timeout_us: int, needed_us: int, since_us: int) -> int:
-        """The longest time-out once the shortest has grown to ``needed_us``. The request and
-        view-change time-outs double together (rule 20)."""
+        """The longer of the request and view-change time-outs once the shorter one has grown to
+        ``needed_us``. The two double together (PBFT rule 20)."""
         bounds = self._cluster.bounds
         return max(timeout_us, needed_us * bounds.timeout_us // bounds.min_timeout_us)
 
@@ -78,7 +78,7 @@ class ProgressBound:
         return quorum.failed_leaders
 
     def _heights(self, quorum: Quorum, since_us: int) -> int:
-        """The number of heights at which a request may have had to wait for the whole bound."""
+        """The factor on the progress bound: the number of blocks that a request may wait for."""
         return 1
 
 
@@ -92,12 +92,12 @@ class PbftBound(ProgressBound):
         return parameters.window - parameters.checkpoint_interval
 
     def _grown_timeout_us(self, timeout_us: int, needed_us: int, since_us: int) -> int:
-        """Rule 18 extends a deadline for every ``CROWD`` other clients served meanwhile."""
+        """Extend the time-out once per ``CROWD`` clients served during the wait (rule 18)."""
         extensions = self._cluster.requests.served_since(since_us) // CROWD
         return super()._grown_timeout_us(timeout_us, needed_us, since_us) * (1 + extensions)
 
     def _failed_leaders(self, quorum: Quorum, since_us: int) -> int:
-        """Under rule 18, the first failed primary is left after one time-out."""
+        """Count failed leaders only if a quorum member has left its view since ``since_us``."""
         states = self._cluster.validators
         is_changing = any(states[node].left_us >= since_us for node in quorum.members)
         return quorum.failed_leaders if is_changing else 0
@@ -110,7 +110,7 @@ class RoundBound(ProgressBound):
         return max(timeout_us, needed_us)
 
     def _heights(self, quorum: Quorum, since_us: int) -> int:
-        """Above 1 only if blocks are too small for all clients."""
+        """The number of blocks that a request may wait for: 1 if a block fits all clients."""
         cluster, blocks = self._cluster, self.blocks_per_turn
         if not cluster.bounds.is_timely(quorum.members, since_us - cluster.bounds.shortest_us):
             blocks = -(-len(self._context.clients) // self.min_batch)

@@ -77,7 +77,6 @@ class OpenRequests:
         return self._unsent.total() + sum(map(len, self.sent.values()))
 
     def served_since(self, since_us: int) -> int:
-        """The number of clients, honest or not, with a request in a block since ``since_us``."""
         return sum(at_us >= since_us for at_us in self._served_us.values())
 
     def waiting_clients(self) -> set[NodeId]:

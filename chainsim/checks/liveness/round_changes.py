@@ -97,9 +97,9 @@ class RoundChanges(ChangeRules):
         return ""
 
     def _working_proposer(self, timer: TimerExpired, height: Sequence) -> str:
-        """Describe a time-out in round 0 although the honest proposer had a timely quorum, if so.
+        """Describe a round-0 time-out that fired despite a working proposer and quorum; else "".
 
-        A member's time counts from when it had the previous block. Even without loss that can be
+        A validator's time counts from when it had the previous block. Even without loss that can be
         late: a Byzantine proposer may have sent it another block, so that it had to catch up.
         """
         cluster, bounds = self._cluster, self._cluster.bounds

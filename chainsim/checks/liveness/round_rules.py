@@ -46,10 +46,10 @@ class RoundRules(Rules):
                 yield from self._wrong_timeout(end.at_us, node, status)
 
     def _on_step(self, record: Reached) -> None:
-        """Track the blocks that a validator decides in the round in which it is.
+        """Record when each validator accepts and commits a block, to measure the block's duration.
 
-        A block is timed only if its COMMITs arrive after its proposal. That is certain if the
-        proposal was accepted before any validator had prepared it.
+        A block is measured only if the proposal was accepted before any validator had prepared it,
+        because only then did its COMMITs certainly arrive after the proposal.
         """
         if record.event == "prepared":
             if record.sequence > self._prepared[0]:

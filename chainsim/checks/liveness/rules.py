@@ -27,7 +27,7 @@ class Rules:
         """Each node's first violation during the run."""
 
     def listen(self, recorder: Recorder) -> None:
-        """Subscribe to the trace. This is called again once the trace is sealed."""
+        """Subscribe to the trace. Called again for the extra time after the measured run."""
 
     def at_end(self, end: RunEnd) -> Iterable[Finding]:
         """All violations, including those that only the final state shows."""
@@ -47,7 +47,7 @@ class ChangeRules(Rules):
         raise NotImplementedError
 
     def forget(self, last: Sequence) -> None:
-        """Drop what is known about heights up to ``last``."""
+        """Free the state kept for block heights up to ``last``."""
 
 
 class Invariants(Rules):

@@ -57,11 +57,12 @@ class TimeoutRange:
         self._note(at_us)
 
     def view_entered(self, at_us: int, view: View) -> None:
-        """Entering a view leaves the allowed time-outs unchanged."""
+        """Note that the validator entered ``view``; its allowed time-outs don't change."""
 
     def executed(self, at_us: int, view: View, time: BlockTime | None, *, served: bool) -> None:
-        """Update the allowed time-outs after a block decided in ``view``. ``time`` is None if it
-        was fetched; ``served``: no request is left that waited at the last view change."""
+        """Update the allowed time-outs after a block decided in ``view``. ``time`` is None for a
+        fetched block. ``served`` means that all requests from before the last view change are
+        done."""
         if time is not None:
             self.block = time
             self._low_floor = self._floor(max(0, time.took_us - time.error_us))

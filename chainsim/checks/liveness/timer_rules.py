@@ -132,7 +132,7 @@ class RoundsSettle(ViewsSettle):
         return True
 
     def _is_excused(self, status: NodeStatus, height: Sequence) -> bool:
-        """Rounds that are needed for a block are left to the progress bound."""
+        """Whether a round change is justified: a block was decided since, or requests are open."""
         return status.executed > height or self._cluster.requests.count > 0
 
 

@@ -67,7 +67,7 @@ class ViewChanges(ChangeRules):
         )
 
     def _may_join(self, node: NodeId, epoch: int, view: View) -> bool:
-        """Whether f+1 other validators, counting all Byzantine ones, may want ``view`` or above."""
+        """Whether f+1 others may have asked for ``view`` or higher; Byzantine ones always count."""
         committee = self._cluster.epochs.of(epoch)
         byzantine = sum(id_ not in self._context.honest for id_ in committee.ids)
         left_for = self._left_for.get(epoch, {})
@@ -75,7 +75,7 @@ class ViewChanges(ChangeRules):
         return others >= max(1, committee.weak_quorum - byzantine)
 
     def _stale_timer(self, timer: TimerExpired) -> str:
-        """Object to a timer that was started before the validator's current view."""
+        """Describe an expired timer that was started in an earlier view; else ""."""
         cluster, node, parameters = self._cluster, timer.node, self._context.parameters
         state, healthy_us = cluster.validators[node], cluster.connectivity.since_us(node)
         if timer.key == "new-view":
@@ -101,7 +101,7 @@ class ViewChanges(ChangeRules):
         return ""
 
     def _unfounded_timer(self, timer: TimerExpired) -> str:
-        """Object to a timer that expired with nothing to wait for, or under a working primary."""
+        """Describe a timer that expired with no work pending or under a working primary."""
         cluster, node, now_us = self._cluster, timer.node, timer.at_us
         state = cluster.validators[node]
         if state.entered_us is None:
@@ -125,8 +125,8 @@ class ViewChanges(ChangeRules):
         return ""
 
     def _stable_since(self, node: NodeId, arrived_us: int, now_us: int) -> int | None:
-        """The start of a recent period in which the node's primary had a working quorum, no loss,
-        and time to serve a request that arrived at ``arrived_us``; None if there was none."""
+        """The time since which a node's primary has had a working quorum and no message loss. None
+        unless the primary had time to serve a request that arrived at ``arrived_us``."""
         cluster, bounds = self._cluster, self._cluster.bounds
         quorum = cluster.serving_quorum(node)
         if quorum is None or self._pending.has_backlog(arrived_us):

@@ -39,8 +39,6 @@ PRICE_TOLERANCE_E4: Final = 0.501
 
 
 class Auctions(MoneyProperty):
-    """Checks bids, allotments and their settlement."""
-
     name = AUCTIONS
     phrase = "an auction's result did not follow from the bids"
 
@@ -112,7 +110,7 @@ def _competitive_shares(auction: Auction, unit: int, rules: AuditRules) -> Count
 
 
 def _average_price(auction: Auction, shares: Counter[int]) -> float:
-    """The price at the competitive winners' average yield, weighted by their allotments."""
+    """The price at the average yield of the winning competitive bids, weighted by allotment."""
     pricer = auction.pricer
     winners = [entry for entry in auction.entries.values() if entry.number in shares]
     weighted = 0.0
@@ -176,7 +174,7 @@ def _price_e4(auction: Auction, entry: Entry) -> Fraction | int:
 
 
 def _delivery(books: Books, auction: Auction, entry: Entry) -> Delivery:
-    """A bid's allotment and its price, with accrued interest."""
+    """The securities allotted to a bid, with their price including accrued interest."""
     series, due, cum = auction.security.terms, auction.due, auction.cum
     skipped = terms.forgone(series, due, books.holidays)
     if cum.binds:

@@ -129,7 +129,7 @@ class Audit:
             self._report(record, f"block {record.sequence}", Objection(AUTHORITY, what))
 
     def _expire(self, record: Executed, block: Block) -> None:
-        """Check that the ledger's own postings release exactly the expired trades."""
+        """Check that a block's opening system receipts release exactly the expired trades."""
         books = self._books
         opening = [it for it in block.system_receipts if it.type not in CYCLE_TYPES]
         postings = tuple(it for receipt in opening for it in receipt.postings)
@@ -142,7 +142,7 @@ class Audit:
             self._forward(record, each)
 
     def _judge_cycle(self, record: Executed, block: Block) -> None:
-        """Check what the ledger did with queued payments and matched trades after the requests."""
+        """Check the settlement of queued payments and matched trades at the end of a block."""
         cycle = queues.Cycle(self._books)
         for receipt in block.system_receipts:
             if receipt.type in CYCLE_TYPES:

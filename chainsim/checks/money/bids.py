@@ -125,7 +125,7 @@ def _ceiling(books: Books, auction: Auction) -> int:
 
 
 def by_yield(auction: Auction) -> bool:
-    """Whether an auction's bids are yields."""
+    """Whether bids in this auction state a yield instead of a price."""
     return bool(terms.term(auction.security.terms, "bids") == "yield")
 
 

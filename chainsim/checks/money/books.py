@@ -199,7 +199,7 @@ class Books:
         return terms.business_day(self.today, offset, self.holidays)
 
     def days_late(self, series: Series, due: date) -> int:
-        """The business days by which a payment of today follows the payment day of ``due``."""
+        """The number of business days by which today is past the payment day for date ``due``."""
         day = terms.payment_day(series, due, self.holidays)
         between = (day + timedelta(n + 1) for n in range((self.day() - day).days))
         return sum(it.isoweekday() <= 5 and it not in self.holidays for it in between)
@@ -214,16 +214,16 @@ class Books:
         return self.fixings[metal, latest]
 
     def rate_name(self, currency: str) -> str:
-        """The name of a currency's rate among the fixings; empty for the home currency."""
+        """The key under which a currency's exchange rate is stored; empty for the home currency."""
         return "" if currency in ("", self.genesis.currency) else FOREIGN + currency
 
     def unit_cents(self, currency: str) -> Fraction:
-        """The value of one minor unit in US cents, at a rate recent enough for an issue."""
+        """The US-cent value of a currency's minor unit. Raises ``Unknown`` if the rate is old."""
         return self._cents(currency, self.fixing(self.rate_name(currency)))
 
     @property
     def rules(self) -> AuditRules:
-        """The rules in force, as flags."""
+        """The flags of the version of the ledger's rules that is in force."""
         return rules_of(self.rules_version)
 
     def is_below(self, amount: int, currency: str, limit: int) -> bool:
@@ -246,11 +246,11 @@ class Books:
         return Fraction(1_000_000, rate_e4 * self.minor_per_unit(currency))
 
     def cum(self, series: Series, due: date) -> Cum:
-        """Determine the buyer's first coupon for a deal that is made now and is due on ``due``."""
+        """The first coupon that the buyer gets in a deal agreed now for settlement on ``due``."""
         return Cum(terms.first_coupon(series, due, self.holidays), self.rules.coupons_fixed_at_deal)
 
     def clock_us(self, time_us: int) -> int:
-        """A block time on the deadline clock, which may stop while the ledger is paused."""
+        """Convert a block time to the clock for deadlines, which may exclude ledger pauses."""
         if self.policies.deadlines_while_paused == "run":
             return time_us
         current_us = 0 if self.paused_since_us is None else self.now_us - self.paused_since_us
@@ -301,7 +301,7 @@ class Books:
         return self.exchange_of(self.party(account.custodian or account.owner))
 
     def open_trade(self, trade: Trade) -> None:
-        """List a live trade, in place of any other with its id."""
+        """Add an open trade to the books, replacing any trade with the same id."""
         if trade.id in self.trades:
             self.end_trade(self.trades[trade.id])
         self.trades[trade.id] = trade
@@ -328,7 +328,6 @@ class Books:
             self.waiting[trade.counterparty] -= 1
 
     def queue_payment(self, id_: str, payment: QueuedPayment) -> None:
-        """Append a payment to the queue, in place of any other with its id."""
         if id_ in self.payments:
             self.end_payment(id_)
         self.payments[id_], payment.place = payment, next(self._places)

@@ -46,7 +46,7 @@ def unpaid(books: Books, security: Security, coupon: DueCoupon) -> Iterator[tupl
 def unpromised(
     books: Books, security: Security, coupon: DueCoupon, seller: str, ended: tuple[str, ...] = ()
 ) -> int:
-    """An account's entitlement less what its pending trades will pass to buyers."""
+    """The coupon due to ``seller``, less the part that its unsettled trades owe to buyers."""
     return owed(books, security, coupon, seller) - sum(
         trade.claims.get(coupon.number, 0)
         for trade in books.claiming.values()
@@ -58,10 +58,10 @@ def unpromised(
 def includes(
     books: Books, security: Security, coupon: DueCoupon, due: date | None, cum: Cum | None
 ) -> bool:
-    """Whether a delivery due on ``due`` (None: by the record date) gives the buyer the coupon.
+    """Whether the buyer of securities that are due for delivery on ``due`` gets ``coupon``.
 
-    Unless ``cum`` decides it, so does one that was due on a holiday added between the record date
-    and the next business day, if the coupon's period hadn't ended by then.
+    A binding ``cum`` decides. Otherwise delivery must be due by the record date (or be None), or on
+    a holiday that was added directly after that date, within the coupon's period.
     """
     if cum is not None and cum.binds:
         return coupon.number >= cum.first
@@ -73,9 +73,9 @@ def includes(
 
 
 def record_due(books: Books, security: Security, today: date, first_payment: date) -> date | None:
-    """Record the coupons whose record date precedes ``today``, from ``first_payment`` on.
+    """Snapshot the holders for each coupon whose record date is before ``today``.
 
-    Returns the next record date, if there is one.
+    Coupons payable before ``first_payment`` are skipped. Returns the next record date, if any.
     """
     series = security.terms
     for number, due in enumerate(terms.periods(series)[1:], 1):
@@ -137,7 +137,7 @@ def frozen_part(books: Books, security: Security, coupon: DueCoupon, account: st
 def _attached(
     step: Step, security: Security, coupon: DueCoupon, account: str, quantity: int
 ) -> tuple[int, int]:
-    """Return (the coupon on ``quantity`` of an account's bonds, its transferable unpaid coupon)."""
+    """Return the coupon earned by ``quantity`` bonds, and how much the account can pass on."""
     held, rate = coupon.held.get(account, 0), terms.coupon_rate(security.terms, coupon.number)
     amount = earned(security, coupon, held) - earned(security, coupon, held - quantity)
     books = step.books
@@ -152,7 +152,7 @@ def _attached(
 
 
 def claimed(books: Books, trade: Trade) -> list[DueCoupon]:
-    """The recorded coupons that a trade earns for its buyer."""
+    """The coupons past their record date that a trade's seller owes to its buyer."""
     if trade.series in books.genesis.currencies:
         return []
     security = books.security(trade.series)
@@ -207,7 +207,7 @@ def pass_on(step: Step, trade: Trade) -> Objections:
 
 
 def deliver_issue(step: Step, security: Security, issue: Delivery) -> Objections:
-    """Note an issue, and give its buyer the coupons that it includes and that are recorded."""
+    """Record newly issued securities, and credit the buyer with any past coupons they carry."""
     series, buyer = security.terms, issue.buyer
     issuer, currency = series.issuer_account, series.currency
     step.deliveries.append(issue)
@@ -227,7 +227,7 @@ def deliver_issue(step: Step, security: Security, issue: Delivery) -> Objections
 
 
 def seize(step: Step, security: Security, body: ForcedTransfer) -> Objections:
-    """Move the unpaid coupons on a seized quantity to its new holder."""
+    """Move the unpaid coupons of seized securities to the account that receives them."""
     for coupon in security.coupons.values():
         if coupon.has_paid(body.source):
             continue

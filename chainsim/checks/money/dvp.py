@@ -99,7 +99,7 @@ def _by_a_side(step: Step, trade: Trade) -> Objections:
 
 
 def may_agree(step: Step, trade: Trade) -> Objections:
-    """Yield an objection if the ministry proposes, accepts or matches a trade in debt."""
+    """Yield an objection if the finance ministry is trading its own debt securities."""
     security = step.books.securities.get(trade.series)
     if step.books.party(step.sender).role == "mof" and security and not security.terms.metal:
         yield Objection(CONSENT, "the ministry trades its own debt")

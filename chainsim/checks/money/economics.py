@@ -3,9 +3,9 @@
 The other checks repeat the ledger's rules, so they pass a rule that is wrong. This one compares
 outcomes. If the ledger priced a deal, the cash shows which coupons the buyer paid for; for a trade,
 the calendar at its proposal does. Once a coupon is paid, each account must have received it on its
-holding at the record date, plus what it bought with the coupon and less what it sold so. Accounts
-that a forced transfer has touched are not judged. Under rules versions 1 and 2, which have such
-cases, a finding is only a note.
+holding at the record date, adjusted for the deals whose price included the coupon. Accounts that a
+forced transfer has touched are not judged. Under rules versions 1 and 2, which have such cases, a
+finding is only a note.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class _Accounts(msgspec.Struct):
 
 
 class Economics(MoneyProperty):
-    """Checks that price and coupon agree in every deal, and that scaling keeps orders in order."""
+    """Checks that buyers get the coupons they paid for, and that larger orders never get less."""
 
     name = "economics"
     phrase = "a buyer paid for interest that it did not get, or an allotment was unfair"
@@ -81,7 +81,7 @@ class Economics(MoneyProperty):
             yield from self._judged(self._wrong(key, accounts), self._coupons[key].has_old_deals)
 
     def _deliver(self, deal: Delivery) -> Iterator[tuple[str, int]]:
-        """Record and yield the coupons that a deal assigns against the record date."""
+        """Record and yield each coupon whose buyer is not the holder on the record date."""
         security = self.books.securities[deal.terms.id]
         first = _first_paid_for(deal)
         self._deals += 1
@@ -96,7 +96,7 @@ class Economics(MoneyProperty):
                 yield deal.terms.id, number
 
     def _close(self, series: str, number: int) -> set[str]:
-        """After a coupon is paid, subtract what holdings earned; return the accounts to check."""
+        """For a paid coupon, deduct what each holding earned; return the accounts to check."""
         security, accounts = self.books.securities[series], self._coupons[series, number]
         coupon = security.coupons.get(number)
         if coupon is None or not coupon.is_over:
@@ -134,7 +134,7 @@ class Economics(MoneyProperty):
         return self._judged(wrong, offer.raised is None)
 
     def _judged(self, findings: Iterable[str], is_old: bool) -> Iterator[str]:
-        """Yield the findings as violations, or keep them as notes if earlier rules allow them."""
+        """Yield findings as violations, or only note them if an older rules version allows them."""
         for what in findings:
             if not is_old and self.books.rules.strict_outcomes:
                 yield what

@@ -34,7 +34,7 @@ class Numbering(msgspec.Struct):
 
 
 class Cum(NamedTuple):
-    """The first coupon that the buyer gets, as decided when a dated deal was made."""
+    """The first coupon that a deal's buyer gets ("cum coupon"), fixed when the deal is agreed."""
 
     first: int
     binds: bool

@@ -37,7 +37,7 @@ Entries = defaultdict[str, dict[tuple[str, ...], Any]]
 
 
 def inherit(books: Books, values: Mapping[tuple[str, ...], Any]) -> None:
-    """Add to new ``books`` all that a successor's genesis has only as state entries."""
+    """Load the ledger state inherited from a predecessor chain into the new ``books``."""
     assert books.genesis.predecessor
     entries: Entries = defaultdict(dict)
     for key in sorted(values):
@@ -121,7 +121,7 @@ def _securities(books: Books, entries: Entries) -> None:
 
 
 def _coupons(books: Books, entries: Entries) -> None:
-    """Load inherited coupons. A holding without a saved record-date value is unchanged since."""
+    """Load the state of coupons from a predecessor chain's entries into ``books``."""
     for (id_,), upcoming in entries["upcoming"].items():
         security = books.securities[id_]
         for number in range(upcoming.number, len(terms.periods(security.terms))):

@@ -31,7 +31,7 @@ Tally: TypeAlias = defaultdict[tuple[str, str], int]
 
 
 class Cash:
-    """The cash that the obligations settled by one receipt account for."""
+    """The cash movements expected from the obligations that one receipt settles."""
 
     def __init__(self) -> None:
         self.count = 0
@@ -47,7 +47,7 @@ class Cash:
 
 
 class SettledObligations(MoneyProperty):
-    """Checks the register of obligations against postings; the register calls ``compare``."""
+    """Checks that the cash in each receipt's postings equals the obligations that it settles."""
 
     name = "obligations"
     phrase = "the cash that moved differs from what was owed"
@@ -104,7 +104,7 @@ class SettledObligations(MoneyProperty):
             yield f"releases {found} of {account}, but its allotment and refund are {owed}"
 
     def _unequal(self, posted: Tally, owed: Tally) -> Iterator[tuple[str, str, str]]:
-        """(account, posted amount, owed amount) wherever the two differ."""
+        """Yield (account, posted amount, owed amount) for each account where the amounts differ."""
         for key in sorted(it for it in {*posted, *owed} if posted[it] != owed[it]):
             yield key[0], self.shown(posted[key], key[1]), self.shown(owed[key], key[1])
 

@@ -67,7 +67,7 @@ def clean_price(books: Books, body: OfferOpen) -> Fraction:
 
 
 def unit_price(books: Books, body: OfferOpen, day: date) -> Fraction:
-    """The price of one minor unit, with interest up to ``day``."""
+    """The offer's price per minor unit of face value, with interest accrued up to ``day``."""
     series = books.security(body.amount.asset).terms
     accrued = terms.accrued(series, day, terms.forgone(series, day, books.holidays))
     return clean_price(books, body) + accrued

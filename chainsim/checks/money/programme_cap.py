@@ -60,7 +60,7 @@ class ProgrammeCap(MoneyProperty):
             yield from miscounted(books, int(counted))
 
     def _move(self, step: Step, asset: str, moved: Counter[str]) -> None:
-        """Track the US-cent issue value of each account's securities through an issue or move."""
+        """Update each account's US-cent share of the programme after an issue or transfer."""
         books = self.books
         value = Fraction(step.unit_cents * max(0, moved.total()))
         for account, delta in moved.items():
@@ -83,14 +83,13 @@ def _dollars(cents: Fraction | int) -> str:
 
 
 def miscounted(books: Books, cents: int) -> Iterator[str]:
-    """Describe the ledger's count of the programme if rounding can't explain its error."""
+    """Yield a message if the ledger's outstanding total, ``cents``, is wrong beyond rounding."""
     if abs(cents - books.programme_cents) > books.roundings:
         yield f"counts {_dollars(cents)}, but {_dollars(books.programme_cents)} are outstanding"
 
 
 def fits(step: Step, quantity: int, issues: int) -> Objections:
-    """Report a violation if issuing ``quantity`` more would raise the US dollar value of the
-    issuance programme's outstanding securities above its cap."""
+    """Yield an objection if issuing ``quantity`` more would exceed the programme's dollar cap."""
     books = step.books
     cents, cap = (
         books.programme_cents + quantity * step.unit_cents,

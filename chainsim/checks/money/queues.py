@@ -80,14 +80,14 @@ def _restraints(books: Books, order: PaymentQueue | Leg) -> Objections:
 
 
 def _names(books: Books, order: PaymentQueue | Leg) -> Iterator[str]:
-    """The accounts and parties on which ``_restraints`` depends."""
+    """Yield the ids of the accounts, owners and exchanges whose status can block a transfer."""
     for account in (books.account(order.source), books.account(order.target)):
         firms = books.keeper_of(account), books.exchange_of(books.party(account.owner))
         yield from (account.id, account.owner, *(firm.id for firm in firms if firm))
 
 
 def wake(step: Step) -> None:
-    """Wake the payments and trades that wait for something that a booked receipt has changed."""
+    """Mark for retry the queued payments and trades that a receipt's changes may unblock."""
     books, body = step.books, step.body
     for posting in step.receipt.postings:
         if posting.partition == "free" and posting.delta > 0:
@@ -234,7 +234,7 @@ def _settle_trade(step: Step, trade: Trade) -> Objections:
 
 
 def _put_to_sleep(books: Books, trade: Trade) -> bool:
-    """Suspend a trade if its date, a balance, a restraint or a rule blocks it; True if so."""
+    """If a trade can't settle yet, suspend it until its obstacle changes, and return True."""
     alarms = books.trade_alarms
     if trade.due and (books.today is None or books.today < trade.due):
         alarms.wait_until(trade.id, _TODAY, trade.due.toordinal())

@@ -104,7 +104,8 @@ class Restraints(MoneyProperty):
 
 
 def _reach(step: Step, account: str, asset: str, amount: int, frozen: int = 0) -> Objections:
-    """Release an account's reservations until ``amount`` can be frozen or seized, or object."""
+    """Expect an account's trades and orders to be cancelled until ``amount`` is free to freeze or
+    seize. Yield an objection if the account has too little."""
     is_short = step.balance(account, asset) + frozen < amount
     trades = step.books.trades_from[account].values() if is_short else ()
     for trade in sorted(trades, key=lambda it: (it.deadline_us, it.id), reverse=True):

@@ -44,8 +44,6 @@ from scenarios.units import Amount
 
 
 class Securities(MoneyProperty):
-    """Checks terms, denominations, backing and redemption."""
-
     name = SECURITIES
     phrase = "securities were issued or redeemed against their terms"
 
@@ -89,7 +87,7 @@ def may_issue(step: Step, security: Security, id_: str, amount: int, issued: int
 
 
 def may_grow(step: Step, security: Security, id_: str, amount: int, issued: int) -> Objections:
-    """The objections of ``may_issue`` that follow from the series' rules and backing."""
+    """Yield objections if an issue breaks the series' holding rules, supply limit or backing."""
     books, series = step.books, security.terms
     account, supply = books.account(id_), books.supply[series.id] + issued + amount
     yield from eligibility.may_hold(step, series, account.owner, amount)
@@ -268,7 +266,7 @@ def _withdraw_metal(step: Step, body: CommodityRedeem) -> Objections:
 
 
 def in_its_units(step: Step, units: tuple[str, ...]) -> Objections:
-    """Yield objections to amounts in another unit than the series or, for debt, its currency."""
+    """Yield an objection for each amount whose unit is neither the series nor its currency."""
     books, body = step.books, step.body
     if not units:
         return

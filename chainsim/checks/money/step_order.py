@@ -115,7 +115,8 @@ class StepOrder(ChainProperty):
 
 
 def _subjects(place: Place, at_us: int) -> Iterator[tuple[str, int, int]]:
-    """Yield (subject, the step's rank on it, the rank below which steps are its prerequisites)."""
+    """Yield (account or deal, rank, limit) for a planned step. Other steps on that account or deal
+    must execute first if their rank is below the limit."""
     yield "", place.round, place.round
     if subjects := place.subjects:
         for account in subjects.accounts:

@@ -23,8 +23,8 @@ def owed(books: Books, series: Series, account: str, income: int) -> int:
 
 
 def withhold(step: Step, series: Series, account: str, gross: int, number: int = 0) -> int:
-    """Expect the tax on coupon ``number``, or else on a redemption, to reach its authority. Note
-    the payment as income, and return the tax."""
+    """Expect withholding tax on coupon ``number`` (0: the redemption) to be posted to the tax
+    account. Record the payment as income, and return the tax."""
     books = step.books
     tax = owed(books, series, account, gross if number else books.discounts[account, series.id])
     if tax and series.tax:
@@ -46,7 +46,7 @@ def net_of(part: int, gross: int, tax: int) -> int:
 
 
 def issued(step: Step, series: Series, account: str, face: int, cash: int) -> None:
-    """Note the discount of an issue."""
+    """Record the taxable discount (face value less price) of a bill issued to ``account``."""
     if step.succeeded and terms.taxes_discount(series) and face > cash:
         step.books.discounts[account, series.id] += face - cash
 

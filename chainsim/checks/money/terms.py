@@ -210,7 +210,7 @@ class Pricer:
     """Converts between clean prices (10^-4) and annual yields (0.07 is 7 %) on one day."""
 
     def __init__(self, series: Series, day: date, skipped: int = 0, exact: bool = False) -> None:
-        """``exact``: the auction opened under rules that don't round a simple yield's price."""
+        """With ``exact``, a price from a simple yield is rounded only if the series demands it."""
         self._basis: Final = term(series, "yield_basis")
         self._frequency: Final = term(series, "frequency")
         self._tick: Final = Fraction(10_000, 10 ** term(series, "price_decimals"))

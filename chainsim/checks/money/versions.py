@@ -26,7 +26,7 @@ MAX_PRICE_E4: Final = 10**9
 
 
 class AuditRules:
-    """The rules of one version, as flags. Those without a comment are explained in ``RuleSet``."""
+    """The behaviour of one version of the ledger's rules, as flags; see also ``RuleSet``."""
 
     def __init__(self, version: int) -> None:
         self.version_in_state: Final = version >= RULES_V2
@@ -54,8 +54,8 @@ rules_of: Final = cache(AuditRules)
 
 
 def readable(operation: bytes, rules_version: int) -> Transaction | None:
-    """The transaction in an operation; None if it is malformed under the rules in force. An upgrade
-    is readable under earlier rules, unless it has a reference."""
+    """Decode an operation's transaction; None if it is malformed or too new for ``rules_version``.
+    A rules upgrade without a reference is accepted under every version."""
     transaction = decode(operation)
     if transaction is None or _version_of(transaction) <= rules_version:
         return transaction

@@ -19,7 +19,7 @@ Holding: TypeAlias = tuple[str, str]
 
 
 class Alarms:
-    """Tracks which queued items are to be retried, and the events that the others wait for."""
+    """Tracks which queued payments or trades to retry, and the events that the others wait for."""
 
     def __init__(self) -> None:
         self.awake: Final[set[str]] = set()
@@ -38,7 +38,7 @@ class Alarms:
         heappush(self._levels[gauge], (level, id_))
 
     def ring(self, event: Hashable, level: int = 0) -> None:
-        """Wake the ids that wait for ``event``; some of them may have ended meanwhile."""
+        """Mark for retry the items that wait for ``event``, or for it to reach ``level``."""
         self.awake.update(self._events.pop(event, ()))
         sleepers = self._levels.get(event)
         while sleepers and sleepers[0][0] <= level:
@@ -57,10 +57,10 @@ class _Debtor:
 
 
 class Lines:
-    """The queued payments by payer, and the positions from which each queue must be retried.
+    """The queued payments of each payer, and the queue positions that changed since the last try.
 
-    If no payments could settle at the last look, any that can now include one from such a place
-    on, and their other payers are downstream of it.
+    If nothing could settle then, any set that can settle now includes a payment at or after a
+    changed position, and otherwise only payments of those whom it pays, directly or indirectly.
     """
 
     def __init__(self) -> None:
@@ -86,7 +86,7 @@ class Lines:
             self.changed[payer] = min(place, self.changed.get(payer, place))
 
     def hopeful(self, balances: Mapping[BalanceKey, int]) -> list[str]:
-        """The ids of the queued payments to try, oldest first; they include all that can settle."""
+        """The ids of the queued payments that might settle now, oldest first."""
         trial = _Trial(balances)
         for payer, place in sorted(self.changed.items(), key=lambda it: -it[1]):
             trial.found.update(trial.downstream(self._debtors[payer], place))
@@ -106,7 +106,8 @@ class _Trial:
         self.found: Final[set[_Debtor]] = set()
 
     def downstream(self, start: _Debtor, place: int) -> set[_Debtor]:
-        """The holdings that ``start`` pays, even indirectly; none if it can't reach ``place``."""
+        """The balances that ``start`` pays, directly or indirectly, including itself. Empty if
+        ``start`` can't fund its queued payments up to position ``place``."""
         lengths, reached = self.lengths, set[_Debtor]()
         payees = deque[Iterable[_Debtor]]([[start]])
         while payees:
@@ -123,7 +124,7 @@ class _Trial:
         return reached
 
     def _strike(self) -> None:
-        """Subtract removed payments from their payees, and remove those that then overdraw."""
+        """Drop the last payments of overdrawn payers, and note what their payees lose by that."""
         losses, further = self._losses, defaultdict[_Debtor, int](int)
         for payer, loss in losses.items():
             if payer not in self.lengths:

@@ -54,7 +54,7 @@ class Agreement(Check):
             self._compare(self._headers, "header", record, record.header_hash)
 
     def _compare_decision(self, record: Reached) -> None:
-        """Compare an external protocol's decision with the first, and name both in its terms."""
+        """Report an external protocol's decision if it differs from the first one at that index."""
         index = record.sequence
         if record.event == INVALID_DECISION:
             self._invented.add((record.node, index))

@@ -95,7 +95,7 @@ class ClientHistory(ChainProperty):
         return self.context.lossless and 0 < record.number <= self._highest_sent[record.node]
 
     def _is_abandoned(self, record: Refused) -> bool:
-        """Whether the client gave up a request whose result it had to wait for, on this chain."""
+        """Whether a client gave up a sent, unconfirmed request although its disk was intact."""
         return (
             self._was_sent(record)
             and record.number not in self._confirmed[record.node]

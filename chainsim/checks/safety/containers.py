@@ -31,7 +31,8 @@ from nodes.validator import Validator
 
 
 def excesses(node: object, limits: Limits, *, pruned: bool) -> Iterator[str]:
-    """Describe each bound that ``node`` breaks; ``pruned`` adds those marked ``when_pruned``."""
+    """Describe each container of ``node`` that exceeds its size bound. Bounds that hold only after
+    pruning are checked only if ``pruned`` is set."""
     for bound in bounds_of(node, limits):
         for name, container in bound.containers.items() if pruned or not bound.when_pruned else ():
             if not bound.holds(container):
@@ -116,7 +117,7 @@ def _of_validator(node: Validator, limits: Limits, ledger: LedgerFacts) -> Itera
 
 
 def _emptied_by_replica(node: Validator, core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
-    """The containers of the validator that PBFT and QBFT must empty."""
+    """Yield the bounds on a validator's containers that PBFT and QBFT must prune."""
     pool, store, retained = node.mempool, node.snapshots, core.parameters.retained_blocks
     yield Bound(
         {"pool.queues": pool._queues},

@@ -29,8 +29,8 @@ def difference(record: AtHeight, first: AtHeight) -> str:
 
 
 def with_balance(finding: Finding, end: RunEnd) -> Finding:
-    """Adds a differing balance to a finding that no receipt explains. The trace holds no state, so
-    this compares the final ledgers of equal height."""
+    """Extend a finding about diverged states with a balance that differs between two validators.
+    The trace holds no state, so this compares their final ledgers at equal height."""
     own = end.ledgers.get(finding.node)
     if own is None or EQUAL_RECEIPTS not in finding.what:
         return finding

@@ -86,7 +86,7 @@ class Durability(Check):
                 )
 
     def forget(self, last: Sequence) -> None:
-        """Prune heights up to ``last``, except the latest acknowledged, which implies the rest."""
+        """Drop heights up to ``last``, but keep the latest acknowledged one for the final check."""
         latest = max(self._acknowledged, default=0)
         for height in [known for known in self._acknowledged if known <= last and known < latest]:
             del self._acknowledged[height], self._holders[height]

@@ -12,7 +12,7 @@ from consensus.types import NodeId, Sequence
 
 
 class ForgottenVotes:
-    """Finds the heights at which validators restarted after signing, before they had the block."""
+    """Finds the heights at which a validator voted and then lost that vote in a restart."""
 
     def __init__(self, context: CheckContext) -> None:
         self._context: Final = context

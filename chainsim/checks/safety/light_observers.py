@@ -95,7 +95,7 @@ class LightObservers(Check):
             round_.balances.add((record.account, record.asset))
 
     def _end_round(self, node: NodeId) -> _Round | None:
-        """Judge the completeness of an observer's last round, and return that round."""
+        """Check that an observer's last batch of reported receipts is complete, and return it."""
         round_, settings = self._rounds.pop(node, None), self.context.watching.get(node)
         if round_ is not None and settings is not None and self.context.lossless:
             for name in dict.fromkeys(settings.names):
@@ -104,7 +104,7 @@ class LightObservers(Check):
         return round_
 
     def _gap(self, round_: _Round, name: str, copies: int) -> str:
-        """Describe how a round's receipts of ``name`` differ from those in its blocks."""
+        """Describe a receipt of account ``name`` that an observer missed or repeated; else ""."""
         last, missing = round_.record.sequence, list[Receipt]()
         for height in range(last - round_.record.amounts[0] + 1, last + 1):
             for receipt in all_receipts(self._blocks[height]) if height in self._blocks else ():

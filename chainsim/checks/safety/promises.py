@@ -12,8 +12,8 @@ from consensus.promises import Promises
 
 
 def broken(before: Promises, after: Promises, *, has_blocks: bool) -> Iterator[str]:
-    """Describe each promise of ``before`` that ``after`` lacks. Without ``has_blocks``, a fault may
-    have destroyed blocks, and only what the vote log holds is required."""
+    """Describe each vote, view or block that was durable ``before`` a restart but is missing
+    ``after`` it. Blocks are required only if ``has_blocks``, since a fault may destroy them."""
     if after.halted:
         return
     if before.halted:

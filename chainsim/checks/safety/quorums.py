@@ -51,7 +51,7 @@ class Quorums(Rules):
         self._judge(record, "took a checkpoint as stable", Checkpoint.TYPE, 0, self._crashed)
 
     def _on_transfer(self, record: Reached) -> None:
-        """Report a state transfer that no honest validator attested beforehand (rule 22)."""
+        """Report a node that fetches a state whose checkpoint no honest validator signed."""
         honest = self._context.honest
         if record.node not in honest or record.sequence <= self._forgotten:
             return

@@ -53,7 +53,7 @@ class RecoveryRules(Rules):
         recorder.subscribe(VotesLost, self._on_loss)
 
     def signed(self, record: Signed) -> None:
-        """Judge a vote that a validator has not signed before."""
+        """Check the first signing of a vote by a validator against the rules for restarts."""
         node = record.node
         if node not in self._context.honest and node not in self._byzantine:
             if node in self._lost and self._key(node, record.epoch) in self._lost[node]:

@@ -121,7 +121,7 @@ class RoundProposals(Rules):
         return f"isn't for the block that was prepared in view {highest}"
 
     def _proof_flaw(self, votes: Items[Any], change: Any) -> str:
-        """The defect in ``votes`` as the proof of what a round change claims as prepared."""
+        """Describe why ``votes`` don't prove the prepared block of a round change; else ""."""
         if not 0 <= change.prepared_view < change.view:
             return f"claims a block as prepared in view {change.prepared_view}"
         if any(vote.digest != change.prepared_digest for vote in votes):

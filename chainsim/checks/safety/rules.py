@@ -24,7 +24,7 @@ class Rules:
         recorder.subscribe(Executed, self._on_executed)
 
     def forget(self, last: Sequence) -> None:
-        """Drop what is known about heights up to ``last``."""
+        """Free the state kept for block heights up to ``last``."""
 
     def _on_executed(self, record: Executed) -> None:
         if record.block and record.block.system_receipts and record.node in self._context.honest:

@@ -10,7 +10,7 @@ It knows no protocol. Whenever a validator sends something new, ``Aimer`` may
 It may also isolate the first validator that decides an index.
 
 Each of these is an ordinary fault, so the scenario with all of them replays and shrinks. Every run
-has odds of its own (swarm testing), and so leaves some moves out.
+picks its own probabilities (swarm testing), and so omits some kinds of fault.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ RARER: Final = 4
 
 
 def short_run(base: Scenario, model: FaultModel, seed: int) -> Scenario:
-    """The scenario of a seed before any fault is aimed. Raises ``CantDraw``."""
+    """Build a seed's short scenario, to which ``Aimer`` later adds faults. Raises ``CantDraw``."""
     stream, model = Stream(seed, "explore/aimed"), admitted(model, declared(base))
     scenario = plain_cluster(base, model, seed, stream, RATES)
     scenario = with_relative_fsync(with_relative_latency(scenario), model)
@@ -79,13 +79,13 @@ def short_run(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 
 
 def _must_back_off(protocol: Declaration) -> bool:
-    """Whether an opaque protocol must serve on a network that stays slow. Byzantine protocols
-    assume an unknown bound on delays, unless they declare one; Raft assumes fixed time-outs."""
+    """Whether a protocol with unreadable messages must make progress on a permanently slow network.
+    Byzantine protocols must, unless they declare a time bound; Raft need not."""
     return protocol.opaque and protocol.fault_model == "byzantine" and not protocol.progress_us
 
 
 def aimed_kinds(base: Scenario, model: FaultModel) -> tuple[str, ...]:
-    """The fault kinds that ``aimed`` draws. Ordered links can't lose or repeat single messages."""
+    """The fault kinds that the strategy ``aimed`` can generate for this scenario."""
     excluded = {"mangle"} if declared(base).links == "ordered" else set()
     if not conduct(base).remembers_votes:  # each restart would count against f
         excluded.add("crash")
@@ -107,7 +107,7 @@ class Sending(NamedTuple):
 
 
 class Aimer:
-    """Chooses the faults of one run of ``short_run``, as a pure function of the messages so far."""
+    """Chooses a run's faults while it executes, in reaction to the validators' messages."""
 
     def __init__(self, scenario: Scenario, model: FaultModel) -> None:
         self._stream: Final = Stream(scenario.seed, "explore/aim")
@@ -142,8 +142,8 @@ class Aimer:
         self._blackout: Final = pick((0, 0, 30))
 
     def faults_for(self, sending: Sending) -> list[Fault]:
-        """The faults to add because of a message. A ``mangle`` among them applies to the message
-        itself, and a fault with a trigger begins just after it has left."""
+        """Choose the faults to inject in reaction to a message. A ``mangle`` fault hits that
+        message itself; a fault with a trigger begins just after the message has left."""
         now_us, node, type_, view = sending[:4]
         self._sends[node, type_, view] += 1
         last_us = self._last_us.get((type_, view))
@@ -166,8 +166,8 @@ class Aimer:
         return faults
 
     def faults_for_decision(self, now_us: int, node: str, sequence: int) -> list[Fault]:
-        """The faults to add because a validator decides. Isolating the first one to do so hides
-        its decision, which the others must then reach again from their votes alone."""
+        """Sometimes isolate the first validator that decides ``sequence``. That hides the decision,
+        so the others must reach the same one from their votes alone."""
         if sequence <= self._decided or self._left <= 0:
             return []
         self._decided = sequence
@@ -195,7 +195,7 @@ class Aimer:
         return [Mangle(at=start_us, until=until_us, **fields, **action)]
 
     def _absence(self, sending: Sending, rarity: int) -> list[Fault]:
-        """Take the sender away for long enough that the others must go on without it."""
+        """Sometimes crash or cut off a message's sender for so long that the others must go on."""
         stream, cast, now_us, node = self._stream, self._cast, sending.now_us, sending.node
         rarity *= 1 if sending.is_leader else RARER
         rarity *= RARER if self._shortage_us(now_us) else 1
@@ -217,19 +217,19 @@ class Aimer:
         return [Clog(from_=node, to=receivers, **timing)]
 
     def _shortage_us(self, now_us: int) -> int:
-        """The time until fewer validators are away than the others can do without."""
+        """The time until fewer than f validators are down or cut off by injected faults."""
         ends_us = sorted(self._absent_until_us, reverse=True)[max(1, self._cast.f) - 1 :]
         return max(0, ends_us[0] - now_us) if ends_us else 0
 
     def _absence_us(self, now_us: int) -> int:
-        """The length of an absence: one to four time-outs in which the others have a quorum."""
+        """A random outage length: one to four time-outs after the others have a quorum."""
         length_us = self._cast.timeout_us * self._stream.between(2, 8) // 2
         length_us += self._shortage_us(now_us) // BLINK_US * BLINK_US
         self._absent_until_us.append(now_us + length_us)
         return length_us
 
     def _blinks(self, sending: Sending, rarity: int) -> list[Fault]:
-        """Crash the sender for a moment: at once, or just before a message of the past arrives."""
+        """Sometimes crash a message's sender briefly: now, or before a delayed message arrives."""
         node, faults = sending.node, list[Fault]()
         is_hit = self._chance(self._blink, rarity)
         if is_hit or (sending.is_unsynced and self._chance(self._blink_unsynced)):
@@ -252,13 +252,13 @@ class Aimer:
         return When(event=SENT, node=node, type=type_, view=view, count=count)
 
     def _some(self, ids: tuple[str, ...], max_count: int) -> tuple[str, ...]:
-        """One to ``max_count`` of ``ids``, in their order; none if ``max_count`` is below one."""
+        """A random subset of one to ``max_count`` of ``ids``; empty if ``max_count`` is below 1."""
         count = self._stream.between(1, max_count) if max_count > 0 else 0
         chosen = self._stream.sample(ids, count)
         return tuple(id_ for id_ in ids if id_ in chosen)
 
     def _length_us(self) -> int:
-        """A quarter of a time-out to four time-outs, in whole milliseconds."""
+        """A random duration of 0.25 to 4 time-outs, in whole milliseconds."""
         return self._cast.timeout_us * self._stream.between(1, 16) // 4_000 * 1_000 or BLINK_US
 
     def _chance(self, percent: int, rarity: int = 1) -> bool:

@@ -45,7 +45,7 @@ LIMITS: Final = {"probability": PPM, "factor": 1_000 * PPM}
 
 
 class Attack(NamedTuple):
-    """Faults that concern only ``attackers``."""
+    """A group of attacking validators, and the faults that they cause."""
 
     attackers: tuple[str, ...]
     faults: tuple[Fault, ...]
@@ -68,7 +68,7 @@ def method_of(fault: Fault) -> str:
 
 
 class Attacks:
-    """Draws and varies the attacks of validators on a scenario. Raises ``CantDraw``."""
+    """Generates and mutates random attacks by validators on a scenario. Raises ``CantDraw``."""
 
     def __init__(self, base: Scenario, model: FaultModel, attackers: int | tuple[str, ...]) -> None:
         """``attackers`` are the ids of the validators that attack, or only their number."""
@@ -95,8 +95,8 @@ class Attacks:
             raise CantDraw(f"{allowed}{among}, not {self.count}")
 
     def team(self, preferred: tuple[str, ...]) -> tuple[str, ...]:
-        """The first validators, of ``preferred`` and then all, that may be faulty together.
-        If the attackers are named, no others are considered."""
+        """Choose attackers that the fault budget allows together, trying ``preferred`` first. If
+        the user named the attackers, only those are considered."""
         team: tuple[str, ...] = ()
         for id_ in self.named or dict.fromkeys((*preferred, *self._cast.ids)):
             if len(team) < min(self.count, self._cast.f):
@@ -113,8 +113,8 @@ class Attacks:
         return replace(self.base, faults=(*self.base.faults, *attack.faults))
 
     def fresh(self, method: str, team: tuple[str, ...], stream: Stream, *, plain: bool) -> Attack:
-        """Draw an attack of one method. A ``plain`` one is by all of the team, lasts throughout,
-        and gives a behaviour its default options."""
+        """Generate an attack by ``team`` with one fault kind or behaviour, ``method``. With
+        ``plain``, all attackers take part for the whole run, with default options."""
         draw = Draw(stream, self._cast, self._model)
         actors = team if plain or stream.chance(PPM // 2) else (stream.pick(team),)
         faults: list[Fault | None]
@@ -133,8 +133,7 @@ class Attacks:
         return Attack(team, tuple(filter(None, faults)))
 
     def varied(self, attack: Attack, donor: Attack, stream: Stream) -> Attack:
-        """Make one change: to a fault's values, timing or options, to the attackers, or add the
-        faults of ``donor``."""
+        """Mutate an attack: change one fault or the attackers, or add new or ``donor``'s faults."""
         team, faults = attack.attackers, list(attack.faults)
         fault = faults.pop(index := stream.below(len(faults)))
         new: tuple[Fault | None, ...]
@@ -156,14 +155,14 @@ class Attacks:
         return Attack(team, tuple(dict.fromkeys(faults))[:MAX_FAULTS])
 
     def _sustained(self, fault: Fault) -> Fault | None:
-        """The fault from the start until after the workload, if it can last."""
+        """Extend a temporary fault so that it lasts from the start until after the workload."""
         if fault.for_ is None:
             return fault
         always = {"at": START_US, "when": None, "every": None, "until": None}
         return changed_fault(fault, {**always, "for_": max(STEP, self._end_us - START_US)})
 
     def _pulsed(self, fault: Fault, stream: Stream) -> Fault | None:
-        """The fault repeated until after the workload, each time for less than a time-out."""
+        """Make a fault recur until after the workload, each time for less than a time-out."""
         if fault.length_us() is None:
             return fault
         length_us = self._near_timeout_us(stream)
@@ -178,7 +177,7 @@ class Attacks:
         return _rounded(timeout_us - (timeout_us >> stream.between(2, 5)))
 
     def _tuned(self, fault: Fault, stream: Stream) -> Fault | None:
-        """The fault with one quantity scaled, mostly upwards, or set to just below a time-out."""
+        """Scale one number of a fault, usually upwards, or set it to just below a time-out."""
         sustained = {"at": START_US, "for_": self._end_us - START_US, "until": self._end_us}
         quantities = [it for it in _quantities(fault) if (it[0], it[2]) not in sustained.items()]
         if not quantities:
@@ -209,7 +208,7 @@ def _quantities(fault: Fault) -> Iterator[tuple[str, str, int | None]]:
 
 
 def _aimed(fault: Fault, actors: tuple[str, ...], stream: Stream, *, plain: bool) -> Fault | None:
-    """Turn a drawn fault on ``actors``; a ``plain`` one hits all links that they send on."""
+    """Retarget a fault at ``actors``; with ``plain``, at all their outgoing links."""
     if isinstance(fault, NodeFault):
         one = len(actors) == 1
         return replace(fault, node=actors[0] if one else None, nodes=() if one else actors)
@@ -221,7 +220,7 @@ def _aimed(fault: Fault, actors: tuple[str, ...], stream: Stream, *, plain: bool
 
 
 def _moved(attack: Attack, team: tuple[str, ...]) -> Attack:
-    """The same attack by other validators, which trade places with the present attackers."""
+    """Return the attack with the validators in ``team`` swapped in for its present attackers."""
     leaving = [id_ for id_ in attack.attackers if id_ not in team]
     joining = [id_ for id_ in team if id_ not in attack.attackers]
     if len(leaving) != len(joining):

@@ -32,7 +32,7 @@ from scenarios.validation.rules import problems
 
 
 class CantDraw(Exception):
-    """No faults can be drawn for a base scenario; the message gives the reason."""
+    """No random faults can be generated for a base scenario; the message gives the reason."""
 
 
 class Usage:
@@ -208,7 +208,7 @@ class Budget:
                 self._excluded.update(CLOCK_FAULTS)
 
     def _decided_us(self) -> int:
-        """The time by which the scenario's own faults have fixed whether a quorum remains."""
+        """The time after which the base's own faults no longer change which nodes are faulty."""
         own = self._own
         changes = [at_us for _, _, at_us in _membership_changes(self._base)]
         if not changes and not own.faulty & own.unresolved:
@@ -217,7 +217,7 @@ class Budget:
         return max((*changes, *starts)) + 1
 
     def allows(self, scenario: Scenario) -> bool:
-        """Whether the scenario stays valid with these faults, with not too many faulty nodes."""
+        """Whether a scenario with added faults is valid and within the limit on faulty nodes."""
         drawn = scenario.faults[len(self._base.faults) :]
         if any((fault.begins_us() or 0) < self.earliest_us for fault in drawn):
             return False

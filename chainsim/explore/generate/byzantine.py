@@ -86,7 +86,7 @@ IGNORED_TYPES: Final = tuple(
 
 
 def draw_hostile(draw: Draw) -> list[Fault]:
-    """Draw Byzantine faults, active from the start, for at most ``draw.budget`` validators."""
+    """Generate faults that make up to ``draw.budget`` validators Byzantine from the start."""
     if draw.budget < 1 or not draw.stream.chance(draw.model.byzantine):
         return []
     byzantine = [_byzantine(draw) for _ in range(draw.stream.between(1, draw.budget))]
@@ -116,7 +116,7 @@ def _byzantine(draw: Draw) -> Fault:
 
 
 def draw_behaviour(draw: Draw, behaviour: str, id_: str) -> Fault:
-    """Draw the options of a given behaviour for a given validator."""
+    """Build a fault that gives validator ``id_`` a Byzantine behaviour with random options."""
     fields = _options(draw, behaviour, id_) | _later(draw, draw.stream, [behaviour])
     return FAULTS[BYZANTINE](**fields)
 
@@ -173,11 +173,10 @@ def _groups(draw: Draw, others: list[str], *, both: bool) -> tuple[tuple[str, ..
 def with_minimal_deviations(
     faults: list[Fault], scenario: Scenario, model: FaultModel, *, losses: bool = True
 ) -> list[Fault]:
-    """Add minimal deviations to drawn Byzantine faults: a single kind of equivocation or replay,
-    message copies with one wrong field, usurped views, forged justifications and replayed proofs.
+    """Give the Byzantine validators in ``faults`` subtle extra misbehaviour, chosen at random.
 
-    This has a stream of its own, and makes no further validator Byzantine. Without ``losses``
-    it adds no network faults.
+    Examples are one wrong message field, a usurped view, a forged justification or a replayed
+    proof. No further validator becomes Byzantine. Network faults are added only with ``losses``.
     """
     stream = Stream(scenario.seed, "explore/single-lies")
     replays = Stream(scenario.seed, "explore/replays")

@@ -94,7 +94,7 @@ def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 
 
 def byzzfuzz_kinds(base: Scenario, model: FaultModel) -> tuple[str, ...]:
-    """The fault kinds that ``byzzfuzz`` draws."""
+    """The fault kinds that the strategy ``byzzfuzz`` can generate."""
     return ("mangle", BYZANTINE) if declared(base).shows_messages else schedule_kinds(base, model)
 
 

@@ -38,7 +38,7 @@ _ROWS: Final = {type_: [it for it in ROWS if it.transaction == type_] for type_ 
 
 
 class Candidates:
-    """Draws transactions that concern the entries in focus. Chances are given in tenths."""
+    """Generates random transactions about chosen ledger entries. Probabilities are in tenths."""
 
     def __init__(self, preview: Preview, stream: Stream, times_us: Sequence[int]) -> None:
         """``times_us`` are the times of the run's blocks."""
@@ -55,18 +55,18 @@ class Candidates:
         """The names that the transaction has so far, and the names in their entries."""
 
     def learn(self, value: object) -> None:
-        """Let fields of the same names reuse the values in a struct."""
+        """Remember a struct's field values, for reuse in generated fields of the same name."""
         for name, leaf in leaves("", value):
             self._known[name].append(leaf)
 
     def aim_at(self, keys: Iterable[Key]) -> None:
-        """Prefer the names and amounts of these entries from now on."""
+        """Make later transactions prefer the names and amounts in the ledger entries ``keys``."""
         get = self._preview.get
         self._focus = [leaf for key in keys for leaf in leaves(key[0], (*key[1:], get(key)))]
 
     def draw(self, type_: str, target: Key, model: Draft | None) -> Draft | None:
-        """A transaction that probably names the parts of the key ``target``, and copies other
-        fields from those of the same name in ``model``. None if the drawn fields conflict."""
+        """Generate a ``type_`` transaction that probably refers to the ledger entry ``target``, and
+        copies some fields from the transaction ``model``. None if its fields are inconsistent."""
         self._type, self._unnamed, self._copies = type_, list(target[1:]), self._stream.pick((4, 7))
         self._related, self._last = [], ""
         try:
@@ -75,7 +75,7 @@ class Candidates:
             return None
 
     def _signed(self, body: tx.Body) -> Draft:
-        """Choose signers with suitable roles, preferably among the related parties."""
+        """Choose signers with suitable roles for a transaction, preferring its own parties."""
         pick, genesis = self._stream.pick, self._preview.genesis
         rows = _ROWS[self._type]
         row = pick((rows[0], pick(rows)))
@@ -138,7 +138,7 @@ class Candidates:
         raise AssertionError(f"no generator for the field {name} of type {type_}")
 
     def _name(self, kind: str) -> str:
-        """The name of an entry; seldom the same as in the field before, like source and target."""
+        """Pick the name of a ledger entry of ``kind``, usually not the previous field's name."""
         names = self._preview.names[kind]
         others = {it: None for it in names if it != self._last} if self._often(7) else names
         self._last = self._among(others or names)
@@ -146,7 +146,7 @@ class Candidates:
         return self._last
 
     def _among(self, names: dict[str, None]) -> str:
-        """One of ``names``: preferably a part of the target, a related name or one in focus."""
+        """Pick one of ``names``, preferring those related to the targeted ledger entries."""
         for name in self._unnamed:
             if name in names and self._often(8):
                 self._unnamed.remove(name)
@@ -167,7 +167,7 @@ class Candidates:
         return self._preview.names[kinds.SERIES] | dict.fromkeys(currencies)
 
     def _amount(self, asset: str) -> int:
-        """A few units, or about a part of the first account's balance or an amount in focus."""
+        """Pick an amount: a few units, or close to a balance or amount in the targeted entries."""
         pick, get = self._stream.pick, self._preview.get
         series = get((kinds.SERIES, asset))
         unit: int = series.denomination if series else pick((1, 10**4, 10**7))
@@ -192,7 +192,7 @@ class Candidates:
         return self._reused(name, 1) if self._often(6) else pick((1, 1, 2, 3))
 
     def _reused(self, name: str, default: T) -> T:
-        """A value that a field of this name has in focus or elsewhere; rarely ``default``."""
+        """Pick a value seen earlier in a field called ``name``, or occasionally ``default``."""
         values = [it for field, it in self._focus if field == name] if self._often(7) else []
         found = self._stream.pick(values or self._known[name] or [default])
         return found if type(found) is type(default) and self._often(9) else default
@@ -211,7 +211,7 @@ def kind_of(type_: str, field: str) -> str:
 
 @cache
 def kinds_named_by(type_: str, cls: type | None = None) -> frozenset[str]:
-    """The kinds of entry that the fields of a transaction type would refer to, at any depth."""
+    """The kinds of ledger entry to which a transaction type's fields, nested too, can refer."""
     found: set[str] = set()
     for field in struct_type(cls or tx.BODIES[type_]).fields:
         core = field.type.types[0] if isinstance(field.type, inspect.UnionType) else field.type
@@ -223,7 +223,7 @@ def kinds_named_by(type_: str, cls: type | None = None) -> frozenset[str]:
 
 
 def _fits(type_: inspect.Type, value: object) -> bool:
-    """Whether a value may be copied into a field. The id of a new entry may not."""
+    """Whether ``value`` may be copied into a field of ``type_``; never for a new entry's id."""
     match type_:
         case inspect.UnionType():
             return _fits(type_.types[0], value)

@@ -1,4 +1,4 @@
-"""Limits the faults that are drawn to those that a protocol's declaration admits."""
+"""Limits generated faults to those that a protocol declares it can tolerate."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def excluded_kinds(protocol: Declaration) -> dict[str, str]:
 
 
 def excluded_in(base: Scenario) -> dict[str, str]:
-    """The ``excluded_kinds`` of a scenario's protocol, and those that need assets it lacks."""
+    """Map each fault kind that a scenario's protocol or lack of assets rules out to the reason."""
     financial = () if has_assets(base) else ("revoke-licence", *ATTACKS)
     return dict.fromkeys(financial, "the scenario has no assets") | excluded_kinds(declared(base))
 

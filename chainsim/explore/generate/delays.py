@@ -36,7 +36,7 @@ def with_relative_fsync(scenario: Scenario, model: FaultModel) -> Scenario:
 
 
 def with_relative_latency(scenario: Scenario) -> Scenario:
-    """In half of the seeds, let a message take up to 1/8 to 1/64 of a time-out."""
+    """In half of the seeds, set the maximum message latency to 1/64 to 1/8 of a time-out."""
     stream = Stream(scenario.seed, "explore/latency")
     if stream.chance(PPM // 2):
         return scenario
@@ -45,7 +45,7 @@ def with_relative_latency(scenario: Scenario) -> Scenario:
 
 
 def slowed(scenario: Scenario, chance_ppm: int) -> Scenario:
-    """With this probability, let a message take 0.5 to 4 time-outs throughout the run."""
+    """With probability ``chance_ppm``, make messages take 0.5 to 4 time-outs for the whole run."""
     stream = Stream(scenario.seed, "explore/slow")
     if not stream.chance(chance_ppm):
         return scenario

@@ -26,7 +26,7 @@ MAX_LAG: Final = 3 * ROUNDS_PER_DAY
 
 
 class Disorder(msgspec.Struct, frozen=True, kw_only=True):
-    """The intensity of each disturbance in one seed; probabilities are per transaction."""
+    """The rates at which one seed delays, repeats or alters a market's planned transactions."""
 
     blocks: int
     """Maximum number of blocks for one round of the market."""
@@ -49,7 +49,7 @@ class Disorder(msgspec.Struct, frozen=True, kw_only=True):
 
     @classmethod
     def drawn(cls, stream: Stream) -> Disorder:
-        """Each disturbance is absent from some seeds, because it cuts life cycles short."""
+        """Pick random rates. Each is zero in some seeds, so that deals can also complete."""
         return cls(
             blocks=stream.pick((1, 2, 4, 16)),
             delayed=stream.pick((0, 0, 30_000, 150_000)),
@@ -63,7 +63,7 @@ class Disorder(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def disturbed(market: Market, context: Context) -> Iterator[Submission]:
-    """The market's transactions in the order of execution, often for a longer or busier market."""
+    """Plan a market workload, often enlarged, and randomly delay, repeat and alter its steps."""
     stream = context.stream("disorder")
     disorder = Disorder.drawn(stream)
     longer_us = market.stop + (market.stop - market.start) * stream.below(3) // 2
@@ -73,8 +73,8 @@ def disturbed(market: Market, context: Context) -> Iterator[Submission]:
 
 
 def drawn_out(market: Market, context: Context) -> Iterator[Submission]:
-    """The market's transactions for a run with probes. Its life cycles stay whole, but their deals
-    may stay open for longer, and may get a deadline within the run."""
+    """Plan a market workload whose deals stay open for longer and may expire within the run, so
+    that transactions inserted by ``probing`` can interfere with them."""
     stream = context.stream("disorder")
     blocks, paged = stream.pick((1, 2, 4)), stream.pick((0, PPM))
     disorder = Disorder(blocks=blocks, paged=paged, overdue=stream.pick((0, 500_000, 800_000)))
@@ -98,7 +98,7 @@ def _in_blocks(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[Submi
 
 
 def _rounds(plan: Plan, disorder: Disorder, stream: Stream) -> list[list[Draft]]:
-    """The plan's rounds with delayed, repeated, varied, paged and unplanned transactions."""
+    """Return a plan's rounds with transactions delayed, repeated, altered, split or added."""
     count = len(plan.rounds)
     rounds: list[list[Draft]] = [[] for _ in range(count)]
     bodies = (draft.body for drafts in plan.rounds for draft in drafts)
@@ -141,8 +141,8 @@ def _obstacles(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple
 
 
 def _changes(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple[int, Draft]]:
-    """Yield (round, transaction) for updates of the validator set, with about a quorum of
-    signatures, and for revoked licences of exchanges, which may have joined it."""
+    """Yield (round, transaction) for random changes of the validator set, signed by roughly a
+    quorum, and for revocations of exchanges' licences."""
     people = plan.participants
     members = [id_ for id_ in plan.genesis.committee.ids if id_ in people.parties]
     firms = [id_ for id_ in people.of_role("vasp") if id_ not in members]
@@ -177,7 +177,7 @@ def _varied(draft: Draft, plan: Plan, fields: Fields, stream: Stream) -> Draft:
 
 
 def _interleaved(drafts: list[Draft], stream: Stream) -> Iterator[Draft]:
-    """The transactions of a round in any order that keeps each sender's own."""
+    """Shuffle a round's transactions, but keep the order of those with the same sender."""
     queues: dict[str, list[Draft]] = {}
     for draft in reversed(drafts):
         queues.setdefault(draft.sender, []).append(draft)

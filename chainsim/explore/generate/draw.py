@@ -35,7 +35,7 @@ hundredth of a time-out, about one message trip."""
 
 
 class Draw:
-    """State for drawing one scenario's faults: random streams, validators and remaining budget."""
+    """The state for generating a scenario's random faults: streams, validators, fault budget."""
 
     def __init__(
         self,
@@ -62,7 +62,7 @@ class Draw:
         self._centres = [stream.below(self.begin_us) for _ in range(stream.between(1, 3))]
 
     def changes_of(self, kind: str) -> list[str]:
-        """The validators affected by the membership or key changes of ``kind`` drawn so far."""
+        """The validators affected by the membership or key changes of ``kind`` generated so far."""
         return [about for each, about in self.changes if each == kind]
 
     def some(self, most: int) -> tuple[str, ...]:
@@ -77,7 +77,6 @@ class Draw:
         return tuple(id_ for id_ in self.cast.ids if id_ in ids)
 
     def length_us(self) -> int:
-        """Draw a fault's duration."""
         longest_us = self.cast.timeout_us * _LONGEST_TIMEOUTS
         length_us = longest_us * self.stream.between(512, 1024) // 1024
         return max(1_000, length_us >> self.stream.below(_OCTAVES))
@@ -90,7 +89,7 @@ class Draw:
         return 1 + self.stream.pick(self._centres) + self.stream.below(within_us)
 
     def start(self) -> dict[str, Any]:
-        """Draw a fault's ``when`` field or, less often, its ``at`` field."""
+        """Pick how a fault starts: by a trigger (``when``) or, less often, a time (``at``)."""
         if self.stream.chance(600_000):
             return {"when": self.trigger({})}
         return {"at": self.moment_us()}
@@ -113,7 +112,7 @@ class Draw:
         return When(event=event, node=node, count=stream.between(1, most))
 
     def victims(self) -> dict[str, Any]:
-        """Draw a fault's ``node`` or ``nodes`` field: validator ids, or ``primary``."""
+        """Pick a fault's targets, as its ``node`` or ``nodes`` field: ids, or ``primary``."""
         if self.stream.chance(250_000):
             return {"node": "primary"}
         chosen = self.some(len(self.cast.ids))
@@ -137,7 +136,7 @@ class Draw:
         return {"node": victim}
 
     def ends(self) -> dict[str, Any]:
-        """Draw a link fault's ``from`` field, ``to`` field, or both."""
+        """Pick the endpoints of a link fault, as its ``from`` field, ``to`` field, or both."""
         which = self.stream.below(3)
         fields: dict[str, Any] = {}
         if which != 1:

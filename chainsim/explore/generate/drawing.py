@@ -1,7 +1,7 @@
-"""Draws single faults, with one drawer function per fault kind.
+"""Generates single random faults, with one function per fault kind.
 
-A drawer returns a fault's fields, usually without its timing. To explore a new kind, write its
-drawer and add it to ``DRAWERS``.
+Each function returns a fault's fields, usually without its timing. To explore a new kind, write its
+function and add it to ``DRAWERS``.
 """
 
 from __future__ import annotations
@@ -162,7 +162,7 @@ def weighted(kinds: Iterable[str]) -> list[str]:
 
 
 def drawn_kinds(model: FaultModel) -> tuple[str, ...]:
-    """Return the drawable fault kinds that the model allows, including ``byzantine``."""
+    """Return the fault kinds that may be generated under ``model``, including ``byzantine``."""
     known = (*DRAWERS, BYZANTINE)
     return tuple(kind for kind in known if not model.kinds or kind in model.kinds)
 

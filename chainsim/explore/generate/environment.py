@@ -47,10 +47,10 @@ LinkEnds = tuple[tuple[str, ...], tuple[str, ...]]
 
 
 def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Stream) -> Scenario:
-    """Return the base with a seed and a drawn size, fsync time, policies, limits and latency.
+    """Return the base scenario with ``seed`` and random size, disk, policies, limits and latency.
 
-    The base keeps its faults, and its size if the drawn one doesn't fit. Expectations of particular
-    results, such as balances, don't apply under other faults and are dropped.
+    The base keeps its faults, and its size if the random one doesn't fit. Expectations of
+    particular results, such as balances, don't apply under other faults and are dropped.
     """
     base = _with_general_expectations(base)
     changes: dict[str, object] = {"seed": seed}
@@ -66,7 +66,7 @@ def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Strea
 
 
 def with_drawn_policies(scenario: Scenario) -> Scenario:
-    """Draw the ledger policies that the scenario's ``explore.policies`` lists."""
+    """Give random values to the ledger policies that the scenario's ``explore.policies`` lists."""
     if scenario.explore is None or not scenario.explore.policies:
         return scenario
     stream, genesis = Stream(scenario.seed, "explore/policies"), scenario.genesis
@@ -133,8 +133,8 @@ def _is_censor(fault: Fault) -> bool:
 
 
 def _with_one_ignored(scenario: Scenario, stream: Stream) -> tuple[Scenario, tuple[str, ...]]:
-    """Make all censoring validators ignore the same client; also return the other clients' cash
-    accounts, or without assets their ids, for background traffic that never pauses."""
+    """Make all censoring validators ignore the same client. Return the new scenario, and the other
+    clients' cash accounts (or ids, without assets) for background traffic."""
     spec = merged(scenario)
     owners = {
         account.id: account.owner
@@ -159,7 +159,7 @@ def with_faults(
     faults: list[Fault],
     complete: Callable[[Scenario], Scenario] = lambda scenario: scenario,
 ) -> Scenario:
-    """Append the drawn faults that the base's ``Budget`` allows, preferring earlier ones.
+    """Add to ``base`` those of ``faults`` that its fault budget allows, preferring earlier ones.
 
     ``complete`` adds the parties, observers and traffic that the faults need.
     """

@@ -99,7 +99,6 @@ def _add(stream: Stream, model: FaultModel, scenario: Scenario, _donor: Scenario
 
 
 def _retime(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
-    """Change one fault's start time, duration or trigger count."""
     timed = [index for index, fault in enumerate(scenario.faults) if _times(fault)]
     if not timed:
         return scenario.faults
@@ -140,7 +139,7 @@ def _crossover(stream: Stream, _model: FaultModel, scenario: Scenario, donor: Sc
 def _redraw_wrong_fields(
     stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario
 ) -> Faults:
-    """Redraw the message fields that one ``wrong-field`` validator corrupts."""
+    """Pick anew which message fields one Byzantine ``wrong-field`` validator corrupts."""
     corrupting = [
         index
         for index, fault in enumerate(scenario.faults)

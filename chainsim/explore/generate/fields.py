@@ -37,7 +37,7 @@ def leaves(name: str, value: object) -> tuple[tuple[str, Any], ...]:
 
 
 class Fields:
-    """Draws values for fields, mostly from those that similar fields have in a run."""
+    """Generates values for transaction fields, mostly by reusing values seen in the same run."""
 
     def __init__(self, stream: Stream, samples: Iterable[object], times_us: Iterable[int]) -> None:
         """``samples`` are the structs whose values are reused, and ``times_us`` the block times."""
@@ -50,7 +50,7 @@ class Fields:
             self._seen["", type(value)].append(value)
 
     def varied(self, value: S) -> S:
-        """A copy of a struct with one value changed; itself if it has none or refuses the new."""
+        """Copy a struct with one field changed; return the original if no valid change is found."""
         fields = struct_type(type(value)).fields
         if not fields:
             return value
@@ -100,7 +100,7 @@ class Fields:
         raise AssertionError(f"no generator for the field {name} of type {type_}")
 
     def _reused(self, name: str, default: Any, *, rarely: bool = False) -> Any:
-        """A value that a field of this name has elsewhere, or sometimes any field of its type."""
+        """Pick a value seen in a field called ``name``, or sometimes in any of the same type."""
         kind = type(default)
         values = (not self._one_in(4) and self._seen[name, kind]) or self._seen["", kind]
         return self._stream.pick(values) if values and not rarely else default
@@ -139,7 +139,7 @@ class Fields:
         return max(low, min(high, pick(near)))
 
     def _date(self, name: str, old: date | None) -> date:
-        """A date near one of the run; a week's range includes closed days."""
+        """Pick a date near ``old`` or near another date of the run; rarely an extreme date."""
         pick = self._stream.pick
         if self._one_in(12):
             return pick((date.min, date.max))

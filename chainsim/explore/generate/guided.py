@@ -58,15 +58,14 @@ class Corpus:
 
     @property
     def kept(self) -> int:
-        """The number of scenarios in the corpus."""
         return len(self._entries)
 
     def may_begin(self, first: int) -> bool:
-        """Whether seed ``first`` may run: all earlier generations (blocks of seeds) are merged."""
+        """Whether seed ``first`` may run, which needs the results of all earlier generations."""
         return first // GENERATION <= self._next // GENERATION
 
     def propose(self, seed: int) -> Scenario:
-        """Vary the faults of a kept scenario, with those of another one, or else draw anew."""
+        """Return a seed's scenario: a mutation of one in the corpus, or a new random one."""
         assert self.may_begin(seed)
         self._advance(seed)
         base, stream = self._base, Stream(seed, "explore/coverage/parents")
@@ -91,7 +90,7 @@ class Corpus:
             self._entries.append(Entry(seed, len(fresh), scenario))
 
     def _advance(self, first: int) -> None:
-        """On entering a new block of seeds, keep only the scenarios that found most new states."""
+        """When a new generation of seeds begins, keep only the scenarios that found most states."""
         if first // GENERATION == self._generation:
             return
         self._generation = first // GENERATION

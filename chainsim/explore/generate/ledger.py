@@ -1,7 +1,7 @@
-"""The strategy ``ledger``: transactions in a drawn order, for one ledger without a network.
+"""The strategy ``ledger``: runs shuffled transactions on one ledger, without a network.
 
-Transactions with the same time form a block. Only ``market`` workloads are disturbed, so a script
-of the drawn transactions gives the same blocks again.
+Transactions with the same time form a block. Only ``market`` workloads are randomised, so a script
+of the resulting transactions gives the same blocks again.
 """
 
 from __future__ import annotations
@@ -51,14 +51,16 @@ def has_market(scenario: Scenario) -> bool:
 
 
 def seeded(base: Scenario, seed: int) -> Scenario:
-    """The base with a seed and without faults; a market also gets drawn policies."""
+    """Return ``base`` with ``seed`` and no faults; a market scenario also gets random policies."""
     scenario = replace(base, seed=seed, faults=(), expect=Expect(refusals="ignore"))
     return with_drawn_policies(scenario) if has_market(scenario) else scenario
 
 
 def ledger(base: Scenario, seed: int) -> Scenario:
-    """The base with a seed and without faults; a market also gets a drawn genesis. Applied to its
-    own result with the same seed, it changes nothing."""
+    """Return ``base`` with ``seed`` and no faults; a market scenario also gets a random genesis.
+
+    Applied to its own result with the same seed, it changes nothing.
+    """
     scenario, stream = seeded(base, seed), Stream(seed, "explore/genesis")
     if not has_market(scenario):
         return scenario
@@ -70,8 +72,8 @@ def ledger(base: Scenario, seed: int) -> Scenario:
 
 
 def _with_other_genesis(scenario: Scenario, stream: Stream) -> Scenario:
-    """Draw earlier rules, or taxes and a token; a small request window, a holiday, regulations
-    or a frozen balance."""
+    """Randomise the genesis: an older rules version or else taxes and a token, plus a small request
+    window, a holiday, regulations and a frozen balance."""
     genesis, start, spec = scenario.genesis, scenario.calendar.start, merged(scenario)
     assert isinstance(genesis, GenesisSpec)
     drawn: dict[str, object] = {
@@ -120,8 +122,8 @@ def planned(scenario: Scenario, genesis: Genesis, keys: Keys) -> list[Submission
 
 
 def as_script(scenario: Scenario, plan: list[Submission] | None = None) -> Scenario:
-    """The scenario with one script of ``plan``, by default of all its transactions. In an ordinary
-    run, each block's steps wait for the results of the earlier ones."""
+    """Replace a scenario's workloads by one script of the transactions in ``plan`` (default: all).
+    When simulated, each block's steps wait for the results of the earlier blocks."""
     keys = Keys(scenario.seed, scenario.consensus.signatures)
     if plan is None:
         plan = planned(scenario, make_genesis(scenario, keys), keys)

@@ -58,10 +58,10 @@ def with_small_limits(scenario: Scenario, model: FaultModel) -> Scenario:
 
 
 def may_shrink_windows(scenario: Scenario) -> bool:
-    """Whether the scenario stays live, and in time, under the smallest window and pieces.
+    """Whether the scenario still makes timely progress with the smallest consensus limits.
 
-    Under the smallest limits, sources keep only a few snapshots. While blocks keep coming, they can
-    drop a state before the request for it arrives, so the network must be fast and the load short.
+    Under those limits, validators keep only a few snapshots, and may drop one before a peer's
+    request for it arrives. So the network must be fast and the load short.
     """
     cast = cast_of(scenario)
     is_short = cast.busy_us <= MAX_LOAD_TIMEOUTS * cast.timeout_us
@@ -69,8 +69,8 @@ def may_shrink_windows(scenario: Scenario) -> bool:
 
 
 def slows_transfers(drawn: Scenario, base: Scenario) -> bool:
-    """Whether the draws leave a state transfer too little time under a long load: checkpoints
-    at every block or two, or more round trips."""
+    """Whether the random settings of ``drawn`` make state transfers harder than in ``base``,
+    through very frequent checkpoints or more round trips."""
     own, before = drawn.consensus, base.consensus
     limits = (settings_of(Parameters, it).limits for it in (own, before))
     now, then = ((it.piece_bytes, it.pieces_per_source) for it in limits)
@@ -78,7 +78,7 @@ def slows_transfers(drawn: Scenario, base: Scenario) -> bool:
 
 
 def with_small_pieces(scenario: Scenario, model: FaultModel) -> Scenario:
-    """Split states into many pieces, unless the scenario sets their size or wants no limits."""
+    """Make state transfers use many small pieces, unless the scenario or model rules that out."""
     own = scenario.consensus.limits or ConsensusLimits()
     if model.small_limits == 0 or asdict(own)["piece_bytes"] is not None:
         return scenario
@@ -91,7 +91,7 @@ def _with_limits(scenario: Scenario, limits: ConsensusLimits) -> Scenario:
 
 
 def minimums(scenario: Scenario) -> dict[str, int]:
-    """The lowest value of each field of ``Limits`` at which the scenario is live."""
+    """The lowest value of each consensus limit at which the scenario can still make progress."""
     parameters, genesis = settings_of(Parameters, scenario.consensus), merged(scenario)
     requests = genesis.policies.request_window or Policies().request_window
     clients = len(genesis.parties) + len(investor_cities(scenario)) + DRAWN_CLIENTS
@@ -110,9 +110,8 @@ def minimums(scenario: Scenario) -> dict[str, int]:
 
 
 def _transfer_minimums(scenario: Scenario, entries: int) -> dict[str, int]:
-    """The limits at which a state transfer takes only the few round trips that the progress bound
-    allows for it. They are the defaults if the workloads don't show how large the state gets, or
-    if it may change faster than it is fetched."""
+    """The smallest state-transfer limits that keep a transfer within the progress bound. Returns
+    the defaults if the state's size is unknown, or if it may change faster than it is fetched."""
     for workload in scenario.workload:
         if isinstance(workload, Script):
             entries += len(workload.steps)
@@ -124,7 +123,7 @@ def _transfer_minimums(scenario: Scenario, entries: int) -> dict[str, int]:
 
 
 def _with_small_windows(scenario: Scenario, stream: Stream) -> Scenario:
-    """Draw the limits on work in progress: blocks, their bytes, and each client's requests."""
+    """Pick small limits on work in progress: blocks, their bytes, and each client's requests."""
     consensus, genesis = scenario.consensus, scenario.genesis
     assert isinstance(genesis, GenesisSpec)
     drawn: dict[str, Any] = {}

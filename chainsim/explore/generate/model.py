@@ -1,4 +1,4 @@
-"""The fault model: which faults may be drawn, and the facts about a scenario that drawers need.
+"""The fault model: the faults that may be generated, and the scenario facts needed for that.
 
 Drawn faults end or leave an honest quorum, so every run must regain liveness.
 """
@@ -64,14 +64,14 @@ majority from a half."""
 
 
 def table_of(scenario: Scenario) -> FaultModel | None:
-    """A scenario's ``[explore]`` table, if it has one. The bases of release 0.2.0 had none, so a
-    file of schema 1 under one of their names gets that base's."""
+    """Return a scenario's ``[explore]`` table, or None. An old file (schema 1) without one gets the
+    table of the shipped base scenario with the same name."""
     return scenario.explore or (MODELS.get(scenario.name) if scenario.schema == 1 else None)
 
 
 def model_of(scenario: Scenario) -> FaultModel:
-    """Return the fault model that a scenario's ``[explore]`` table describes. The sizes and slow
-    networks in the table of a shipped base or its copy suit PBFT, so they follow the protocol."""
+    """Return the fault model that a scenario's ``[explore]`` table describes. Cluster sizes and
+    slow networks copied from a shipped scenario suit PBFT, and are adapted to other protocols."""
     model, protocol = table_of(scenario) or FaultModel(), declared(scenario)
     shipped = next((it for it in MODELS.values() if it.sizes == model.sizes), FaultModel())
     if protocol.fault_model == "crash" and model.sizes and model.sizes == shipped.sizes:
@@ -151,7 +151,7 @@ def last_beginning_us(cast: Cast, model: FaultModel) -> int:
 
 
 def is_slow(scenario: Scenario) -> bool:
-    """Whether a message may take half a time-out, as on a drawn slow network."""
+    """Whether the scenario's network is so slow that a message may take half a time-out."""
     latency, consensus = scenario.network.latency, scenario.consensus
     timeout_us = max(consensus.request_timeout, consensus.view_change_timeout)
     return isinstance(latency, UniformLatency) and 2 * latency.high >= timeout_us

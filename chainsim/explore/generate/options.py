@@ -1,4 +1,4 @@
-"""Draws variants of QBFT's rules for bases of exploring. Every drawn variant is safe and live."""
+"""Picks random variants of QBFT's rules for sweeps. Every variant is safe and live."""
 
 from __future__ import annotations
 
@@ -21,8 +21,10 @@ MAX_EMPTY_TIMEOUTS: Final = 2_000
 
 
 def with_drawn_rules(scenario: Scenario) -> Scenario:
-    """In some seeds, give a scenario whose faults are drawn other ``[consensus.qbft]`` rules. A
-    scenario keeps its rules if it sets any, expects a latency, or has no ``[explore]`` table."""
+    """In some seeds, give the scenario random ``[consensus.qbft]`` options.
+
+    A scenario keeps its options if it sets any, expects a latency, or has no ``[explore]`` table.
+    """
     stream = Stream(scenario.seed, "explore/rules")
     is_open = table_of(scenario) and not scenario.consensus.qbft and not scenario.expect.within
     if not is_open or not declared(scenario).qbft_rules or not stream.chance(CHANCE):

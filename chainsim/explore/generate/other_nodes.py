@@ -63,14 +63,14 @@ def node_kinds_hit(scenario: Scenario) -> tuple[str, ...]:
 
 
 def node_kinds_drawn(base: Scenario, model: FaultModel) -> tuple[str, ...]:
-    """The names of ``node_kinds_hit`` that ``random``, ``swarm`` and ``coverage`` can draw."""
+    """The coverage names, such as ``fault-on:client``, of the node kinds that faults may hit."""
     others = NODE_KINDS[1:] if _takes_observers(base) else ("client",)
     is_drawn = not set(KINDS).isdisjoint(drawn_kinds(model))
     return tuple(FAULT_ON + kind for kind in ("validator", *(others if is_drawn else ())))
 
 
 def _takes_observers(base: Scenario) -> bool:
-    """Whether observers may be added. None of the base's own faults may take them in for good."""
+    """Whether observers can be added to ``base`` without one of its own faults hitting them."""
     taken = {*client_parties(base), *(node.id for node in (*base.validators, *base.observers))}
     return (
         not declared(base).opaque
@@ -111,7 +111,7 @@ def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario
 
 
 def watched(stream: Stream, scenario: Scenario) -> tuple[str, ...]:
-    """Draw up to three accounts or parties for a light observer to watch."""
+    """Pick up to three random accounts or parties for a light observer to watch."""
     accounts = merged(scenario).accounts
     names = sorted({name for it in accounts if it.balance for name in (it.id, it.owner) if name})
     names += plain_clients(scenario)
@@ -150,7 +150,7 @@ def _outage(draw: Draw, kind: str, node_kind: str, nodes: tuple[str, ...]) -> li
 
 
 def _forgeries(draw: Draw, drawn: Iterable[Fault], has_light: bool) -> list[Fault]:
-    """Make drawn Byzantine validators also falsify the proofs that observers and clients fetch."""
+    """Generate faults with which Byzantine validators forge proofs for observers and clients."""
     stream, faults = draw.stream, list[Fault]()
     known = possible(behaviours_of(draw.model), draw.cast.protocol)
     types = _LIGHT_PROOFS if has_light else _CLIENT_PROOFS

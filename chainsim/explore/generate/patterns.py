@@ -1,4 +1,4 @@
-"""Draws coordinated groups of faults that independent draws would rarely produce."""
+"""Generates coordinated groups of faults that would rarely coincide by chance."""
 
 from __future__ import annotations
 
@@ -178,8 +178,10 @@ def draw_departures(stream: Stream, draw: Draw) -> list[Fault]:
 
 
 def draw_double_departures(draw: Draw, drawn: list[Fault]) -> list[Fault]:
-    """For some drawn removals add the revocation of the same validator, and the reverse. The two
-    come in either order, from one block to about an epoch apart."""
+    """Sometimes pair a validator's removal with a revocation of its licence, or the reverse.
+
+    The two come in either order, from one block to about an epoch apart.
+    """
     stream, faults = draw.stream, list[Fault]()
     if not set(LEAVING) <= set(drawn_kinds(draw.model)):
         return faults

@@ -1,6 +1,6 @@
-"""Draws the cluster of a short run: the validators of a base, with plain requests and free CPUs.
+"""Builds the cluster for short runs: a base's validators, plain requests and no CPU costs.
 
-Schedules of stages and aimed faults run on it, so that all their time goes to the protocol.
+The strategies ``stages`` and ``aimed`` use it, so that all their time goes to the protocol.
 """
 
 from __future__ import annotations
@@ -44,8 +44,8 @@ RECOVERY: Final = 200
 def plain_cluster(
     base: Scenario, model: FaultModel, seed: int, stream: Stream, rates: tuple[int, ...]
 ) -> Scenario:
-    """Return the cluster of ``base`` without faults, and with one ``requests`` workload that the
-    caller must lengthen. ``rates`` are requests in two time-outs. Raises ``CantDraw``."""
+    """Return the cluster of ``base`` with no faults and a stub workload for the caller to extend.
+    Its rate is one of ``rates``, in requests per two time-outs. Raises ``CantDraw``."""
     if base.faults:
         raise CantDraw("it replaces a scenario's workload and faults; remove its own faults")
     if model.sizes:  # the smallest sizes have the fewest quorums to choose from
@@ -88,8 +88,8 @@ def lasting_faults(scenario: Scenario, model: FaultModel, stream: Stream) -> lis
 
 
 def until_last_request(fault: Fault, stop_us: int) -> Fault:
-    """Let a validator alter messages until the last request, or it might keep the run from ending.
-    Its silence follows, in which the others must cope with the damage alone."""
+    """End a fault that alters messages at ``stop_us``, the last request, so that the run can
+    finish. Any other timed Byzantine fault (the validator's silence) starts then."""
     if not isinstance(fault, ByzantineFault):
         return fault
     if fault.behaviour == ALTER:

@@ -51,7 +51,7 @@ def pct(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 
 
 def pct_kinds(_base: Scenario, model: FaultModel) -> tuple[str, ...]:
-    """The fault kinds that ``pct`` draws."""
+    """The fault kinds that the strategy ``pct`` can generate."""
     byzantine = (BYZANTINE,) if BYZANTINE in drawn_kinds(model) else ()
     return ("priorities", *other_kinds(model), *byzantine)
 

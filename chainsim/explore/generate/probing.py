@@ -52,7 +52,7 @@ SUBJECTS: Final[frozenset[str]] = DEALS | {kinds.ACCOUNT, kinds.PARTY, kinds.SER
 
 
 class Prober:
-    """Inserts the probes into the plan of one run."""
+    """Inserts extra transactions (probes) that interfere with one run's planned transactions."""
 
     def __init__(self, plan: Sequence[Submission], context: Context) -> None:
         self._plan: Final = plan
@@ -81,7 +81,7 @@ class Prober:
                 self._candidates.learn(draft.body)
 
     def blocks(self, ledger: Callable[[], Ledger]) -> Iterator[list[Submission]]:
-        """Yield the blocks of the run. ``ledger()`` must have executed each before the next."""
+        """Yield the run's blocks. The caller must execute each on ``ledger()`` before the next."""
         for at_us, steps in groupby(self._plan, attrgetter("at_us")):
             self._preview.begin_block(ledger(), at_us)
             block = list(self._retried())
@@ -96,7 +96,7 @@ class Prober:
         return deal is not None and deal.status not in ENDED
 
     def _retried(self) -> Iterator[Submission]:
-        """The refused steps of the plan that the ledger would accept now."""
+        """Resend the planned transactions that the ledger refused earlier but would accept now."""
         waiting, self._waiting = self._waiting[-MAX_WAITING:], []
         for old in waiting:
             is_stale = any(self._preview.get(key) != value for key, value in old.read.items())
@@ -107,7 +107,7 @@ class Prober:
                 self._waiting.append(trial)
 
     def _with_probes(self, step: Submission) -> Iterator[Submission]:
-        """A planned step, after the probes that aim at it."""
+        """Yield a planned transaction, after random ones that touch the same ledger entries."""
         trial = self._try(step)
         size = len({key[0] for key in trial.read}) if trial.code == OK else 0
         for _ in range(self._rounded(self._rate * size**2 // USUAL_SIZE**2)):
@@ -120,7 +120,7 @@ class Prober:
                 yield from self._undone(trial)
 
     def _probe(self, aim: Trial) -> Iterator[Submission]:
-        """Some refused transactions, and at most one accepted one, that concern ``aim``."""
+        """Yield random transactions on the ledger entries of ``aim``; at most one is accepted."""
         stream, touched = self._stream, aim.read | aim.written
         self._candidates.aim_at(touched)
         accepted: list[tuple[int, Draft, Trial]] = []
@@ -150,16 +150,16 @@ class Prober:
             yield self._send(trial)
 
     def _worth(self, trial: Trial, aim: Trial) -> int:
-        """Rate an accepted transaction in ppm. It is worth more the more kinds of entry it writes,
-        and little if it leaves ``aim`` alone or only changes the status of a deal."""
+        """Score an accepted transaction, in ppm: higher if it writes more kinds of ledger entry,
+        and low if it shares no entry with ``aim`` or only changes a deal's status."""
         worth = PPM * len({key[0] for key in trial.written})
         is_step = DEALS & kinds_named_by(trial.step.type) and not trial.postings
         is_apart = trial.written.keys().isdisjoint((*aim.read, *aim.written))
         return worth // DULL if is_step or is_apart else worth
 
     def _draft(self, target: Key, aim: Trial) -> Draft | None:
-        """A transaction of a type that can name ``target``, and that names no other kind of deal
-        than ``aim`` does. Some have their co-signatures as approvals."""
+        """Generate a transaction that refers to the ledger entry ``target``, and to no kind of deal
+        that ``aim`` doesn't touch. None if that fails."""
         stream, names = self._stream, self._preview.names
         named = {it for it in SUBJECTS if not names[it].keys().isdisjoint(target[1:])}
         if set(self._preview.genesis.currencies).intersection(target):
@@ -181,8 +181,8 @@ class Prober:
         return draft if draft and tx.decode(tx.Transaction(draft.body).encode()) else None
 
     def _at_limit(self, draft: Draft, trial: Trial) -> tuple[Trial, list[Trial]]:
-        """Bisect for the largest amount with which an accepted transaction writes the same entries.
-        Return the trial to commit, and that of one unit more if the ledger refuses it."""
+        """Bisect for the largest amount at which a transaction still writes the same ledger
+        entries. Return that trial, and the trial with one unit more if the ledger refuses it."""
         old = getattr(draft.body, "amount", None)
         if not isinstance(old, int | tx.Money):
             return trial, []
@@ -205,7 +205,7 @@ class Prober:
         return (beyond, []) if beyond.code == OK else (trial, [beyond])
 
     def _undone(self, refused: Trial) -> Iterator[Submission]:
-        """Undo the probe that wrote one of the last entries that a refused step read. The inverse
+        """Yield a transaction that reverses the inserted one which blocked the step ``refused``. It
         is sought among the types with the same fields, such as UNFREEZE for FREEZE."""
         cause = next(filter(None, map(self._inserted.get, list(refused.read)[:-3:-1])), None)
         if cause is None:
@@ -223,7 +223,7 @@ class Prober:
                         return
 
     def _rounded(self, ppm: int) -> int:
-        """A whole number whose mean is ``ppm`` millionths."""
+        """Round ``ppm`` / 1,000,000 up or down at random, so that the mean is exact."""
         return (ppm + self._stream.below(PPM)) // PPM
 
     def _try(self, step: Submission | Draft) -> Trial:
@@ -238,13 +238,13 @@ class Prober:
 
 
 def _weight(type_: str) -> int:
-    """Types with many fields need more trials."""
+    """The weight with which a transaction type is picked; higher if it has many fields."""
     return 4 * min(4, 1 + len(tx.BODIES[type_].__struct_fields__)) ** 2
 
 
 @cache
 def _types_naming(wanted: frozenset[str], unwanted: frozenset[str]) -> list[str]:
-    """The types that name all ``wanted`` kinds of entry, or no subject if none is wanted."""
+    """The transaction types that refer to all ``wanted`` kinds of entry and no ``unwanted`` one."""
     named = {type_: kinds_named_by(type_) & SUBJECTS for type_ in tx.BODIES}
     return [
         it

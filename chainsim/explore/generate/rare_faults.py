@@ -115,7 +115,7 @@ def _attack(draw: Draw, kind: str, duration_us: int) -> Fault:
 
 
 def has_bank(scenario: Scenario) -> bool:
-    """Whether a malicious client can be added: its id is free, and a dealer can be custodian."""
+    """Whether a malicious client can be added: its id is unused, and a dealer can be custodian."""
     parties = [party.id for party in merged(scenario).parties]
     return _bank(scenario) is not None and INTRUDER not in parties
 
@@ -194,7 +194,7 @@ def without_idle_intruder(scenario: Scenario) -> Scenario:
 def with_own_stream(
     draw: Draw, seed: int, name: str = "aside", model: FaultModel | None = None
 ) -> Draw:
-    """Copy the fault generator with a separate random stream, so its draws shift no others."""
+    """Copy ``draw`` with a separate random stream, so that using it affects no other choice."""
     other = Draw(Stream(seed, f"explore/{name}"), draw.cast, model or draw.model)
     other.budget, other.hostile, other.changes = draw.budget, draw.hostile, draw.changes
     return other

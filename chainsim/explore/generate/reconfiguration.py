@@ -29,7 +29,7 @@ _TURNS: Final = 3
 
 
 def may_change(draw: Draw, kind: str) -> bool:
-    """Whether a membership or key change of ``kind`` is compatible with those drawn so far."""
+    """Whether a membership or key change of ``kind`` is compatible with those generated so far."""
     match kind:
         case "add-validator":
             return not draw.changes_of(kind)
@@ -148,7 +148,7 @@ def removable(draw: Draw) -> list[str]:
 
 
 def _licensed(draw: Draw) -> list[str]:
-    """Validators that may leave by losing their licence."""
+    """The validators that can be removed by revoking their licence."""
     return [id_ for id_ in removable(draw) if id_ in draw.cast.firms]
 
 

@@ -1,6 +1,6 @@
-"""Draws schedules: sequences of ``stage`` faults, each with its own quorum and its own cut.
+"""Generates schedules: sequences of ``stage`` faults, each isolating different validators.
 
-``stages`` draws the single stages. A schedule runs on the cluster of ``plain``.
+The module ``stages`` generates the single stages, and ``plain`` the cluster.
 """
 
 from __future__ import annotations
@@ -43,12 +43,12 @@ def schedule(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 
 
 def schedule_kinds(_base: Scenario, model: FaultModel) -> tuple[str, ...]:
-    """The fault kinds that ``schedule`` draws."""
+    """The fault kinds that the strategy ``stages`` can generate."""
     return (STAGE, *(it for it in drawn_kinds(model) if it in ("crash", BYZANTINE)))
 
 
 def continued(scenario: Scenario, kept: int, model: FaultModel, stream: Stream) -> Scenario:
-    """Return a schedule that runs like ``scenario`` for ``kept`` stages, and then differently."""
+    """Keep the first ``kept`` stage faults of ``scenario``, and append new random stages."""
     places = [place for place, fault in enumerate(scenario.faults) if isinstance(fault, Stage)]
     faults = list(scenario.faults[: places[kept - 1] + 1] if kept else _lasting_of(scenario))
     [requests] = scenario.workload

@@ -36,8 +36,8 @@ _FEATURES: Final = [
 
 
 def small_market(scenario: Scenario) -> Scenario:
-    """The scenario with its first market as the only workload, with life cycles of a few kinds.
-    Its genesis is cut down too, unless the result is invalid."""
+    """Reduce a scenario to its first market workload, with only a few kinds of deal. The genesis is
+    reduced too, unless that makes it invalid."""
     stream = Stream(scenario.seed, "explore/small-market")
     market = next(each for each in scenario.workload if isinstance(each, Market))
     market = replace(
@@ -89,7 +89,7 @@ def _small_genesis(scenario: Scenario, stream: Stream) -> GenesisSpec:
 
 
 def _rules(series: SeriesSpec, limit: int, stream: Stream) -> RulesSpec:
-    """Rules that a few deals reach; at most ``limit`` units may be outstanding."""
+    """Pick holding and transfer limits for a series that are low enough for a few deals to hit."""
     rules = RulesSpec(
         max_balance=stream.pick((None, _units(series, 2 * MAX_UNITS + 1))),
         supply_limit=stream.pick((None, _units(series, limit))),
@@ -101,7 +101,7 @@ def _rules(series: SeriesSpec, limit: int, stream: Stream) -> RulesSpec:
 
 
 def _paying_soon(series: SeriesSpec, start: date, stream: Stream) -> SeriesSpec:
-    """The series with a coupon or its redemption in the first week after ``start``."""
+    """Change a series so that it pays a coupon or matures in the week after ``start``."""
     payday = start + timedelta(stream.between(3, 7))
     if not series.coupon:
         return replace(series, issue_date=payday - timedelta(weeks=12), maturity_date=payday)
@@ -110,7 +110,7 @@ def _paying_soon(series: SeriesSpec, start: date, stream: Stream) -> SeriesSpec:
 
 
 def _terms(series: SeriesSpec, account: str, stream: Stream) -> TermsSpec | None:
-    """Perhaps a tax that goes to ``account``, an earlier record date or a floating coupon."""
+    """Randomly give a series a tax, an earlier record date or a floating coupon."""
     rates = {"AE": Decimal("7.5")}
     tax = TaxSpec(account=account, rate=Decimal(15), countries=rates, issue_price=Decimal("96.5"))
     terms = replace(series.terms or TermsSpec(), tax=stream.pick((None, tax)))

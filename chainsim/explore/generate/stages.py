@@ -26,7 +26,7 @@ DECISIONS: Final = (1, 1, 1, 1, 1, 1, 2, 10)
 
 
 class Odds(NamedTuple):
-    """The choices that depend on the fault model. Probabilities are in percent."""
+    """The probabilities (in percent) and ranges with which stage faults are generated."""
 
     rates: tuple[int, ...]
     """Requests in two time-outs. Many make long logs, but a slow run."""
@@ -51,7 +51,7 @@ ODDS: Final = {
 
 
 class StageDrawer:
-    """Draws the stages of one schedule."""
+    """Generates the sequence of random ``stage`` faults for one run."""
 
     def __init__(self, scenario: Scenario, model: FaultModel, stream: Stream, gap_us: int) -> None:
         """``gap_us`` is the time between two requests."""
@@ -111,7 +111,7 @@ class StageDrawer:
         return Stage(**fields)
 
     def _isolated(self, last: Stage | None) -> tuple[str, ...]:
-        """Typically leave a bare quorum, without the favourite of the last stage."""
+        """Pick validators to isolate: usually all but a quorum, the most advanced one first."""
         stream, ids = self._stream, self.cast.ids
         count = self._spare if self._chance(self._typical) else stream.between(0, self._spare + 1)
         names = [self._one(), *stream.sample(ids, len(ids))]
@@ -124,12 +124,12 @@ class StageDrawer:
         return tuple(dict.fromkeys(names))
 
     def _one(self, excluded: tuple[str, ...] = ()) -> str:
-        """The leader or an honest validator."""
+        """Pick the leader, or a random honest validator that isn't ``excluded``."""
         others = [id_ for id_ in self._honest if id_ not in excluded]
         return PRIMARY if self._chance(self._leader) or not others else self._stream.pick(others)
 
     def _restarts(self, stage: Stage) -> list[Fault]:
-        """Draw crashes that are over before the next election."""
+        """Generate crashes for a stage that end before the next election."""
         stream, ids = self._stream, self.cast.ids
         blink: dict[str, Any] = {"when": AFTER_STAGE, "for_": 1_000}
         faults: list[Fault] = []

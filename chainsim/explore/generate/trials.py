@@ -59,7 +59,7 @@ class Trial(TxContext):
         return value
 
     def then(self, step: Submission) -> Trial:
-        """The trial of another transaction that directly follows this one."""
+        """Try another transaction on the state that this trial leaves, without committing it."""
         old = self.block
         block = BlockScope(old.genesis, old.state, old.height, old.time_us, None, old.protocol)
         block.changes.update(old.changes)
@@ -67,8 +67,8 @@ class Trial(TxContext):
         return Trial(block, step)
 
     def signature(self) -> Hashable:
-        """What the transaction did, without names and numbers: its type and code, and the shapes
-        of the entries that it wrote or, if it wrote none, read."""
+        """A key that groups trials with similar effects: the transaction's type, its result code,
+        and the structure of the entries that it wrote (or else read)."""
         entries = (self.written or self.read).items()
         return self.step.type, self.code, frozenset((key[0], _shape(it)) for key, it in entries)
 
@@ -86,7 +86,7 @@ class Preview:
         self._index(self._state.values)
 
     def begin_block(self, ledger: Ledger, time_us: int) -> None:
-        """Catch up with ``ledger``, and begin its next block."""
+        """Copy the latest state of ``ledger``, and begin a trial block at ``time_us``."""
         state, tree = self._state, ledger.trees[0]
         changes = Entries(entry_of(*change) for change in state.tree.changes_to(tree))
         state.adopt(changes, tree)
@@ -106,7 +106,7 @@ class Preview:
 
 @lru_cache(maxsize=1 << 12)
 def _shape(value: object) -> Hashable:
-    """Which parts of a value are set, with its status and the length of its lists up to two."""
+    """Reduce a value to its structure: the fields that are set, its status, and list lengths."""
     if isinstance(value, msgspec.Struct):
         return getattr(value, "status", ""), *map(_shape, astuple(value))
     return min(len(value), 2) if isinstance(value, tuple) else bool(value)

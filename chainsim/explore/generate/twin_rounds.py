@@ -77,7 +77,7 @@ def twins(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 
 
 def _in_time(draw: Draw, single: tuple[str, ...], doubled: tuple[str, ...]) -> list[Fault]:
-    """Split the unduplicated validators for a while, and give each side one copy of each twin."""
+    """Partition the ``single`` validators for a while; each side gets one copy of each twin."""
     stream = draw.stream
     if stream.chance(HIDDEN_DECISION):
         return _hidden_decision(draw, single, doubled)

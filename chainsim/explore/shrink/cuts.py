@@ -15,7 +15,7 @@ from scenarios.workload.script import Script
 
 
 class Cuts:
-    """Observes one run, and proposes its scenario without the parts that can't have mattered."""
+    """Observes a failing run, and proposes scenarios without the parts that had no effect."""
 
     def __init__(self) -> None:
         self._violated_us: Final[dict[str, int]] = {}
@@ -38,8 +38,8 @@ class Cuts:
             self._effective.add(record.index)
 
     def candidates(self, scenario: Scenario, check: str) -> Iterator[Scenario]:
-        """Yield the scenario without its ineffective faults and without what follows the
-        violation of ``check``; then with only one of the two cuts."""
+        """Yield copies of the scenario without its ineffective faults, without the faults and steps
+        after the violation of ``check``, or without both (tried first)."""
         end_us = self._violated_us.get(check)
         if end_us is not None:
             early = {index for index, at_us in self._started_us.items() if at_us <= end_us}

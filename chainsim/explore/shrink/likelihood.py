@@ -47,7 +47,7 @@ class Point(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def interval(self) -> tuple[float, float]:
-        """The 95 % Wilson interval for the chance to fail."""
+        """The 95 % Wilson confidence interval of the failure probability."""
         return wilson(self.fails, self.runs)
 
 

@@ -204,8 +204,8 @@ def default_limits(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def default_settings(scenario: Scenario) -> Iterator[Scenario]:
-    """Yield copies of a scenario without assets that lack the tables of its base: tags and the
-    fault model, the disk, or all settings of consensus."""
+    """Yield copies of a scenario without assets in which one group of settings is reset: the tags
+    and ``[explore]``, the disk, or the consensus parameters."""
     replace, own = msgspec.structs.replace, scenario.consensus
     if has_assets(scenario):
         return

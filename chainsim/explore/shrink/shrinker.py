@@ -129,7 +129,7 @@ def _limited(further: tuple[str, ...], max_messages: int, until_ns: int) -> Runn
 
 
 class Shrinker:
-    """The state of a greedy search for the smallest scenario whose run ``keeps`` accepts."""
+    """A greedy search for the smallest scenario that still fails, as judged by ``keeps``."""
 
     def __init__(
         self,
@@ -220,7 +220,7 @@ class Shrinker:
         return True
 
     def _allowed(self, candidate: Scenario) -> bool:
-        """Whether a scenario can be loaded, and is within the fault budget if the first one was."""
+        """Whether a candidate is valid, and stays within the fault budget if the original did."""
         if self._within_budget and not _is_within_budget(candidate):
             return False
         return not problems(candidate)

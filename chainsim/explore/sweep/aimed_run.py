@@ -20,7 +20,7 @@ from scenarios.schema import Scenario, declared
 
 
 def run_aimed(job: Job, seed: int, scenario: Scenario) -> Outcome:
-    """Run a scenario of ``aimed.short_run`` under aimed faults."""
+    """Run one seed of the strategy ``aimed``, which injects faults in reaction to messages."""
     outcome, scenario = aim(job, scenario)
     if outcome.found or outcome.undecided:
         again = run_scenario(scenario, memoise=True, further=job.further)
@@ -29,7 +29,7 @@ def run_aimed(job: Job, seed: int, scenario: Scenario) -> Outcome:
 
 
 def aim(job: Job, scenario: Scenario) -> tuple[Outcome, Scenario]:
-    """Run a scenario while faults are aimed; return the outcome, and the scenario with them."""
+    """Run a scenario while injecting faults; return the outcome and the scenario plus faults."""
     aimer, faults = Aimer(scenario, job.model), list(scenario.faults)
     types = set(declared(scenario).types) - {Request.TYPE, Reply.TYPE}
 

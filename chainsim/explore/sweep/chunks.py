@@ -72,14 +72,14 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def feedback(self) -> Sequence[object]:
-        """The result of each run from which the strategy's search learns."""
+        """One result per run for a guided search to learn from: a metric or protocol states."""
         return self.effects or self.states or ((),) * self.runs
 
 
 def run_chunk(job: Job, first: int, count: int, proposed: tuple[Scenario, ...] = ()) -> Chunk:
     """Run ``count`` seeds from ``first``; with ``stop_on_failure``, up to the first failure.
 
-    ``proposed`` has the scenario of each seed if the strategy has feedback.
+    ``proposed`` has the scenario of each seed if the strategy is a guided search.
     """
     start_ns = wall_clock.cpu_ns()
     with gc_disabled(), planted(job.mutant):

@@ -106,7 +106,6 @@ class ClusterWorkers(Executor):
         return future
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
-        """Stop monitoring the cluster and abandon pending calls."""
         self._end.set()
         if wait:
             self._watch.join()

@@ -99,7 +99,7 @@ class Transactions:
 
 
 def optional_fields(kind: str = "") -> Iterator[str]:
-    """The names that ``Transactions`` can give to the fields of a kind, or else of the envelope."""
+    """The coverage names of the optional fields of a transaction kind, or else of the envelope."""
 
     def names(prefix: str, cls: type) -> Iterator[str]:
         for name, default, inner in _fields(cls):
@@ -113,7 +113,7 @@ def optional_fields(kind: str = "") -> Iterator[str]:
 
 @cache
 def _fields(cls: type) -> tuple[tuple[str, object, type | None], ...]:
-    """(name, default, struct that it contains) of each field that is optional or has a struct."""
+    """List (name, default, nested struct type) for each optional or nested field of ``cls``."""
     found = []
     for field in msgspec.structs.fields(cls):
         inner = None if field.name == "body" else _struct_in(inspect.type_info(field.type))

@@ -17,7 +17,7 @@ MORE_IS_BETTER: Final = (
 
 
 class Effect(msgspec.Struct, frozen=True, kw_only=True):
-    """One figure of a run, and the signs by which an operator would notice an attack."""
+    """The attacked metric's value in one run, and the signs of attack that an operator sees."""
 
     value: int | None = None
     """In the metric's unit; None if it is unknown."""
@@ -43,12 +43,12 @@ class Goal(msgspec.Struct, frozen=True):
 
     @property
     def lowest(self) -> bool:
-        """Whether the worst value is the lowest."""
+        """Whether a lower value of the metric is worse, as for throughput."""
         is_ratio = METRICS[self.metric].unit in ("rate", "share") and "finality" not in self.metric
         return is_ratio or self.metric in MORE_IS_BETTER
 
     def badness(self, effect: Effect) -> int | None:
-        """A lower bound on a run's harm: its figure, negated if lower is worse; None if unknown."""
+        """Score a run by its metric, so that higher is worse; None if the metric is unknown."""
         if not self.lowest:
             return effect.value
         highest = effect.at_most if effect.at_least else effect.value
@@ -56,7 +56,7 @@ class Goal(msgspec.Struct, frozen=True):
 
 
 def effect_of(result: RunResult, metric: str) -> Effect:
-    """Read a figure and the signs of an attack from a finished run."""
+    """Read the value of ``metric``, and the visible signs of an attack, from a finished run."""
     measures = result.measures
     signs = Effect(
         view_changes=measures.view_changes,

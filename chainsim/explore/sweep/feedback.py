@@ -18,7 +18,7 @@ class Feedback(Protocol[Seen_contra]):
     """
 
     def may_begin(self, seed: int, /) -> bool:
-        """Whether all results on which the scenario of ``seed`` depends have been learnt."""
+        """Whether the search has all the earlier results that it needs to propose this seed."""
 
     def propose(self, seed: int, /) -> Scenario:
         """The scenario of the next seed."""

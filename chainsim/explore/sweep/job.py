@@ -34,6 +34,6 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     """The figure to make worst, in a search for the worst attack."""
 
     def counted(self, outcome: Outcome) -> Outcome:
-        """Drop misses of ``expect.within`` from a run's violations, unless they count."""
+        """Drop missed ``expect.within`` deadlines from an outcome, unless ``fail_late`` is set."""
         found = tuple(each for each in outcome.found if self.fail_late or not each.is_late)
         return msgspec.structs.replace(outcome, found=found)

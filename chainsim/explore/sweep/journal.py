@@ -85,8 +85,8 @@ def base_text(base: Scenario) -> str:
 
 
 def hashed(model: FaultModel) -> dict[str, object]:
-    """A fault model as journals hash it: with the field names of release 0.1.0, and without the
-    fields that are left out."""
+    """Convert a fault model to the dict that is hashed to identify a sweep's journal. It uses the
+    field names of release 0.1.0 and omits unset fields, so that old journals still match."""
     values = msgspec.structs.asdict(model)
     del values["policies"]  # they are no faults, and stored journals were hashed without them
     return {_HASHED_NAMES.get(name, name): it for name, it in values.items() if it is not None}

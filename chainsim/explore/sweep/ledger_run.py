@@ -1,8 +1,8 @@
 """Runs a scenario's transactions straight on a ledger, under the checks of money and execution.
 
 The run plays every client and a Byzantine leader: it also orders requests that no honest client
-sends. Signatures of requests are verified before ordering, so none are made. Each draw is keyed by
-the time of its block, and so survives the removal of other blocks while a failure shrinks.
+sends. Signatures of requests are verified before ordering, so none are made. Random choices are
+seeded by their block's time, so they stay the same when shrinking removes other blocks.
 """
 
 from __future__ import annotations
@@ -62,8 +62,10 @@ Blocks: TypeAlias = Iterator[list[Submission]]
 
 
 def run_probed(base: Scenario, seed: int) -> Outcome:
-    """Execute a small market that is drawn from the market of ``base``, with probes between its
-    steps. A failure carries its scenario, with a script of all that was sent."""
+    """Run a reduced version of the market in ``base``, with random transactions inserted.
+
+    A failing outcome includes a scenario whose script repeats every transaction sent.
+    """
     scenario, sent = small_market(seeded(base, seed)), list[Submission]()
     outcome = _judged(scenario, "", lambda run: run.probed(sent))
     toml = resolved_toml(as_script(scenario, sent)) if outcome.found else ""
@@ -71,8 +73,8 @@ def run_probed(base: Scenario, seed: int) -> Outcome:
 
 
 def run_on_ledger(scenario: Scenario, *, without: str = "") -> Outcome:
-    """Execute a scenario's blocks without a network, and ``without`` one of ``DISTURBANCES``. An
-    exception becomes the first violation."""
+    """Execute a scenario's blocks on a ledger, without a network. ``without`` names one of
+    ``DISTURBANCES`` to switch off. An exception becomes the first violation."""
     return _judged(scenario, without, _Run.planned)
 
 
@@ -99,7 +101,7 @@ def _judged(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) 
 
 
 def needed_for(failure: Found, scenario: Scenario) -> list[str]:
-    """The ``DISTURBANCES`` without which the scenario doesn't have this failure."""
+    """The ``DISTURBANCES`` (snapshots, irregular requests) needed to reproduce a failure."""
     return [
         each
         for each in DISTURBANCES
@@ -108,7 +110,7 @@ def needed_for(failure: Found, scenario: Scenario) -> list[str]:
 
 
 class _Run:
-    """One ledger with its checks, and a second one that lags until it installs a snapshot."""
+    """A run on one ledger with its checks, plus a spare ledger for testing snapshots."""
 
     def __init__(self, scenario: Scenario, without: str) -> None:
         keys = Keys(scenario.seed, "fast")
@@ -146,10 +148,10 @@ class _Run:
         return (list(block) for _, block in groupby(plan, attrgetter("at_us")))
 
     def probed(self, sent: list[Submission]) -> Blocks:
-        """The blocks of the scenario's only market, with probes. They are added to ``sent``.
+        """Yield the market's blocks with random transactions inserted, and append them to ``sent``.
 
-        They end early at a wrong entry. The checks compare entries only at the end of a run, and a
-        later block may overwrite it.
+        Stops early if a ledger entry is wrong, because a later block could overwrite it before the
+        checks compare entries at the end of the run.
         """
         [market] = (it for it in self._scenario.workload if isinstance(it, Market))
         context = context_of(self._scenario, self.ledger.genesis, self._keys)
@@ -197,7 +199,7 @@ class _Run:
         self.coverage.on_executed(record)
 
     def _restore(self) -> Iterator[str]:
-        """Continue on the lagging ledger, from a snapshot; describe an entry that it lost."""
+        """Switch to the spare ledger by installing a snapshot; describe any entry that changed."""
         old, new = self.ledger, self._lagging
         new.install(old.height, self._time_us, *old.trees)
         self.ledger, self._lagging = new, old
@@ -223,7 +225,7 @@ class _Clients:
     def requests(
         self, submissions: Iterable[Submission], ledger: Ledger, stream: Stream
     ) -> Iterator[Request]:
-        """The requests of one block, under the keys that are registered before it."""
+        """Build one block's requests with the parties' current keys, adding some invalid ones."""
         for each in submissions:
             party, is_irregular = each.party, stream.chance(self._abuse)
             gap = stream.below(MAX_SKIP * self._window) if is_irregular else 0
@@ -244,7 +246,7 @@ class _Clients:
         return bytes(known.public_key if known else self._keys.successor(party).public_key)
 
     def _irregular(self, request: Request, stream: Stream) -> Request:
-        """An earlier request again, or this one with a wrong number, key, chain or approval."""
+        """Return a replay of an earlier request, or ``request`` with one part made invalid."""
         other, age = stream.pick(self._sent), self._window + stream.between(-1, 1)
         match stream.below(8):
             case 0 | 1:
@@ -265,7 +267,7 @@ class _Clients:
 
 
 def _tampered(operation: bytes, other: Request, stream: Stream) -> bytes:
-    """An operation with one approval that is not its party's; without approvals, cut short."""
+    """Corrupt one approval of an encoded transaction; if it has none, truncate it."""
     transaction = decode(operation)
     if transaction is None or not transaction.approvals or not transaction.approvers:
         return operation[:-1]

@@ -112,7 +112,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def effect_if_passed(self) -> Effect | None:
-        """The figure, unless the run violated more than ``expect.within``."""
+        """The run's measured metric; None if it has a violation other than a missed deadline."""
         return self.effect if all(found.is_late for found in self.found) else None
 
     @property

@@ -189,7 +189,7 @@ def never_seen(job: Job, coverage: dict[str, int]) -> tuple[str, ...]:
 
 
 def _wanted_steps(job: Job, coverage: dict[str, int]) -> Iterator[str]:
-    """A market's transaction kinds, and the fields of the envelope and of each kind that occurs."""
+    """Yield the names of the transaction kinds and fields that a market should exercise."""
     if has_market(job.base):
         yield from optional_fields()
         for kind in drawn_kinds(_context(job.base)):

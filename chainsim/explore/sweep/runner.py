@@ -301,9 +301,8 @@ def _describe(error: BaseException) -> str:
 def _spans(
     first: int, last: int, journal: Journal | None, *, singly: bool
 ) -> Iterator[tuple[int, int]]:
-    """Split the seeds into batches (first seed, count) on fixed boundaries, so saved ones are
-    reused. Unfinished batches become single seeds with ``singly``, or if they were started that
-    way."""
+    """Split seeds into batches (first seed, count) on fixed boundaries, so that saved ones match.
+    An unfinished batch is split into single seeds if ``singly`` is set or it was begun that way."""
     while first < last:
         end = min(last, (first // CHUNK + 1) * CHUNK)
         finished = journal and journal.done(first, end - first)

@@ -31,20 +31,22 @@ TRIES: Final = 8
 
 
 class Trial(NamedTuple):
-    """An attack that made the figure worse, by ``harm`` in the metric's unit."""
+    """An attack and its result: it worsened the metric by ``harm``, in the metric's unit."""
 
     attack: Attack
     effect: Effect
     harm: int
 
     def matches(self, other: Trial) -> bool:
-        """Whether it does practically as much harm as ``other``, or more."""
+        """Whether this attack does nearly as much harm as ``other``, or more."""
         return 100 * self.harm >= KEPT_PERCENT * other.harm
 
 
 class Search:
-    """Proposes each seed's attack, and learns from its effect. Implements ``feedback.Feedback``,
-    and runs the base when it is created."""
+    """Searches for the worst attack, with one attack per seed.
+
+    Implements ``feedback.Feedback``. Creating it runs the base scenario, as the baseline.
+    """
 
     def __init__(self, job: Job) -> None:
         assert job.goal is not None
@@ -73,7 +75,7 @@ class Search:
         self._worst: Final[dict[frozenset[str], Trial]] = {}
 
     def run(self, scenario: Scenario) -> Outcome:
-        """Run a scenario in this process, judged like a seed."""
+        """Run a scenario in this process, with the same checks as the sweep's seeds."""
         job = self._job
         outcome = run_scenario(scenario, memoise=True, further=job.further, metric=self.goal.metric)
         if (failure := job.counted(outcome)).found:
@@ -81,11 +83,11 @@ class Search:
         return outcome
 
     def may_begin(self, seed: int) -> bool:
-        """Whether the results on which a seed's attack depends are merged."""
+        """Whether the search has all the earlier results needed to choose this seed's attack."""
         return seed - LAG < self._next
 
     def propose(self, seed: int) -> Scenario:
-        """The base with the attack of the next seed."""
+        """Return the base scenario with the attack chosen for ``seed``."""
         stream, ranked = Stream(seed, "explore/worst"), self.ranked(seed - LAG)
         is_fresh = bool(self._untried) or not ranked or stream.chance(FRESH)
         attack = Attack((), ())
@@ -99,7 +101,7 @@ class Search:
         return self.attacks.scenario(attack)
 
     def _fresh(self, stream: Stream) -> Attack:
-        """The leader tries each method first, because it can do the most."""
+        """Generate a new attack. Each method is first tried by the leader, which can harm most."""
         attacks = self.attacks
         if self._untried:
             return attacks.fresh(self._untried.pop(), self._leaders, stream, plain=True)
@@ -122,7 +124,7 @@ class Search:
             self._recent.append((seed, trial))
 
     def trial(self, attack: Attack, effect: Effect | None) -> Trial | None:
-        """Rate a run; None unless it made the figure worse in a way that the goal allows."""
+        """Compute an attack's harm; None if it did none, or left evidence that the goal forbids."""
         if effect is None or (badness := self.goal.badness(effect)) is None:
             return None
         if self.goal.no_evidence and set(effect.culprits) & set(attack.attackers):
@@ -131,8 +133,8 @@ class Search:
         return Trial(attack, effect, harm) if harm > 0 and attack.faults else None
 
     def ranked(self, last_seed: int | None = None) -> list[Trial]:
-        """The worst attack of each combination of methods, up to a seed, worst first. Those whose
-        harm is matched by some of their methods are left out."""
+        """The worst attack for each combination of methods, up to ``last_seed``, worst first. An
+        attack is omitted if a subset of its methods does as much harm."""
         while self._recent and (last_seed is None or self._recent[0][0] <= last_seed):
             _, trial = self._recent.popleft()
             if trial.harm > self._worst.setdefault(trial.attack.methods, trial).harm:

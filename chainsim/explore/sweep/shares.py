@@ -40,9 +40,9 @@ MAX_SEED: Final = 2**63 - 1
 
 
 def parts_of(job: Job, seed: int) -> list[tuple[str, int]]:
-    """The strategies that one seed of ``swarm`` runs, in order, each with the seed that it gets.
+    """List the (strategy, seed) pairs that one seed of the default strategy runs, in order.
 
-    A scenario with assets or an expected latency gets its own run with timed faults in every seed.
+    A scenario with assets or an expected latency always includes a run with timed faults.
     """
     base = job.base
     if has_market(base):
@@ -61,7 +61,7 @@ def parts_of(job: Job, seed: int) -> list[tuple[str, int]]:
 
 
 def _allowed(job: Job) -> list[str]:
-    """The strategies that keep within the job's fault model. They all replace the base's faults."""
+    """The extra strategies that the job's fault model allows; none if its base has faults."""
     base, model = job.base, job.model
     is_restricted = model.kinds or model.behaviours or not model.byzantine
     conditions = {

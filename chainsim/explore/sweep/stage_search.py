@@ -48,8 +48,8 @@ class State(NamedTuple):
 
     @property
     def risk(self) -> int:
-        """The amount of work that the next leader could lose: each election that has decided
-        nothing counts, and so does a decision that only one validator knows."""
+        """Score how much a new leader could lose in this state. Elections that decided nothing add
+        to the score, and so does a decision that only one validator knows."""
         knowing = sum(not committed for *_, committed in self.validators)
         return self.elections + MAX_LAG * (knowing == 1)
 
@@ -72,7 +72,6 @@ class AbstractStates:
         self._elections = self._elections_at_decision = 0
 
     def listen(self, recorder: Recorder) -> None:
-        """Subscribe to the trace; call this before the run starts."""
         recorder.subscribe(Signed, self._on_message)
         recorder.subscribe(Reached, self._on_milestone)
         recorder.subscribe(Persisted, self._on_write)

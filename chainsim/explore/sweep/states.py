@@ -49,7 +49,6 @@ class ProtocolStates:
         self._validators: Final[dict[str, _Validator]] = {}
 
     def listen(self, recorder: Recorder) -> None:
-        """Subscribe to the trace; call this before the run starts."""
         recorder.subscribe(Reached, self._reached)
         recorder.subscribe(Executed, self._executed)
         recorder.subscribe(Installed, self._executed)

@@ -1,4 +1,4 @@
-"""The strategies of a sweep: each says how a seed is drawn and run, and what to expect of it.
+"""The strategies of a sweep: each generates a seed's scenario and runs it.
 
 To add one, write its generator in ``generate/`` and its entry in ``STRATEGIES``. No other code
 compares the name of a strategy.
@@ -48,7 +48,7 @@ def _run_drawn(job: Job, _seed: int, scenario: Scenario) -> Outcome:
 
 
 class Strategy(msgspec.Struct, frozen=True):
-    """Everything that a sweep must know about a strategy."""
+    """A sweep strategy: its properties, and the functions that generate and run a scenario."""
 
     draw: Generator
     run: Callable[[Job, int, Scenario], Outcome] = _run_drawn
@@ -67,7 +67,7 @@ class Strategy(msgspec.Struct, frozen=True):
 
 
 def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
-    """Run the parts of a seed, up to the first failure. If none can be drawn, run ``scenario``."""
+    """Run a seed's strategies in turn until one fails; if none applies, run ``scenario``."""
     outcome: Outcome | None = None
     for name, own_seed in parts_of(job, seed):
         try:
@@ -81,14 +81,14 @@ def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
 
 
 def _run(job: Job, name: str, seed: int) -> Outcome:
-    """Run a seed of another strategy, and keep its scenario unless it passes."""
+    """Run one seed with the strategy ``name``; a failing outcome includes its scenario."""
     scenario = STRATEGIES[name].draw(job.base, job.model, seed)
     outcome = STRATEGIES[name].run(job, seed, scenario)
     return outcome if outcome.scenario else in_sweep(outcome, seed, scenario)
 
 
 def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
-    """Add a further run to a seed's outcome. A failure takes precedence over an open verdict."""
+    """Merge the outcome of an ``extra`` run into a seed's. A failure overrides an undecided run."""
     totals = replace(
         outcome,
         coverage=tuple(sorted({*outcome.coverage, *extra.coverage})),
@@ -111,7 +111,7 @@ def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
 
 
 def _run_ledger(job: Job, seed: int, scenario: Scenario) -> Outcome:
-    """Run the drawn transactions on a ledger alone and then, for a market, a run with probes."""
+    """Run a scenario on a ledger alone; if a market passes, rerun it with extra transactions."""
     outcome = run_on_ledger(scenario)
     if outcome.found or not has_market(job.base):
         return outcome
@@ -163,12 +163,12 @@ WITH_NETWORK: Final = tuple(name for name in OFFERED if STRATEGIES[name].has_net
 
 
 def drawn(base: Scenario, strategy: str, model: FaultModel, seed: int) -> Scenario:
-    """The scenario that a strategy draws for a seed, without feedback. Raises ``CantDraw``."""
+    """Generate a seed's scenario with a strategy, ignoring earlier results. Raises ``CantDraw``."""
     return STRATEGIES[strategy].draw(explorable(base), model, seed)
 
 
 def scenario_of(job: Job, seed: int, toml: str = "") -> Scenario:
-    """The scenario of a seed: from its stored ``toml``, or else drawn again."""
+    """The scenario of a seed: parsed from its stored ``toml``, or else generated again."""
     return load_text(toml) if toml else drawn(job.base, job.strategy, job.model, seed)
 
 
@@ -181,6 +181,6 @@ def run_seed(
     memoise: bool = False,
     further: tuple[str, ...] = (),
 ) -> Outcome:
-    """Run only the scenario that a strategy draws for a seed. A pure function of its arguments."""
+    """Generate and run a seed's scenario, without a strategy's additional runs. Deterministic."""
     scenario = STRATEGIES[strategy].draw(base, model, seed)
     return run_scenario(scenario, memoise=memoise, further=further)

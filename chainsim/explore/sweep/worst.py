@@ -38,7 +38,7 @@ class WorstAttack(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Worst(msgspec.Struct, frozen=True, kw_only=True):
-    """The worst distinct attacks on one figure, worst first."""
+    """The most harmful distinct attacks on one metric, worst first."""
 
     metric: str
     lowest: bool
@@ -57,7 +57,7 @@ class Worst(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableType]:
-    """The attacks beside the baseline, each with the command that repeats it."""
+    """Format the worst attacks next to the baseline, each with the command that repeats it."""
     usual = worst.baseline
     title = f"{'Lowest' if worst.lowest else 'Highest'} {worst.metric} found for "
     title += plural(worst.attackers, "attacking validator")

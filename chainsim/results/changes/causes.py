@@ -42,7 +42,7 @@ class _Credit(NamedTuple):
 
 
 class Causes:
-    """Explains the differences between two runs."""
+    """Finds the cause of each difference between a run with faults and the same run without."""
 
     def __init__(self, pairs: Sequence[Pair], run: Outcomes, absent: dict[int, str]) -> None:
         """``run`` is the run with faults; ``absent`` has each deferred step's absent party."""
@@ -60,7 +60,7 @@ class Causes:
             self._changed.update(dict.fromkeys((*_provided(step, None), *keys), trace))
 
     def differences(self) -> Iterator[tuple[Pair, Cause]]:
-        """Yield each pair that differs, with its cause."""
+        """Yield each planned step whose outcome differs between the two runs, with the cause."""
         for order, pair in enumerate(self._pairs):
             if pair.differs:
                 cause = self._own_cause(pair) or self._cause_elsewhere(pair)
@@ -79,8 +79,8 @@ class Causes:
 
     @cached_property
     def _absences(self) -> dict[int | None, Cause]:
-        """Maps each deferred step's position to the absence that delayed it: that of the absent
-        party's latest step in the same deal, or else of its latest step overall."""
+        """Map each postponed step's position in the plan to its cause: an absent party, with the
+        step that this party last missed, preferably in the same deal."""
         found: dict[int | None, Cause] = {}
         latest: dict[tuple[object, ...], Cause] = {}
         for step, place, row, *_ in (it for it in self._pairs if not it.is_deal):
@@ -98,7 +98,7 @@ class Causes:
         return found
 
     def _own_cause(self, pair: Pair) -> Cause | None:
-        """The cause of a difference that begins at this step."""
+        """The cause of a step's different outcome, if that doesn't lie in an earlier step."""
         if absence := self._absence(pair):
             return absence
         if pair.row is None:
@@ -114,7 +114,7 @@ class Causes:
         return _cause("deadline", pair) if pair.disturbed.code in remedies.TOO_LATE else None
 
     def _missing_money(self, deal: Pair) -> Cause | None:
-        """The absence that delayed the money for a deal until after the deal had ended, if any."""
+        """If a deal failed because an absent party's payment came too late, return that cause."""
         for debit in (it for it in deal.undisturbed.postings if it.delta < 0):
             known = self._deferred_credits.get((debit.account, debit.asset), [])
             before = bisect_left(known, deal.undisturbed.position, key=attrgetter("position"))
@@ -124,7 +124,7 @@ class Causes:
 
     @cached_property
     def _deferred_credits(self) -> dict[tuple[str, str], list[_Credit]]:
-        """By account and asset: the deferred credits, in their order without faults."""
+        """The payments delayed by absent parties, by receiving account and asset."""
         found: dict[tuple[str, str], list[_Credit]] = defaultdict(list)
         for pair in sorted(self._pairs, key=lambda it: it.undisturbed.position):
             if absence := self._absence(pair):
@@ -151,7 +151,7 @@ class Causes:
         return _cause("race" if self._has_raced_with_operators(pair) else "unknown", pair)
 
     def _latest(self, pair: Pair, keys: Iterable[Key]) -> Cause | None:
-        """The cause of the latest earlier difference that affects the step through ``keys``."""
+        """The cause of the latest earlier difference in one of the accounts or names ``keys``."""
         traces = (it.get(key) for key in keys for it in (self._changed, self._late))
         met = (it for it in traces if it and it.until >= pair.disturbed.position)
         latest = max(met, key=lambda it: it.order, default=None)
@@ -181,7 +181,7 @@ class Causes:
         )
 
     def _has_raced_with_operators(self, pair: Pair) -> bool:
-        """Whether the two runs differ in the number of operators' steps before this step."""
+        """Whether a different number of operators' steps preceded this step in the two runs."""
         one, other = self._operator_positions
         before = bisect_left(one, pair.undisturbed.position)
         return before != bisect_left(other, pair.disturbed.position)

@@ -34,7 +34,7 @@ Deal = tuple[str, str]
 
 
 class Outcome(NamedTuple):
-    """The result of a step, or the end of a deal; the default stands for none."""
+    """The result of a planned step or of a deal; the default value means that there was none."""
 
     code: str = ""
     postings: tuple[Posting, ...] = ()

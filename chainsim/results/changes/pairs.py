@@ -38,8 +38,8 @@ class Pair(NamedTuple):
 
 
 def pairs(one: Outcomes, other: Outcomes, places: Sequence[Place | None]) -> list[Pair]:
-    """The workloads' steps in the order of the plan, each deal after its last step. ``one`` is the
-    run without faults, and ``places`` belong to the plan of the ``other``."""
+    """Match the planned steps of run ``one`` (no faults) with those of ``other``, in plan order.
+    Each deal follows its last step. ``places`` describe the steps of ``other``."""
     unmatched: dict[tuple[int, str, bytes], list[RequestRow]] = defaultdict(list)
     for row in reversed(one.requests.planned):
         if step := row.plan:

@@ -86,7 +86,7 @@ def _receipt(pair: Pair, cause: Cause) -> ChangedReceipt:
 def _causes_of_holdings(
     differences: Iterable[tuple[Pair, Cause]], disturbed: Outcomes
 ) -> dict[Holding, tuple[Cause, ...]]:
-    """For each account and asset: the causes of the receipts that moved it differently."""
+    """Map each (account, asset) to the causes of the differences in its balance changes."""
     effects: dict[Holding, Counter[Cause]] = defaultdict(Counter)
     for request, receipt, _ in disturbed.foreign:
         for it in receipt.postings:

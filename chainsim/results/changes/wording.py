@@ -54,7 +54,7 @@ def results(receipt: ChangedReceipt) -> tuple[str, str]:
 
 
 def cost(changes: Changes, found: Cost) -> str:
-    """The effect on a party as a predicate: ``ends with 5.00 EUR less``."""
+    """Describe the faults' effect on a party, without its name: ``ends with 5.00 EUR less``."""
     parts = []
     if found.difference:
         direction = "more" if found.difference > 0 else "less"

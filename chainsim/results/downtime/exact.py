@@ -30,7 +30,7 @@ def no_quorum(layout: Layout) -> complex | None:
 
 
 class _Solver:
-    """Computes how many validators are probably down, by cases on each city or owner failing."""
+    """Computes the distribution of failed validators by branching on cities and owners."""
 
     def __init__(self, layout: Layout) -> None:
         self._layout: Final = layout

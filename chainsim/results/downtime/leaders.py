@@ -57,8 +57,8 @@ def leader_failures(
 
 
 def _leading_shares(ids: Sequence[str], units: Sequence[Unit]) -> dict[str, float]:
-    """Each validator's share of the time as a leader that stays until it fails: proportional to its
-    mean time to failure. Empty if the lead ends up with a validator that never fails."""
+    """Each validator's share of time as leader, if a leader stays until it fails. Shares are
+    proportional to mean time to failure; the result is empty if some validator never fails."""
     rates: dict[str, float] = dict.fromkeys(ids, 0.0)
     for unit in units:
         for id_ in unit.validators:

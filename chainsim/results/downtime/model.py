@@ -47,8 +47,7 @@ class Unit(msgspec.Struct, frozen=True):
 
 
 def units_of(members: Sequence[Validator], reliability: Reliability) -> tuple[Unit, ...]:
-    """The parts that can fail: each of ``members``, their cities and owners, if it has a mean time
-    between failures and a mean time to repair."""
+    """List the validators, cities and owners of ``members`` that have failure and repair times."""
     units = []
     for kind in OVERRIDES:
         groups: dict[str, list[str]] = {}
@@ -95,7 +94,7 @@ class Layout:
         self.shared.sort(key=lambda each: -each[1].bit_count())
 
     def own_failures(self, mask: int, cap: int) -> Counts:
-        """The distribution of the number of validators in ``mask`` that have failed alone."""
+        """The distribution of how many validators in ``mask`` are down by their own failure."""
         sizes = [(mask & alike).bit_count() for alike in self._alike.values()]
         key = (cap, *sizes)
         if key not in self._own:

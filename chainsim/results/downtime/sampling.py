@@ -82,7 +82,7 @@ def _search(
 
 
 def _resample(stream: Stream, ranked: list[Combination]) -> list[Combination]:
-    """Reduce the outage combinations to about ``SAMPLE``: keep the weightiest, sample the rest, and
+    """Reduce the outage combinations to about ``SAMPLE``: keep the heaviest, sample the rest, and
     scale up the sampled probabilities so that estimates stay unbiased."""
     if len(ranked) <= SAMPLE:
         return ranked

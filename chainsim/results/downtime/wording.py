@@ -7,7 +7,7 @@ from chainsim.text.quantities import plural
 
 
 def cause(contributor: Contributor) -> str:
-    """The failures behind a contributor: ``city dubai + any 1 other validator``."""
+    """Describe one cause of downtime: ``city dubai + any 1 other validator``."""
     parts = [f"city {city}" for city in contributor.cities]
     parts += [f"owner {owner}" for owner in contributor.owners]
     if contributor.validators:
@@ -18,7 +18,7 @@ def cause(contributor: Contributor) -> str:
 
 
 def number(value: float) -> str:
-    """Three significant digits, or the whole number if it has more."""
+    """Format a number with three significant digits, or with all digits before the point."""
     return f"{value:,.0f}" if value >= 999.5 else f"{value:.3g}"
 
 

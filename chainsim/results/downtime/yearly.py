@@ -48,7 +48,7 @@ class NoQuorum(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Failover(msgspec.Struct, frozen=True, kw_only=True):
-    """A class of leader failures, and the gap in results measured for one of them."""
+    """One kind of leader failure: its yearly rate, and the measured time without service."""
 
     leaders_in_a_row: int
     per_year: float
@@ -130,7 +130,9 @@ def downtime(
     climbs: bool = False,
 ) -> Downtime:
     """The expected yearly downtime: time without a quorum plus time spent replacing leaders.
-    ``climbs``: a returning validator reaches the others' round only by its own timers."""
+
+    ``climbs`` adds recovery time, for validators that must time out through missed rounds.
+    """
     recovery = RECOVERY_PER_OUTAGE * quorum.hours_per_year if climbs else 0.0
     measured = sum(each.per_year * (each.gap_us or 0) for each in failovers) / 3.6e9
     unknown = any(each.gap_us is None for each in failovers)
@@ -152,8 +154,8 @@ def downtime(
 
 
 def within_hours(whole: Downtime, text: str, hours_per_day: float, days: int) -> Downtime:
-    """The part of a year's downtime that falls into the opening hours ``text`` of its business
-    ``days``. Failures are equally likely at all times, so that part is their share of the year."""
+    """Scale a year's downtime to the opening hours: ``hours_per_day`` on ``days`` business days.
+    ``text`` names those hours in the report. Failures are equally likely at all times."""
     counted, quorum = hours_per_day * days, whole.no_quorum
 
     def scaled(item: _Scalable, *names: str) -> _Scalable:

@@ -35,7 +35,7 @@ def starts_of(
     first: date,
     closed: AbstractSet[date],
 ) -> dict[date, int]:
-    """The time at which each business day began: its planned or actual opening, if valid."""
+    """Map each business day to its start: the earlier of its planned and its actual opening."""
     starts, wanted = dict(opened), first
     for at_us, day in planned:
         if day == wanted:
@@ -55,7 +55,7 @@ class BusinessClock:
         timed: bool = True,
         hours: OpeningHours | None = None,
     ) -> None:
-        """``starts`` gives each day's opening time; if ``timed``, the last lasts ``day_us``."""
+        """``starts`` has each day's opening time. With ``timed``, the last day lasts ``day_us``."""
         self.day_us: Final = day_us
         self.timed: Final = timed
         self.hours: Final = hours
@@ -104,8 +104,8 @@ class BusinessClock:
         return self._starts[place] + self.day_us if self.timed else None
 
     def end_of_day_at(self, at_us: int) -> int:
-        """The end of the day that contains ``at_us``. Outside the days that are opened, days of
-        ``day_us`` follow each other; the time before the first opening belongs to the first."""
+        """The time at which the business day that contains ``at_us`` ends. After the last opening,
+        days last ``day_us`` each; time before the first opening belongs to the first day."""
         starts = self._starts
         following = max(1, bisect_right(starts, at_us))
         if following < len(starts):

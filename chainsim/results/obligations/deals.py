@@ -33,8 +33,8 @@ def trade(books: Books, deal: Trade, agreed_us: int | None) -> Batch:
 
 
 def claims(books: Books, deal: Trade, income: Iterable[Income]) -> Iterator[Batch]:
-    """Yields the coupons, net of the seller's tax, that a settling trade passes to the buyer. They
-    come from the delivering account as far as it is debited, and otherwise from the price."""
+    """Yields an obligation for each coupon, net of tax, that a trade's seller passes to the buyer.
+    The debtor is the delivering account if it was debited, or else the one that gets the price."""
     taken = 0
     for claim in income:
         currency, amount = books.security(deal.series).terms.currency, claim.gross - claim.tax
@@ -68,7 +68,7 @@ def payment(id_: str, order: tx.PaymentQueue, due_us: int | None, queued_us: int
 
 
 def allotments(books: Books, id_: str) -> Iterator[tuple[int, Batch]]:
-    """(bid number, obligation) for each winning bid of an auction."""
+    """Yields (bid number, obligation) for each winning bid of an auction."""
     auction = books.auctions.get(id_)
     if auction is None:
         return

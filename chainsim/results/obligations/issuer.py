@@ -15,8 +15,7 @@ from nodes.ledger.instruments.schedule import CouponDate, redemption_day, schedu
 
 
 def paid(books: Books, income: Iterable[Income]) -> Iterable[Batch]:
-    """The issuer's obligations that one receipt meets: a page of a coupon or redemption, or the
-    coupons that a late issue pays its buyers."""
+    """Groups the coupon and redemption payments of one receipt into the issuer's obligations."""
     batches: dict[int, Batch] = {}
     for it in income:
         if it.number not in batches:

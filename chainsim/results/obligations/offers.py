@@ -23,8 +23,8 @@ def outstanding(books: Books, offer: Offer, today: date | None) -> list[Batch]:
 
 
 def buyback_price(books: Books, offer: Offer, today: date | None) -> Fraction:
-    """The price of a minor unit in a buy-back that settles ``today``, or when it is due. Interest
-    accrues anew after each coupon, which the seller keeps."""
+    """The buy-back price per minor unit of face value, with interest accrued up to the later of
+    ``today`` and the settlement date."""
     day = max(today or date.min, offer.terms.settlement_date)
     if day >= offer.security.terms.maturity_date:
         return offers.clean_price(books, offer.terms)

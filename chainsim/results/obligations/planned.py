@@ -21,10 +21,10 @@ Subject = tuple[str, ...]
 def add_plan(
     batches: Iterable[Batch], planned: Iterable[RequestRow], clock: BusinessClock, late_us: int
 ) -> None:
-    """Sets ``planned_us`` and ``delay_us`` of the batches. ``planned`` are in order of time.
+    """Sets each obligation's planned payment time (``planned_us``) and its delay (``delay_us``).
 
-    A payment was planned for the time of the transaction that made it, or of an earlier attempt
-    that lacked funds or was never executed. It counts as delayed after ``late_us``.
+    The planned time is that of the paying transaction in ``planned`` (sorted by time), or of an
+    earlier failed attempt. A delay of more than ``late_us`` marks the obligation as delayed.
     """
     paid: dict[Digest, int] = {}
     attempted: dict[Subject, int] = {}

@@ -40,8 +40,8 @@ class Register:
         hours: OpeningHours | None = None,
         planned_us: Callable[[Digest], int | None] = lambda _request: None,
     ) -> None:
-        """Follow the audit of ``suite``. ``planned`` are the scenario's openings of days; None if
-        the chain follows no plan. ``planned_us`` gives the planned time of a request."""
+        """Subscribe to the money audit of ``suite``. ``planned`` lists the planned openings of
+        business days, if there is a plan. ``planned_us`` returns a request's planned time."""
         assert suite.audit is not None, "a run has a genesis"
         suite.audit.followers.append(self._on_receipt)
         books = suite.audit.books
@@ -106,13 +106,13 @@ class Register:
         )
 
     def _requested_us(self) -> int:
-        """When the current request was planned; an outage may have kept it waiting since."""
+        """The planned time of the request being processed, which may precede its execution."""
         planned_us = self._planned_us(self._request)
         return self._now_us if planned_us is None else min(planned_us, self._now_us)
 
     def read(self, now_us: int, idle_until_us: int | None = None) -> list[Batch]:
-        """All obligations at ``now_us``. If the run has no work left up to ``idle_until_us``, those
-        that fall due by then, or on its last day, are unpaid too."""
+        """All obligations with their outcomes at ``now_us``. If the run would be idle until
+        ``idle_until_us``, those due by then or by the end of today also count as unpaid."""
         clock = self.clock()
         today = clock.today(now_us)
         until_us = now_us
@@ -271,7 +271,7 @@ class Register:
 
 
 def _judged(batch: Batch, clock: BusinessClock, now_us: int, until_us: int) -> Batch:
-    """A copy of ``batch`` with its due time, outcome and delay."""
+    """Copy a group of obligations, filling in its due time, outcome and delay."""
     day, limits = batch.due_date, [batch.due_us]
     if batch.agreed_us is not None and clock.hours:  # after the close, it is the next day's trade
         limits.append(close_us := clock.cut_off(batch.agreed_us))

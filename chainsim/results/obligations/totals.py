@@ -30,7 +30,7 @@ MAX_WORST: Final = 20
 def summarise(
     batches: Sequence[Batch], day_us: int, decimals: Decimals = NO_DECIMALS
 ) -> Obligations:
-    """The bounded summary of ``batches``; its cost is linear in the number of obligations."""
+    """Summarise obligations as totals and a limited number of worst rows, in linear time."""
     counts = Counter[Outcome]()
     groups: dict[tuple[str, ...], list[Batch]] = {}
     for batch in batches:
@@ -57,7 +57,7 @@ def summarise(
 
 
 def late_coupon_days(batches: Iterable[Batch], day_us: int) -> int:
-    """Total business days by which each coupon's last holder was or still is late, rounded up."""
+    """Sum, over all coupons, the longest delay to any holder, in business days rounded up."""
     longest_us = Counter[tuple[str, str]]()
     for batch in batches:
         if batch.kind == "coupon":

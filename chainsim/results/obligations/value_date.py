@@ -48,9 +48,11 @@ class Payment(NamedTuple):
 def payments(
     requests: Requests, queued: Mapping[Digest, Batch], *, by_execution: bool
 ) -> Iterator[Payment]:
-    """Yield when each payment was requested, and its outcome, even if that came while the run
-    settled. ``queued`` has the outcomes of queued payments. With ``by_execution``, a receipt
-    counts without a result: a deployed client may have exited first, or have lost its record."""
+    """Yield each payment's request time and outcome, including outcomes after the measured run.
+
+    ``queued`` has the outcomes of queued payments. With ``by_execution``, execution counts as
+    settlement even if the client never saw the result, as when a deployed client exits first.
+    """
     for measured in requests.rows:
         row = requests.later.get((measured.client, measured.ticket), measured)
         if (row.type or measured.type) not in PAYMENTS or row.code == REPEAT or row.is_superseded:
@@ -104,7 +106,7 @@ def value_date(
 
 
 def cut_offs(paid: Iterable[Payment], clock: BusinessClock, end_us: int) -> CutOffs:
-    """Judge each payment against its close, for the table of requests."""
+    """Map each payment to its cut-off time, its outcome against that, and its settlement time."""
     return {
         it.ticket: (clock.cut_off(it.offered_us), _outcome(it, clock, end_us), it.settled_us)
         for it in paid
@@ -128,7 +130,7 @@ def money_of(plan: Submission) -> Money | None:
 
 
 def _missed_close(missed: Sequence[Payment], requested: int, tokens: Decimals) -> MissedClose:
-    """Sum the payments that missed the close, in all and by the party that sent them."""
+    """Sum the payments that missed the day's close, overall and by sending party."""
     amounts: dict[str, Counter[str]] = defaultdict(Counter)
     unsettled_amounts = Counter[str]()
     for payment in missed:

@@ -106,7 +106,7 @@ class Obligation(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Delayed(msgspec.Struct, frozen=True, kw_only=True):
-    """The obligations of a total that were settled within their day, but later than planned."""
+    """Totals of the obligations that settled on their due day, but later than planned."""
 
     count: int
     amount: int | None
@@ -117,7 +117,7 @@ class Delayed(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Total(msgspec.Struct, frozen=True, kw_only=True):
-    """The sum of the obligations that share an outcome and a subject: one coupon, redemption,
+    """The total of the obligations that share an outcome and a subject: one coupon, redemption,
     auction or offer, the trades in one series, or the queued payments in one currency."""
 
     kind: Kind
@@ -174,7 +174,7 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Payer(msgspec.Struct, frozen=True, kw_only=True):
-    """The payments of one party that missed the close."""
+    """The totals of one party's payments that missed the close of the business day."""
 
     party: str
     count: int

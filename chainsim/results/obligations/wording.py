@@ -41,7 +41,7 @@ LABELS: Final[dict[Outcome, str]] = {
 
 
 def money(owed: Obligations, item: Obligation | Total, part: Delayed | None = None) -> str:
-    """An amount, or that of a ``part`` of it, in its currency: ``166,000,000.00 PKR``."""
+    """Format an obligation's amount, or that of ``part``, with its currency: ``1,000.00 PKR``."""
     minor = (part or item).amount
     if minor is None:
         return f"unknown {item.currency}"
@@ -49,7 +49,7 @@ def money(owed: Obligations, item: Obligation | Total, part: Delayed | None = No
 
 
 def amounts(owed: Obligations, item: Obligation | Total) -> list[str]:
-    """The gross amount, then any tax and net, or the metal or currency that is given for it."""
+    """Format an obligation's gross amount, any tax and net amount, and what it pays for."""
     words, shown = [money(owed, item)], partial(amount, decimals=owed.decimals)
     if item.tax and item.net is not None:
         words += [f"tax {shown(item.tax, item.currency)}", f"net {shown(item.net, item.currency)}"]
@@ -61,7 +61,7 @@ def amounts(owed: Obligations, item: Obligation | Total) -> list[str]:
 
 
 def is_exchange(item: Obligation | Total) -> bool:
-    """Whether a trade delivers a second currency."""
+    """Whether an obligation is a currency exchange: a trade of one currency for another."""
     return item.kind == "trade" and item.unit == item.series
 
 
@@ -86,7 +86,7 @@ def hours(minutes: int) -> str:
 
 
 def result(item: Obligation | Total) -> str:
-    """The outcome with its delay or reason, such as ``12 h late``."""
+    """Describe an obligation's outcome with its delay or reason, such as ``12 h late``."""
     delay = hours(item.late_minutes)
     if item.outcome == "late" and item.late_minutes:
         several = isinstance(item, Total) and item.count > 1
@@ -109,7 +109,7 @@ def counts(owed: Obligations, gap: str = ", ") -> str:
 
 
 def delays(owed: Obligations, clock: Clock) -> Iterator[str]:
-    """A sentence for each of the totals with the longest delays within their day."""
+    """Yields a sentence for each of the most delayed groups of obligations settled on their day."""
     found = [(total, total.delayed) for total in owed.totals if total.delayed]
     for total, delayed in sorted(found, key=lambda pair: -pair[1].longest_us)[:MAX_NAMED]:
         is_counted = total.kind not in _ISSUERS  # by its subject
@@ -157,7 +157,7 @@ def _named(owed: Obligations, total: Total) -> str:
 
 
 def value_date_causes(found: ValueDate) -> str:
-    """Why the share that was final by value date is below 100 %; empty if it isn't."""
+    """Explain why not all payments settled by their value date; empty if all did."""
     causes = {
         "settled after the close" if found.missed_close else "settled on a later day": found.late,
         "refused or failed": found.refused,
@@ -187,8 +187,8 @@ def missed_days(settlement: Settlement, clock: Clock) -> Iterator[str]:
 
 
 def expired_trades(settlement: Settlement) -> Iterator[str]:
-    """Counts the proposals that expired; an agreed trade that expires is a failed obligation. If
-    the summary can't tell the two apart, it counts both."""
+    """Yields a phrase that counts the trades that expired before both sides had agreed. If the
+    summary can't tell them from agreed trades that expired, it counts both."""
     dvp, owed = settlement.dvp, settlement.obligations
     failed = sum(it.count for it in owed.totals if (it.kind, it.outcome) == ("trade", "failed"))
     is_unknown = not owed.day_us or (owed.count("failed") and owed.totals_left_out)
@@ -199,7 +199,7 @@ def expired_trades(settlement: Settlement) -> Iterator[str]:
 
 
 def missed_close(missed: MissedClose) -> Iterator[str]:
-    """The number and the cash of the payments that missed the close: in all, then by sender."""
+    """Describe the count and value of payments that missed the close, overall and by sender."""
     yield _share(missed)
     named = missed.payers[:MAX_PAYERS]
     for payer in named:

@@ -11,8 +11,8 @@ from consensus.leader_timeout import leader_timeout
 def explained(
     cause: str, cluster: ClusterState, history: History, since_us: int, until_us: int
 ) -> str:
-    """Adds to the ``cause`` of a change of leader, which may be empty, how many elections failed in
-    the period, and whether the disks of a quorum were too slow for the time-out."""
+    """Extends the explanation ``cause`` of a leader change with the number of failed elections, and
+    with a note if the disks of a quorum were too slow for the time-out."""
     context, committee = cluster.context, history.committee
     if failed := history.failed_elections(since_us, until_us):
         cause += f"{', and ' * bool(cause)}{plural(failed, 'election')} failed"

@@ -1,4 +1,4 @@
-"""The service timeline of a run as plain values, and the figures that follow from it."""
+"""The service periods of a run as plain values, and the figures that follow from them."""
 
 from __future__ import annotations
 
@@ -70,8 +70,8 @@ class Outage(msgspec.Struct, frozen=True):
 
     @property
     def explanation(self) -> str:
-        """The origin's state with its main causes, and with its length if a tenth of the outage or
-        more is in other states."""
+        """Describe the outage's worst state and its main causes. The time spent in that state is
+        included if it is at most 90 % of the outage."""
         state = self.origin.state
         times_us = Counter[str]()
         for period in self.periods:
@@ -108,7 +108,7 @@ class ClientDowntime(msgspec.Struct, frozen=True):
 
 
 class Service(msgspec.Struct, frozen=True):
-    """A run's availability timeline: periods of service or outage, without gaps from time 0."""
+    """A run's availability: consecutive periods of service or outage, from time 0."""
 
     periods: tuple[Period, ...] = ()
     clients: tuple[ClientDowntime, ...] = ()
@@ -137,7 +137,7 @@ class Service(msgspec.Struct, frozen=True):
         return self.hours.within(from_us, until_us) if self.hours else until_us - from_us
 
     def time_us(self, *states: State) -> int:
-        """The total counted time in these states."""
+        """The total time in the given service states; with opening hours, only those count."""
         periods = (period for period in self.periods if period.state in states)
         return sum(self.counted_us(period.from_us, period.until_us) for period in periods)
 
@@ -145,7 +145,7 @@ class Service(msgspec.Struct, frozen=True):
         return PPM * self.time_us(*states) // max(1, self.counted_us(0, self.length_us))
 
     def totals_us(self) -> dict[State, int]:
-        """The counted time in each state that occurred, from best to worst."""
+        """The time in each service state that occurred, within opening hours; best state first."""
         return {state: us for state in LABELS if (us := self.time_us(state))}
 
     def spans(self, *states: State) -> Spans:
@@ -165,7 +165,7 @@ class Service(msgspec.Struct, frozen=True):
         return max(self.outages(), key=lambda outage: outage.length_us, default=None)
 
     def longest_impaired(self, count: int) -> tuple[list[Period], int]:
-        """The ``count`` longest periods of impaired service by time, and the number of others."""
+        """The ``count`` longest impaired periods in time order, and the number of the others."""
         impaired = [period for period in self.periods if period.state != "serving"]
         longest = sorted(impaired, key=lambda period: -period.length_us)[:count]
         return sorted(longest, key=lambda period: period.from_us), len(impaired) - len(longest)

@@ -26,8 +26,8 @@ def taking_part(
     quorum: int,
     fault_model: Tolerance = "byzantine",
 ) -> list[NodeId]:
-    """The validators left after repeatedly removing those that can't hear or reach a quorum. If
-    only crashes are tolerated: each possible leader of a quorum, and those linked to it."""
+    """The running validators that can exchange votes with a quorum despite the ``cut`` links. For
+    crash-tolerant protocols, two-way links between a possible leader and a quorum suffice."""
     left = list(alive)
     if cut and fault_model == "crash":
         peers = ([b for b in left if (a, b) not in cut and (b, a) not in cut] for a in left)

@@ -45,7 +45,7 @@ class Saturation:
             self._delays.append(record)
 
     def block(self, at_us: int, height: int, limit: str) -> None:
-        """Record a block; ``limit`` is the parameter that it has reached, or empty."""
+        """Record a block; ``limit`` names the setting that capped its size, or is empty."""
         self.height = height
         if limit:
             self._limits.append(limit)
@@ -57,7 +57,7 @@ class Saturation:
         self._results.append((at_us, latency_us, waited_us > 2 * latency_us))
 
     def late(self, now_us: int, open_us: int) -> Iterable[Period]:
-        """The periods in which a request was late; the oldest open one has waited ``open_us``."""
+        """The periods in which a request was late; ``open_us`` is the oldest open one's age."""
         spans = [*self._late]
         if open_us > self.late_us:
             _add(spans, now_us - open_us + self.late_us, now_us)
@@ -94,7 +94,7 @@ class Saturation:
 
 
 def _add(spans: list[tuple[int, int]], from_us: int, until_us: int) -> None:
-    """Add a span that ends last, merging it with those that it overlaps."""
+    """Append an interval that ends after all ``spans``, merging it with those that it overlaps."""
     while spans and spans[-1][1] >= from_us:
         from_us = min(from_us, spans.pop()[0])
     spans.append((from_us, until_us))

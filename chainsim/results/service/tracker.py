@@ -1,4 +1,4 @@
-"""Builds the service timeline from the trace of a run.
+"""Builds the service periods from the trace of a run.
 
 A *gap* is a time in which work waits and no request becomes final. Work waits if a running,
 connected client has an open request, or f+1 validators are between views. A gap is an outage if its
@@ -53,7 +53,7 @@ EMPTY: Final = "only empty blocks are decided"
 
 
 class ServiceTracker:
-    """Builds a run's service timeline. Subscribe it after ``cluster``, ``log`` and its history."""
+    """Builds a run's service periods. Subscribe it after ``cluster``, ``log`` and the history."""
 
     def __init__(
         self,
@@ -131,8 +131,8 @@ class ServiceTracker:
         subscribe(records.Installed, self._on_height)
 
     def read(self, now_us: int, end_us: int = 0, traffic_us: int = 0) -> Service:
-        """The service timeline so far. After a run that ended early, its last state is extended to
-        ``traffic_us``, or to ``end_us`` if the quorum is lost."""
+        """The service periods up to ``now_us``. After a run that ended early, the last state is
+        extended to ``traffic_us``, or to ``end_us`` if the quorum is lost."""
         until_us = max(now_us, min(traffic_us, end_us) if self._quorum.working else end_us)
         gaps = [*self._gaps]
         is_blocked = self._blame_leader() and self._request_waits()
@@ -159,7 +159,7 @@ class ServiceTracker:
                 yield Period("saturated", period.from_us, period.until_us, cause)
 
     def _waited_us(self, row: RequestRow, now_us: int) -> int:
-        """The time for which a request has waited at its client, while that ran."""
+        """The time for which a request has waited, not counting its client's downtime."""
         since_us = row.offered_us or row.due_us
         return now_us - since_us - self._history.downtime(row.client).within(since_us, now_us)
 
@@ -207,8 +207,8 @@ class ServiceTracker:
         return min(max(since_us, self._parent_us + delay_us), since_us + interval_us)
 
     def _on_block(self, record: Executed) -> None:
-        """Moves the next block's due time if this block was on time. If it was decided in the first
-        round, the current gap between results is no longer blamed on a leader."""
+        """If a block was proposed on time, update when the next one is due. If it was also decided
+        in its first round, stop blaming a leader for the current wait for results."""
         self._parent_us = self._log.batches[record.batch_digest].proposed_us
         since_us, block = self._gap_us, record.block
         if since_us is None or self._parent_us is None:
@@ -243,7 +243,7 @@ class ServiceTracker:
         return self._outage(self._led_us, due_us, until_us)
 
     def _end_term(self, at_us: int) -> None:
-        """Close a stall under the elected leader, so that its replacement counts separately."""
+        """When a leader's term ends, record any stall in it separately from the leader change."""
         if self._stall_after_election(at_us):
             self._end_gap(at_us)
             self._gap_us = at_us - self._context.parameters.block_interval_us
@@ -292,8 +292,8 @@ class ServiceTracker:
         return Period("stalled", due_us, until_us, f"{full} is saturated" if full else cause)
 
     def _blame_leader(self, leader: NodeId | None = None) -> bool:
-        """Blame the current gap on the leader if it can't work while a quorum can, and return
-        whether that is so. A gap keeps its first cause."""
+        """If the leader is unable to work while a quorum is able, record it as the cause of the
+        current wait for results, unless that has a cause already. Return whether it is to blame."""
         leader = self._history.leads[-1].node if leader is None else leader
         if self._gap_us is None or not self._quorum.working or not leader:
             return False
