@@ -74,6 +74,8 @@ class Events:
 
 
 class Sometimes(Check):
+    """Checks that each event that the scenario requires, such as a view change, occurred."""
+
     name = "sometimes"
     kind = "coverage"
     needs_honest = False

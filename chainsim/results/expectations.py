@@ -252,7 +252,7 @@ def _balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 def _metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     for metric in scenario.expect.metric:
         bound = comparable(metric.name, metric.value)
-        assert bound is not None, "the loader has compared it"
+        assert bound is not None, "the loader has validated the bound"
         ok, got = _compared(facts, metric.name, metric.op, bound)
         yield _row(f"metric {metric.name}", ok, f"{metric.op} {metric.value}", got)
 

@@ -70,7 +70,7 @@ def view_change_fault(facts: Facts, message: ViewChange) -> str:
         return ""
     era = facts.era(message.epoch)
     if era is None or message.sender not in era.members:
-        return f"rule 13: {message.sender} is no member in epoch {message.epoch}"
+        return f"rule 13: {message.sender} is not a member in epoch {message.epoch}"
     last = message.stable
     for entry in message.prepared:
         if not last < entry.sequence <= message.stable + facts.window:

@@ -129,7 +129,7 @@ def may_send(facts: Facts, node: Validator, statement: Statement, known: bytes |
         return f"rule 12: {kind} at ({view}, {sequence}) after its VIEW-CHANGE for {node.left[1]}"
     if statement not in facts.justified[node.name]:
         led = {PROPOSAL: "propose", PREPARE: "accept", COMMIT: "prepare"}[kind]
-        return f"rules 4 and 5: {kind} at ({view}, {sequence}) for what it didn't {led}"
+        return f"rules 4 and 5: {kind} at ({view}, {sequence}) for a batch that it didn't {led}"
     return ""
 
 

@@ -191,7 +191,7 @@ class ObserverProgress(Rules):
         for (node, height), (at_us, missing) in self._unproven.items():
             if missing:
                 what = (
-                    f"verified no balance of {names(sorted(missing))}, and no fault kept it from it"
+                    f"verified no balance of {names(sorted(missing))}, though no fault prevented it"
                 )
                 yield Finding(at_us, node, height, what, Failure.LAGGARD)
         self._check_deadlines(now_us)

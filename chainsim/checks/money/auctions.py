@@ -39,6 +39,8 @@ PRICE_TOLERANCE_E4: Final = 0.501
 
 
 class Auctions(MoneyProperty):
+    """Checks bids, allotments and their settlement."""
+
     name = AUCTIONS
     phrase = "an auction's result did not follow from the bids"
 

@@ -186,7 +186,7 @@ class Audit:
         self, step: Step, request: Request, transaction: Transaction | None
     ) -> Objections:
         if transaction is None:
-            yield Objection(AUTHORITY, "the request is no transaction")
+            yield Objection(AUTHORITY, "the request is not a transaction")
             return
         if request.chain != self._chain:
             yield Objection(AUTHORITY, "signed for another chain")

@@ -86,7 +86,7 @@ def approved(
 ) -> Objections:
     """Yield objections to used, expired or invalid approvals; record the valid ones' signers."""
     books, approvals, body = step.books, transaction.approvals, transaction.body
-    assert approvals, "the caller has checked"
+    assert approvals, "the caller ensures that there are approvals"
     content = Transaction(body, transaction.expiry_height, transaction.units).encode()
     terms = approvals.nonce, approvals.deadline_us
     digest = digest_of("approval", request.chain, request.sender, content, *terms)
@@ -135,10 +135,10 @@ def permitted(step: Step, request: Request) -> Objections:
     if books.paused_since_us is not None and not row.while_paused:
         exempt = "pause" in books.policies.forced_transfer_exceeds
         if not (exempt and type_name == "FORCED_TRANSFER"):
-            yield Objection(AUTHORITY, "not while the ledger is paused")
+            yield Objection(AUTHORITY, "not allowed while the ledger is paused")
     firm = books.exchange_of(sender) if row.licences else None
     if firm is not None and firm.licence not in row.licences:
-        yield Objection(AUTHORITY, f"not with a licence that is {firm.licence}")
+        yield Objection(AUTHORITY, f"not allowed with a licence that is {firm.licence}")
     if row.co_signers and not _is_cosigned(step, row.co_signers, sender.role):
         yield Objection(AUTHORITY, f"{row.co_signers} didn't co-sign")
 

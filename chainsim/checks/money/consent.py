@@ -64,7 +64,7 @@ def _mint(step: Step, body: CashMint) -> Objections:
     books, asset, amount = step.books, body.amount.asset, body.amount.amount
     account = books.account(body.account)
     if asset not in books.genesis.currencies:
-        yield Objection(CONSENT, f"mints {asset}, which is no currency")
+        yield Objection(CONSENT, f"mints {asset}, which is not a currency")
     if books.ever_issued[asset] + amount > MAX_SUPPLY:
         yield Objection(CONSENT, f"mints more {asset} than a balance can hold")
     yield from _may_issue(step, asset, amount)
@@ -80,7 +80,7 @@ def _burn(step: Step, body: CashBurn) -> Objections:
     if owner not in (step.sender, *step.signers):
         yield Objection(CONSENT, f"debits {body.account} without the consent of {owner}")
     if asset not in step.books.genesis.currencies:
-        yield Objection(CONSENT, f"burns {asset}, which is no currency")
+        yield Objection(CONSENT, f"burns {asset}, which is not a currency")
     yield from _may_issue(step, asset, 0)
     yield from eligibility.may_spend(step, CONSENT, body.account, asset, amount)
     step.post(body.account, asset, -amount)
@@ -91,7 +91,7 @@ def _may_issue(step: Step, token: str, minted: int) -> Objections:
     if books.party(step.sender).role != "sbp":
         limit = books.minters[step.sender].get(token, 0)
         if not limit or step.sender in books.barred:
-            yield Objection(AUTHORITY, f"{step.sender} is no authorised issuer of {token}")
+            yield Objection(AUTHORITY, f"{step.sender} is not an authorised issuer of {token}")
         elif minted and minted > limit - books.supply[token]:
             what = f"mints beyond the issuer's limit of {books.shown(limit, token)}"
             yield Objection(AUTHORITY, what)

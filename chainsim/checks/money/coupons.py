@@ -15,6 +15,8 @@ from nodes.ledger.transactions import CouponPay
 
 
 class Coupons(MoneyProperty):
+    """Checks that each account is paid a coupon at most once, and only by the issuer."""
+
     name = COUPONS
     phrase = "interest was paid wrongly"
 

@@ -138,7 +138,7 @@ def _propose(step: Step, body: DvpPropose) -> Objections:
     if {seller, buyer} != {step.sender, body.counterparty}:
         yield Objection(CONSENT, "the sender and the counterparty don't own the debited accounts")
     if seller == buyer or (receives.owner, is_paid.owner) != (buyer, seller):
-        yield Objection(DVP, "a leg doesn't go from one side to the other")
+        yield Objection(DVP, "a leg doesn't go from one party of the trade to the other")
     yield from eligibility.verified(books, *accounts)
     yield from eligibility.may_receive(books, receives)
     yield from eligibility.may_receive(books, is_paid)

@@ -90,7 +90,7 @@ def _open(step: Step, body: OfferOpen) -> Objections:
         raise Unknown(f"{series.id} can't settle on {due}")
     distributors = {"vasp", "dealer"} if books.rules.banks_subscribe else {"vasp"}
     if {books.party(id_).role for id_ in body.exchanges} - distributors:
-        yield Objection(OFFERS, "a distributor is no exchange or bank")
+        yield Objection(OFFERS, "a distributor is neither an exchange nor a bank")
     units = [series.id] if series.metal else [series.id, series.currency]
     for limit in (it for it in (body.minimum, body.increment) if it):
         yield from eligibility.whole_units(books, series.id, limit.amount)

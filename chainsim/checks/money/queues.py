@@ -111,7 +111,7 @@ def _queue(step: Step, body: PaymentQueue) -> Objections:
     if source.owner != step.sender:
         yield Objection(CONSENT, f"debits {source.id} without the consent of {source.owner}")
     if body.amount.asset not in books.genesis.currencies or source.id == target.id:
-        yield Objection(CONSENT, "is no payment of cash to another account")
+        yield Objection(CONSENT, "is not a payment of cash to another account")
     if id_ in books.payment_ids:
         yield Objection(CONSENT, f"payment {id_} exists")
     if body.deadline_us is not None and body.deadline_us < books.now_us:
@@ -221,7 +221,7 @@ def _largest_set(books: Books, ids: list[str]) -> list[str]:
 def _settle_trade(step: Step, trade: Trade) -> Objections:
     books = step.books
     if books.paused_since_us is not None:
-        yield Objection(AUTHORITY, "not while the ledger is paused")
+        yield Objection(AUTHORITY, "not allowed while the ledger is paused")
     yield from dvp.reserve(step, trade)
     for party in (trade.proposer, trade.counterparty):
         yield from _licensed(books, party)

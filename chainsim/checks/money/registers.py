@@ -90,7 +90,7 @@ def _register(step: Step, body: PartyRegister) -> Objections:
     if body.id in books.parties or body.public_key in books.keys or is_known_entity:
         yield Objection(REGISTERS, f"{body.id}, its key or its LEI is registered already")
     if body.lei and not (re.fullmatch(LEI, body.lei) and int(terms.digits(body.lei)) % 97 == 1):
-        yield Objection(REGISTERS, f"{body.lei} is no valid LEI")
+        yield Objection(REGISTERS, f"{body.lei} is not a valid LEI")
     if step.succeeded:
         custodian = step.sender if by_custodian else ""
         books.parties[body.id] = Party(**asdict(body), custodian=custodian)

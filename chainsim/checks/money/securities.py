@@ -44,6 +44,8 @@ from scenarios.units import Amount
 
 
 class Securities(MoneyProperty):
+    """Checks terms, denominations, backing and redemption."""
+
     name = SECURITIES
     phrase = "securities were issued or redeemed against their terms"
 

@@ -34,6 +34,8 @@ DESCRIPTIONS: Final = {
 
 
 class BoundedMemory(Check):
+    """Checks that no container of an honest node exceeds its bound."""
+
     name = "bounded-memory"
     phrase = "a validator could be made to store too much"
     needs = "message buffers"

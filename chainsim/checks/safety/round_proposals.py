@@ -96,7 +96,7 @@ class RoundProposals(Rules):
     def _proposal_flaw(self, proposal: Any) -> str:
         batch, height = proposal.batch, proposal.sequence
         if proposal.sender != self._leader(proposal.view, height):
-            return f"is of {proposal.sender}, who doesn't lead that view"
+            return f"comes from {proposal.sender}, which doesn't lead that view"
         if not self._is_signed(proposal, height):
             return "has no valid signature of that epoch"
         if batch is None or batch.digest != proposal.digest:
