@@ -1,4 +1,4 @@
-"""Moves the times that a document's workloads leave out into the market's opening hours.
+"""Sets the omitted times of a scenario's workloads so that they fall within opening hours.
 
 The loaded scenario states them like any other time, so a stored copy of it plans the same.
 """
@@ -21,14 +21,14 @@ FROM_MIDNIGHT: Final = {
     "coupons": ("declare_after", "pay_after", "redeem_after"),
     "offer": ("settle_after",),
 }
-"""For each kind of workload, its fields that count from the start of a day. Their defaults move
-together or not at all, which keeps their order."""
+"""For each kind of workload, the time fields that count from the start of a day. Their defaults are
+shifted all together or not at all, which keeps their order."""
 STARTS_LATER: Final = ("offer", "onboarding")
 """The kinds of workload without a rate whose default ``start`` moves into the opening hours."""
 
 
 def fill_in(document: dict[str, Any], text: str, days: DayGrid) -> None:
-    """Add the default times under the opening hours ``text`` to the workloads, in place.
+    """Fill in the workloads' omitted times, in place, to suit the opening hours ``text``.
 
     A default time counts from the opening. Hours that are shorter than the default day shrink it.
     """

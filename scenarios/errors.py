@@ -62,7 +62,7 @@ class WithRemedy(ValueError):
 
 
 def option_advice(option: str) -> str:
-    """The end of a sentence that suggests an option of a data file."""
+    """The end of an error message that tells the user to add ``option`` to a data file's entry."""
     return f", add {option} beside the file"
 
 

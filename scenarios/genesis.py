@@ -179,7 +179,7 @@ def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> Gene
 
 
 def _member_named(account: str, spec: GenesisSpec) -> AccountSpec | None:
-    """The account of a crowd that has this id."""
+    """The account with this id from a batch of identical accounts (a crowd), if there is one."""
     name, _, number = account.rpartition("/")
     for crowd in spec.crowds:
         if crowd.id == name and number.isdecimal() and 0 < int(number) <= (crowd.count or 0):
@@ -283,7 +283,7 @@ def members(crowd: CrowdSpec) -> Iterator[AccountSpec]:
 
 
 def unlisted(crowd: CrowdSpec, spec: GenesisSpec) -> Iterator[AccountSpec]:
-    """The accounts of a crowd that the genesis doesn't list individually."""
+    """The accounts of a batch (a crowd) that the genesis doesn't also list individually."""
     listed = {account.id for account in spec.accounts}
     return (member for member in members(crowd) if member.id not in listed)
 
@@ -302,7 +302,7 @@ def _investor(crowd: CrowdSpec, number: int) -> str:
 
 
 def _investors(crowd: CrowdSpec) -> Iterator[str]:
-    """The ids of the parties that a crowd adds."""
+    """The ids of the investors that own the accounts of a batch (a crowd), one each."""
     count = (crowd.count or 0) if crowd.investors else 0
     return (_investor(crowd, number) for number in range(1, count + 1))
 
@@ -422,7 +422,7 @@ def _tax(spec: TaxSpec) -> Tax:
 def _with_zero_coupon(scenario: Scenario, spec: SeriesSpec) -> SeriesSpec:
     """Read a sukuk's explicit ``coupon = 0`` as a zero coupon, which is bid in prices.
 
-    Release 0.2.0 read it as a rental still to be set, which stays so if a script bids rates for it.
+    Release 0.2.0 read it as a rate that an auction sets. That still holds if a script bids rates.
     """
     terms = spec.terms or TermsSpec()
     is_stated = terms.coupon_type or terms.bids == "coupon"

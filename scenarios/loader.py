@@ -208,8 +208,8 @@ def _add_remarks(scenario: Scenario, summaries: list[FileSummary | str]) -> None
 
 
 def stored_settings(rules_version: int | None) -> list[str]:
-    """The overrides with which to load a stored chain's scenario. A scenario of rules version 1
-    doesn't state its version, but writes amounts in that version's notation."""
+    """The ``--set`` overrides for loading a stored chain's scenario. A scenario of rules version 1
+    needs one, because it doesn't state the version that its amounts depend on."""
     return [f"genesis.rules_version={RULES_V1}"] if rules_version == RULES_V1 else []
 
 

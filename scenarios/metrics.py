@@ -28,7 +28,7 @@ COMPARISON: Final = "beside_"
 
 
 class Metric(NamedTuple):
-    """A figure's unit, definition and labels. An output shows it if it has a label there."""
+    """A figure's unit, definition and labels. An output shows only figures labelled for it."""
 
     unit: Unit
     meaning: str

@@ -61,7 +61,7 @@ class Notation:
         self._document: Final = document
         self._tokens: Final = token_decimals(document.get("genesis"))
         self._faces: Final[dict[tuple[str, str], str]] = {}
-        """(series, stated currency) -> the path of the first face value that is written so."""
+        """(series, stated currency) -> the path of the first face value with that pair."""
         self._decimals: Final[dict[str, tuple[str, str]]] = {}
         """Series -> the path and text of its first amount in minor units with a decimal point."""
 
@@ -160,7 +160,7 @@ class Notation:
 
 
 def written(scenario: Scenario, *, brief: bool = False) -> Raw:
-    """A loaded scenario as a document, with the amounts of tokens in major units again."""
+    """Convert a loaded scenario back to a TOML document, with token amounts in major units."""
     decimals = decimals_of(scenario)
     document: Raw = to_document(scenario, brief=brief, decimals=decimals)
     if brief and scenario.calendar.hours and scenario.workload:  # they have other default times

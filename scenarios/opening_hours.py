@@ -26,7 +26,7 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def clock_us(self) -> int:
-        """The length of a day's opening hours in clock time, before any compression."""
+        """The length of a day's opening hours in real time, even if days are compressed."""
         opens_us, closes_us = self._times_us
         return closes_us - opens_us
 
@@ -45,7 +45,7 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
         return opens_us <= at_us < closes_us
 
     def close_after(self, at_us: int) -> int:
-        """The first close that is later than a time."""
+        """The first time after ``at_us`` at which the market closes."""
         number = self._days.number_at(at_us)
         return self.of_day(number + (at_us >= self.of_day(number)[1]))[1]
 
@@ -76,7 +76,7 @@ def total_us(periods: Iterable[tuple[int, int]]) -> int:
 
 
 def placed(offsets_us: Iterable[int], periods: Iterable[tuple[int, int]]) -> Iterator[int]:
-    """Convert ascending times on a clock that runs only during ``periods`` to times of the run."""
+    """Convert ascending offsets, which count only time within ``periods``, to virtual times."""
     remaining, passed_us, until_us = iter(periods), 0, 0
     for offset_us in offsets_us:
         while offset_us >= passed_us:

@@ -386,7 +386,7 @@ def own_settings(node: Validator) -> Iterator[tuple[str, str, Any]]:
 
 
 def own_values(scenario: Scenario) -> Iterator[tuple[str, str, str]]:
-    """Yield (path, node id, setting) for each hardware value that a node has of its own."""
+    """Yield (path, node id, setting) for each hardware setting that a node overrides."""
     for field in ("validators", "observers"):
         for index, node in enumerate(getattr(scenario, field)):
             for table, key, _ in own_settings(node):
@@ -395,7 +395,7 @@ def own_values(scenario: Scenario) -> Iterator[tuple[str, str, str]]:
 
 
 def selected(scenario: Scenario, selector: str) -> list[str] | None:
-    """Return the ids of the ledger nodes that a selector picks; None if the run decides."""
+    """Return the ids of the ledger nodes that a selector picks; None if only known at run time."""
     kind, _, value = selector.partition(":")
     if selector == "primary" or (kind == "random" and value):
         return None

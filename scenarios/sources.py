@@ -78,7 +78,7 @@ class Source:
         return key_lines(self._text)
 
     def located(self, error: ScenarioError) -> ScenarioError:
-        """The error with its line; if it is about an inherited value, with that value's file."""
+        """Add the line number to an error and, for an inherited value, the base file's name."""
         _, source, line = self._origin(error.path)
         if source is self or line is None:
             return msgspec.structs.replace(error, line=line)

@@ -17,7 +17,7 @@ __all__ = ["CLOCK_DAY_US", "Timetable", "timetable_of"]
 def timetable_of(scenario: Scenario, *, drawn: bool = True) -> Timetable:
     """The timetable of a scenario, whose days a ``days``, ``market`` or ``script`` workload opens.
 
-    Without ``drawn``, it omits the holidays that a ``market`` workload draws from the seed.
+    The random holidays of a ``market`` workload are included only if ``drawn`` is set.
     """
     first, closed, openings_us = planned_days(scenario)
     workloads = scenario.workload

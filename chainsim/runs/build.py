@@ -41,10 +41,10 @@ from scenarios.schema import Scenario, seats
 
 SETTLING_MESSAGES: Final = 500_000
 SETTLING_ROUNDS: Final = 200
-"""Settling is abandoned, with the run not judged, once it has sent ``SETTLING_MESSAGES`` and this
-many all-to-all rounds without a request becoming final."""
+"""A run that continues to finish its open requests (settling) is abandoned once it has sent
+``SETTLING_MESSAGES`` and this many all-to-all rounds without a request becoming final."""
 OVERTIME: Final = 10
-"""Settling may take this many times longer if a check's deadline falls within that time."""
+"""The factor by which a run's message limit is extended if a check's deadline is that near."""
 
 
 class Simulation(Setup):
@@ -62,8 +62,8 @@ class Simulation(Setup):
         genesis: Genesis | None = None,
         legacy: Legacy = CURRENT,
     ) -> None:
-        """``hostile`` names the Byzantine validators (None: derive them); ``further`` adds checks
-        from ``ON_REQUEST``. With a ``world`` that isn't simulated, use only ``measurement``."""
+        """``hostile`` names the Byzantine validators (None: derive them). ``further`` names checks
+        from ``ON_REQUEST``. If ``world`` runs real processes, use only ``measurement``."""
         super().__init__(scenario, recorder, world, genesis, legacy)
         self.recorder: Final = recorder
         self.memo: Final = memo
@@ -93,14 +93,14 @@ class Simulation(Setup):
             self.measurement.service.on_service = self.world.dispatcher.on_service
         self._progress: Callable[[Progress], None] | None = None
         self._closing: Reading | None = None
-        """The snapshot at the end of the measured run; None unless the run continued."""
+        """The measurements at the scenario's end, if the run continued afterwards; else None."""
         self._finals, self._give_up_at = -1, 0
-        """While settling: the requests final so far, and the message count that ends the run."""
+        """The number of final requests, and the message count at which the run is abandoned."""
         self._counted_from_us: int | None = None
-        """When settling began to count messages towards its limit; None during overtime."""
+        """When the count towards the message limit began; None once the limit was extended."""
 
     def _schedule_plan(self) -> None:
-        """Give the plan to the world's dispatcher."""
+        """Hand the planned transactions to the world's dispatcher."""
         world, client_of = self.world, self.nodes.client_of
         for index, (item, place) in enumerate(zip(self.plan, self.places, strict=True)):
             host = world.network.hosts[client_of(item.party)]
@@ -158,7 +158,7 @@ class Simulation(Setup):
         return not self._wants_more() if self.settled() else self.suite.is_decided(world.now_us)
 
     def _is_out_of_messages(self) -> bool:
-        """Whether settling has sent too many messages since a request last became final."""
+        """Whether the run has sent too many messages since a request last became final."""
         world, finals = self.world, self.suite.cluster.requests.finals
         sent, now_us = world.traffic()[0], world.now_us
         cap = max(SETTLING_MESSAGES, SETTLING_ROUNDS * len(world.validators) ** 2)
@@ -232,7 +232,7 @@ def _bounded_downtime(scenario: Scenario) -> Downtime | None:
 
 
 def undisturbed(scenario: Scenario) -> Scenario:
-    """A copy of the scenario without faults or expectations; it shares all other random draws."""
+    """A copy of the scenario without faults or expectations; its seed is the same."""
     return replace(scenario, faults=(), expect=Expect(liveness="ignore"))
 
 

@@ -29,7 +29,7 @@ REAL_FSYNC_US: Final = 100_000
 
 
 def _largest_request(setup: Setup) -> Request:
-    """A request that is at least as large as any of the plan."""
+    """A request that is at least as large as any that the scenario's workloads send."""
     planned = setup.plan
     name = max(setup.clients.values(), key=len, default="")
     key, signature = bytes(32), bytes(64)
@@ -48,7 +48,7 @@ def _largest_request(setup: Setup) -> Request:
 
 
 def _own_settings(scenario: Scenario) -> dict[tuple[NodeId, str], str]:
-    """The paths of the nodes' own hardware values, under the names that findings use."""
+    """Maps (node, hardware setting) to the scenario path at which that node overrides it."""
     found = {}
     for path, node, name in own_values(scenario):
         if name.startswith("cpu."):

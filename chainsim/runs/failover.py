@@ -36,12 +36,12 @@ from scenarios.workload.transfers import Transfers
 
 MAX_VALIDATORS: Final = 128
 MAX_MESSAGES: Final = 500_000
-"""The limit on the messages of all probes of one validator set."""
+"""The limit on the messages of all failover simulations for one validator set."""
 REQUESTS: Final = 300
-"""The number of requests in the probe workload."""
+"""The number of requests that a failover simulation sends."""
 REQUESTS_PER_TIMEOUT: Final = 10
 FIRST_ELECTION: Final = 10
-"""The number of time-outs that the probe run allows for the first election."""
+"""The number of time-outs that a failover simulation allows for the first election."""
 CLIENT: Final = "failover-probe"
 
 
@@ -92,7 +92,7 @@ def yearly_downtime(
 
 
 def _is_elected(scenario: Scenario) -> bool:
-    """Whether any validator may win an election, so that only the run shows who leads."""
+    """Whether the protocol elects any validator, as Raft does, so the leader is unpredictable."""
     protocol = declaration_of(scenario.consensus.protocol)
     return protocol.elects and protocol.fault_model == "crash"
 
@@ -100,7 +100,7 @@ def _is_elected(scenario: Scenario) -> bool:
 def _gaps(
     scenario: Scenario, members: Sequence[Validator], failures: Sequence[LeaderFailure]
 ) -> tuple[Sequence[Gap | None], str]:
-    """Simulates each leader failure; returns the outages, and why any is missing or cut short."""
+    """Simulates each leader failure; returns the outages, and the reason if any is unknown."""
     if failures and len(members) > MAX_VALIDATORS:
         return [], f"failovers are simulated for at most {MAX_VALIDATORS} validators"
     gaps: list[Gap] = []
@@ -124,7 +124,7 @@ def _gaps(
 def probe_scenario(
     scenario: Scenario, members: Sequence[Validator], failure: LeaderFailure
 ) -> Scenario:
-    """A steady workload during which ``failure`` occurs. Raises ``ScenarioErrors``."""
+    """Builds a scenario of steady load in which ``failure`` occurs. Raises ``ScenarioErrors``."""
     settings = scenario.consensus
     if settings.qbft is not None:  # empty blocks would shift the turns before the load begins
         settings = replace(settings, qbft=replace(settings.qbft, empty_block_interval=None))

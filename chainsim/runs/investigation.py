@@ -34,7 +34,7 @@ class Investigation(msgspec.Struct, frozen=True, kw_only=True):
     divergence: str = ""
     """Description of where the replay diverged from the recording; empty if it didn't."""
     recorded: tuple[MisbehaviourLine, ...] = ()
-    """After a divergence: saved proofs against validators that the partial logs don't convict."""
+    """If the replay diverged: the stored proofs of misbehaviour that it did not find again."""
 
 
 class Archive:

@@ -19,7 +19,7 @@ class Legacy(msgspec.Struct, frozen=True, kw_only=True):
     hashes_notes: bool = False
     """Whether the digest covers an external protocol's notes."""
     replicas: Mapping[str, str] = {}
-    """By protocol, the ``"package.module:Name"`` of a replica that behaves as it did then."""
+    """By protocol: the ``"package.module:Name"`` of a replica with the old behaviour."""
 
 
 CURRENT: Final = Legacy()

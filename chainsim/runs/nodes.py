@@ -33,7 +33,7 @@ from scenarios.workload.evidence import EvidenceDesk, Prosecutor
 
 
 class _ObservedValidator(Validator):
-    """A validator that reports each event with its effects, also one that raises an exception."""
+    """A validator that passes each event and its effects to ``observe``, even on an exception."""
 
     observe: Callable[[int, Event | None, list[Effect]], None]
 
@@ -70,7 +70,7 @@ class NodeFactories:
         self._spec: Final = spec
         self._machines: Final = world_settings(scenario)
         self.observe: Callable[[NodeId, bool, int, Event | None, list[Effect]], None] | None = None
-        """If set, gets (node, whether a twin, local time, event, effects) from all validators."""
+        """An optional callback for each validator event: (node, is twin, time, event, effects)."""
         terms = later_terms(scenario)
         self.key_rings: Final[dict[NodeId, KeyRing]] = {
             id_: KeyRing(partial(keys.validator, id_), terms[id_]) for id_ in self._ledger_nodes
@@ -109,7 +109,7 @@ class NodeFactories:
         return validator
 
     def discard(self) -> None:
-        """Break the reference cycles of all validators that no crash has discarded."""
+        """Break the reference cycles of all remaining validators, so that they are freed."""
         for validator in list(self._created):
             if vars(validator):
                 validator.discard()

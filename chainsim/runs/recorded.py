@@ -63,7 +63,7 @@ class Played(NamedTuple):
 
 
 Player = Callable[[Scenario, Callable[[], Recorder]], Played]
-"""Runs a scenario, requesting a recorder for each execution; a request closes the previous one."""
+"""A function that runs a scenario. It calls its second argument for each new recorder it needs."""
 
 
 def run_recorded(

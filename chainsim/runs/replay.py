@@ -50,7 +50,7 @@ class Difference(msgspec.Struct, frozen=True):
     """The first trace record in which a replay and its recording differ; "" if one has ended."""
 
     index: int
-    """Zero-based index of the milestone."""
+    """The position of the differing record among those that the digest covers, from 0."""
     recorded: str
     replayed: str
     at_us: int | None = None
@@ -108,12 +108,12 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
     recorded: Recorded | None
     """The recorded summary; None if the run crashed before writing it."""
     compared: int | None
-    """Number of milestones that matched the trace; None if no trace was recorded."""
+    """The number of hashed trace records that matched; None if no trace was recorded."""
     difference: Difference | None
     damage: str = ""
     """What is wrong with the folder's ``chain.sqlite``; empty if intact or not checked."""
     plan: Sequence[tuple[Submission, NodeId]] = ()
-    """The steps that the replay followed, each with its client."""
+    """The planned transactions of the replay, each with its client."""
 
     @property
     def interrupted(self) -> bool:
@@ -187,8 +187,8 @@ def legacy_of(recorded: Recorded | None) -> Legacy:
 
 
 def as_recorded(scenario: Scenario, folder: Path) -> Scenario:
-    """The scenario as the release that made the run in ``folder`` understood it: under its version
-    of the ledger's rules, and with idle time simulated if that release could not skip it."""
+    """The scenario with the settings of the release that recorded ``folder``: that release's
+    version of the ledger's rules, and no skipping of idle time if it lacked that feature."""
     if legacy_of(recorded_of(folder)).simulates_idle_time:
         scenario = msgspec.structs.replace(scenario, skip_idle=False)
     version = run_folder.rules_version(folder)
@@ -236,8 +236,8 @@ def replay(
 
 
 def with_chain_checked(replayed: Replayed, folder: Path) -> Replayed:
-    """Adds any damage of the stored chain to the replay's result. A missing chain is not damage: a
-    run that was cut short has none."""
+    """Checks the folder's ``chain.sqlite`` and adds any damage to the replay's result. A missing
+    file is not damage, because an interrupted run has none."""
     path, summary = folder / run_folder.CHAIN, replayed.summary
     if not path.exists() or replayed.recorded is None:
         return replayed

@@ -87,7 +87,7 @@ class Setup:
 
     @cached_property
     def places(self) -> tuple[Place | None, ...]:
-        """The place of each submission in the order of the plan; None if it is unordered."""
+        """Each planned transaction's ``Place`` in the dependency order; None if it never waits."""
         return tuple(places(self.plan, self.genesis, self.world.settings.answer_us))
 
     def release_child(self) -> None:
@@ -118,7 +118,7 @@ class Setup:
         return []
 
     def _adversary(self, id_: NodeId, behaviour: str, options: Options, draws: Draws) -> Disguise:
-        """Builds a Byzantine behaviour that has only its validator's or its coalition's keys."""
+        """Builds a Byzantine behaviour that can sign only for its validator or its accomplices."""
         members = options.members if behaviour == COALITION else ()
         attacker = Attacker(
             id=id_,

@@ -1,7 +1,8 @@
 """``forensics.json``: the forks of a run and the proofs against their culprits.
 
-The release that makes a forked run also investigates it, because a later one may execute the seed
-differently. It executes the run a second time for that, so runs without a fork collect no logs.
+The release that makes a forked run also investigates it, because a later release may execute the
+seed differently. It executes the run a second time for that, so runs without a fork collect no
+logs.
 """
 
 from __future__ import annotations

@@ -18,12 +18,12 @@ Council = Callable[[NodeId, bytes, Committee], tuple[NodeId, bytes, tuple[str, .
 """Builds a key rotation: (validator, new key, committee) -> (client, operation, co-signers)."""
 
 Adversary = Callable[[NodeId, str, Options, AttackerDraws], Disguise]
-"""Builds a Byzantine wrapper from (validator, behaviour, options, random draws). It gets only that
+"""Builds a Byzantine wrapper from (validator, behaviour, options, random stream). It gets only that
 validator's own signer."""
 
 Intruder = Callable[[NodeId, str, Tactics, AttackerDraws, TimerKey], Disguise]
-"""Builds a client attack from (client, attack, tactics, random draws, timer). It runs alongside the
-honest client and gets only that client's own signer."""
+"""Builds a client attack from (client, attack, tactics, random stream, timer). It runs alongside
+the honest client and gets only that client's own signer."""
 
 
 class Cluster(Environment[Host], Protocol):

@@ -1,4 +1,4 @@
-"""Random draws for messages, keyed by message identity and independent of history.
+"""Random numbers for messages, which depend on a message's identity and not on earlier events.
 
 The identity is: sender, receiver, type, peer (the author; for a reply the client), epoch, view,
 sequence or request number, and occurrence, which counts how often that link has carried such a
@@ -25,15 +25,15 @@ from scenarios.rng import derive
 T = TypeVar("T")
 
 Key = tuple[int, int, int, int, int]
-"""Identifies a message for random draws: (type, peer, epoch, view, sequence or number)."""
+"""Identifies a message for its random numbers: (type, peer, epoch, view, sequence or number)."""
 
 WORD_BITS: Final = 64
 EVERYBODY: Final = 0
-"""Stands in place of a receiver's instance if one draw serves all receivers."""
+"""The receiver index to use when all receivers share one random number."""
 FIRST: Final = 0
-"""Purpose of a draw: latency, jitter, loss and duplication of the message itself."""
+"""Selects the random numbers for a message's latency, jitter, loss and duplication."""
 AGAIN: Final = 1
-"""Purpose of a draw: reordering, and the latency of a second copy. Faults have salts above."""
+"""Selects the random numbers for reordering and for a copy's latency. Faults use higher values."""
 
 _NUMBERED: Final = frozenset(map(MESSAGE_TYPES.index, (Request, Reply)))
 """The message types whose key has a request number in place of a sequence."""
@@ -43,7 +43,7 @@ _PACK: Final = struct.Struct("<HHIIQQQQIQ").pack
 
 @cache
 def type_number(kind: type[Message]) -> int:
-    """A stable number for a message type, used to key its random draws."""
+    """A stable number for a message type, from which its messages' random numbers derive."""
     if kind in MESSAGE_TYPES:
         return MESSAGE_TYPES.index(kind)
     return 1 << 16 | crc32(kind.TYPE.encode()) >> 16
@@ -55,7 +55,7 @@ def _unpacker(count: int) -> Any:
 
 
 class Draws:
-    """A run's seeded random numbers, keyed by message so that one draw never shifts another."""
+    """A run's seeded random numbers, derived per message so that messages are independent."""
 
     __slots__ = ("_prefix",)
 
@@ -112,7 +112,7 @@ class Occurrences:
         self._stable: Sequence = 0
         self._view: View = 0
         self._marks: dict[tuple[int, int], int] = {}
-        """(numbered type, peer) -> highest forgotten request number."""
+        """(message type, peer) -> the highest request number whose send count was pruned."""
 
     def __len__(self) -> int:
         return len(self._broadcasts) + len(self._unicasts)
@@ -144,8 +144,8 @@ class Occurrences:
         return count
 
     def era(self, key: Key) -> int:
-        """A value that gives a resent message new random draws after its send count was pruned: the
-        stable checkpoint's sequence, or 0 if the count can't have been pruned."""
+        """A value that gives a resent message new random numbers after its send count was pruned:
+        the stable checkpoint's sequence, or 0 if the count can't have been pruned."""
         kind, peer, _, view, number = key
         if kind in _NUMBERED:
             return self._stable if number <= self._marks.get((kind, peer), -1) else 0
@@ -154,7 +154,7 @@ class Occurrences:
         return self._stable if view < self._view else 0
 
     def stable(self, sequence: Sequence) -> None:
-        """Prune the counts at or below a stable checkpoint, and those of all requests so far."""
+        """Forget the send counts of all requests, and of messages up to a stable checkpoint."""
         if sequence <= self._stable:
             return
         self._stable = sequence
@@ -174,5 +174,5 @@ class Occurrences:
         return kept
 
     def entered(self, view: View) -> None:
-        """Note the active view; counts of older views are pruned at the next stable checkpoint."""
+        """Note the active view; a stable checkpoint prunes the send counts of older views."""
         self._view = max(self._view, view)

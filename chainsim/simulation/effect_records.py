@@ -33,7 +33,7 @@ class SignedMessages:
 
     def __init__(self, protocol: Declaration) -> None:
         self._votes: Final = frozenset((protocol.proposal, *protocol.votes, Checkpoint))
-        """Types whose record names the digest that is voted for."""
+        """The message types that are votes; their trace records name the digest voted for."""
         self.view_change: Final = protocol.changes[0] if protocol.prepared else None
         self._prepared: Final = protocol.prepared
 

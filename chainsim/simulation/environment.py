@@ -17,7 +17,7 @@ H = TypeVar("H")
 H_contra = TypeVar("H_contra", contravariant=True)
 
 STEPPED: Final = "stepped"
-"""The event of a node that has just written to its disk; only stages wait for it."""
+"""The trigger event for a node's disk write; only ``stage`` faults wait for it."""
 
 
 class FaultHooks(Protocol[H_contra]):

@@ -37,7 +37,7 @@ class Host(Processor):
         super().__init__(world, spec)
         self.factory: Final = spec.factory
         self.kept: dict[str, int] = {}
-        """Peak size of each early-message buffer in earlier processes."""
+        """The peak size of each buffer for early messages, over the node's earlier processes."""
         self._remaining_us = 0
         """Remaining CPU work when the process was paused."""
         self.user: Final = User()
@@ -119,7 +119,7 @@ class Host(Processor):
         return self.ingress.owns or bool(self.node.outstanding)  # type: ignore[attr-defined]
 
     def _lost_its_key(self) -> bool:
-        """Whether the lost disk held the only key with which the node may vote."""
+        """Whether a validator that lost its disk has thereby lost its only voting key."""
         return self.kind == "validator" and (self.keys is None or not self.keys.survives_amnesia())
 
     def kill(self, now_us: int, survival: Survival) -> None:
@@ -153,7 +153,7 @@ class Host(Processor):
         self._world.recorder.record(NodeChanged(now_us, self.id, "down"))
 
     def buffer_peaks(self) -> dict[str, int]:
-        """Peak size of each early-message buffer, across restarts."""
+        """The peak size of each buffer for messages that arrived too early, across restarts."""
         held = getattr(self.node, "held", None)
         now: dict[str, int] = held() if held is not None else {}
         return {
@@ -197,7 +197,7 @@ class Host(Processor):
     def set_handler(
         self, handle: Callable[[Event], list[do.Effect]], forget: Iterable[TimerKey]
     ) -> None:
-        """Replace the node's event handler, and cancel the previous handler's timers ``forget``."""
+        """Replace the node's event handler, and cancel the timers whose keys are in ``forget``."""
         self.handler = handle
         assert self.node is not None
         use_handler = self._world.plain or self.work_watched or handle != self.node.handle
@@ -216,7 +216,7 @@ class Host(Processor):
 
     @property
     def next_ticket(self) -> int:
-        """The ticket that the next submission will get."""
+        """The number (ticket) that will identify the client's next submission."""
         return self.user.next_ticket
 
     def submit(self, now_us: int, event_id: int, order: Order) -> None:

@@ -57,7 +57,7 @@ class Inbox:
         self._scheduler: Final = scheduler
         self._host = host
         self.arrivals: Final[list[Arrival]] = []
-        """A heap of arrivals. After pushing one before ``due_us``, call ``wake_for``."""
+        """A heap of arriving messages. Call ``wake_for`` after adding one before ``due_us``."""
         self.reach_us = 0
         """The look-ahead horizon: every message that arrives within this time is already known."""
         self.due_us = NEVER_US
@@ -67,7 +67,7 @@ class Inbox:
         """A heap of (sender's previous turn, id, message, arrival time), at most one per sender:
         messages that arrived while another from that sender was queued."""
         self._waiting: dict[int, deque[tuple[int, Message, int]]] = {}
-        """Sender -> further messages behind its entry in ``_deferred``."""
+        """Sender -> its queued messages behind the one that it has in ``_deferred``."""
         self._taken: Final[dict[int, int]] = {}
         """Sender -> the turn in which its last message was taken from the queue."""
         self._turns = 0
@@ -127,7 +127,7 @@ class Inbox:
             lose(before_us, event_id, message, "down")
 
     def on_boot(self) -> None:
-        """Schedule the first wake-up after a boot."""
+        """Schedule the first processing of the queue after the node has booted."""
         if not self._host.released:
             self._sleep()
 
@@ -218,7 +218,7 @@ class Inbox:
                 meter.work(start_us, start_us, start_us + cost_us)
 
     def _pop_deferred(self, start_us: int) -> tuple[int, Message, int]:
-        """Pop the next deferred message, and move up the following one from its sender."""
+        """Pop the next queued message in round-robin order, and promote its sender's next one."""
         _, number, message, arrived_us = heappop(self._deferred)
         self._turns += 1
         sender = number >> INSTANCE_SHIFT

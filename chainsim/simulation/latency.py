@@ -1,9 +1,9 @@
 """Latency models: how long a message takes one way.
 
-A draw is an index into a quantile table. The standard exponential and the standard normal are
-committed as integers (``scenarios/data/quantiles.csv``), because log, exp and cos differ between
-C libraries; the log-normal goes through ``decimal``, whose ``ln`` and ``exp`` are specified to
-the last digit. ``delay_us`` says what a draw means for a link between two nodes.
+A random number is an index into a quantile table. The standard exponential and the standard normal
+are committed as integers (``scenarios/data/quantiles.csv``), because log, exp and cos differ
+between C libraries; the log-normal goes through ``decimal``, whose ``ln`` and ``exp`` are specified
+to the last digit. ``delay_us`` converts a quantile to a link's latency.
 """
 
 from __future__ import annotations
@@ -22,11 +22,11 @@ from scenarios.cities import CityMatrix
 
 QUANTILE_BITS: Final = 12
 QUANTILES: Final = 1 << QUANTILE_BITS
-"""Rows of a table: row k is the quantile at (k + 1/2) / QUANTILES."""
+"""The number of rows in a quantile table; row k is the quantile at (k + 1/2) / QUANTILES."""
 INDEX_MASK: Final = QUANTILES - 1
 SCALE_BITS: Final = 20
 SCALE: Final = 1 << SCALE_BITS
-"""One, in the fixed-point numbers of the tables."""
+"""The value 1 in the fixed-point format of the quantile tables."""
 
 _CONTEXT: Final = Context(prec=34, rounding=ROUND_HALF_EVEN)
 _Z99: Final = Decimal("2.326347874040841100885606163346912")
@@ -74,7 +74,7 @@ class LatencyModel(msgspec.Struct, frozen=True):
 
     def between(self, source: str, target: str, jitter_ppm: int = 0) -> LinkLatency:
         """The latency between two cities. A fixed latency gets jitter: ``jitter_ppm`` of it times
-        an exponential draw. A distribution is used as it is."""
+        an exponential random number. A distribution is used as it is."""
         if self.spreads:
             return LinkLatency(0, SCALE, self.delays_us)
         if self.matrix is not None:

@@ -17,7 +17,7 @@ CHANCE_BITS: Final = 20
 class LinkRule(msgspec.Struct, frozen=True, kw_only=True):
     """The effect of one active fault on one link; a field that is None changes nothing.
 
-    ``salt`` keys the rule's draws. ``flight`` combines all rules of a link at send time.
+    ``salt`` seeds the rule's random numbers. ``flight`` combines all rules of a link at send time.
     """
 
     cause: str
@@ -47,9 +47,9 @@ class Target(LinkLatency, frozen=True):
     instance: int
     arrive: Any
     inbox: Any
-    """The receiver's look-ahead queue; if not None, it replaces ``arrive``."""
+    """The receiver's look-ahead queue; if set, messages go there instead of to ``arrive``."""
     packed: int
-    """The receiver's bits of an event id."""
+    """The receiver's index, shifted to its bit position in an event id."""
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -59,9 +59,9 @@ class Plan(msgspec.Struct, frozen=True):
     fast: tuple[tuple[int, Any, int, int, int], ...]
     """For the fast path: (word, inbox or arrive, packed, base_us, spread_us) of each target."""
     ahead: bool
-    """Whether all receivers have an inbox."""
+    """Whether all receivers have a look-ahead queue (``Inbox``)."""
     mixed: bool
-    """Whether some receivers, but not all, have an inbox."""
+    """Whether some receivers, but not all, have a look-ahead queue (``Inbox``)."""
     width: int
     apart: bool
     """Whether to send unicasts instead: a receiver is unknown, repeated or the sender itself."""

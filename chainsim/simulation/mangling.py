@@ -34,7 +34,7 @@ class Flapping(msgspec.Struct, frozen=True):
 
 
 class Ranks:
-    """Per-receiver delays of a ``priorities`` fault; ``order`` lists instances, fastest first."""
+    """The extra delay per receiver under a ``priorities`` fault; ``order`` is fastest first."""
 
     __slots__ = ("_changes", "_seen", "_step_us", "order")
 
@@ -50,8 +50,8 @@ class Ranks:
         return (len(self.order) - 1) * self._step_us
 
     def wait_us(self, receiver: int) -> int:
-        """Count a message to ``receiver`` and return its extra delay. At a change point the
-        receiver first drops to the lowest rank."""
+        """Count a message to ``receiver`` and return its extra delay. If the fault's ``changes``
+        lists this count, the receiver first drops to the lowest rank."""
         self._seen += 1
         if self._seen in self._changes:
             self.order.remove(receiver)
@@ -97,7 +97,7 @@ def corrupted(message: Message, field: str) -> Message:
 
 
 def corrupted_by(message: Message, draw: int) -> Message:
-    """A copy in which the field that ``draw`` picks is damaged."""
+    """A copy of ``message`` with one field corrupted, chosen by the random number ``draw``."""
     fields = [name for name in message.__struct_fields__ if _can_be_damaged(message, name)]
     return corrupted(message, fields[draw % len(fields)])
 

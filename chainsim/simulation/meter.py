@@ -13,7 +13,7 @@ from consensus.types import NodeId
 from scenarios.rng import PPM
 
 MAX_WINDOWS: Final = 32
-"""Length of a time series. When a run outgrows it, neighbouring windows are merged."""
+"""The maximum length of a usage time series; longer runs merge neighbouring intervals."""
 SATURATION_SHARE: Final = 4
 """A resource is saturated once its delay reaches the request time-out divided by this."""
 
@@ -61,7 +61,7 @@ class Meter:
         self._period_us = self._period_delay_us = 0
         """Start of the current busy period, and the longest notable delay in it."""
         self._carried_us = 0
-        """The length of the slow busy periods that led to this one with only short breaks."""
+        """The total length of earlier congested periods with only short breaks since."""
         self._window_us = self._window_end_us = timeout_us
         self._busy = [0]
         """Cumulative busy time at the start of each window."""
@@ -93,7 +93,7 @@ class Meter:
             self._report(now_us, since_us, until_us, queue)
 
     def lasts(self, now_us: int, end_us: int) -> None:
-        """Report work that takes until ``end_us``, although it uses only a part of the resource."""
+        """Report a delay for work that lasts until ``end_us`` but uses only some of the cores."""
         if end_us - now_us > self._notable_us:
             self._report(now_us, now_us, end_us, self._resource)
 
@@ -118,7 +118,7 @@ class Meter:
         self._free_us = min(self._free_us, now_us)
 
     def read(self, now_us: int) -> ResourceUse:
-        """Return the use from time 0 until now."""
+        """Return the resource's load from time 0 until now."""
         self._advance(now_us - 1)
         total_us, width_us = self._busy_before(now_us), self._window_us
         shares = [PPM * (end - start) // width_us for start, end in pairwise(self._busy)]

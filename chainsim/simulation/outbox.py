@@ -53,7 +53,7 @@ class Outbox:
         self.synced_at_us = 0
         """When the last fsync that was started ends."""
         self.is_applying = False
-        """Whether only some effects of the last event have been carried out."""
+        """Whether the effects of the last event are still being carried out."""
         self._waiting_us: int | None = None
         """Time of the oldest write that waits for the running fsync to end."""
         write = self._write if host.kind != "client" else self._store
@@ -149,7 +149,7 @@ class Outbox:
         self._disk.buffer(effect.write)
 
     def _store(self, now_us: int, host: HostBase, effect: do.Persist | do.Compact) -> None:
-        """A client's write is durable at once; its duration isn't modelled."""
+        """Write to a client's disk. The write is durable at once; its duration isn't modelled."""
         incarnation = host.incarnation
         self._write(now_us, host, effect)
         if host.incarnation == incarnation:

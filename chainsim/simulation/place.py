@@ -109,14 +109,14 @@ class HostBase:
         """The ``sender`` of the node's own messages; for a client, its party."""
         self.id_base: Final = instance << INSTANCE_SHIFT
         self.packed: Final = instance << RECEIVER_SHIFT
-        """The receiver bits of event ids for this host."""
+        """This host's index, shifted to the receiver's bit position in an event id."""
         self.word: Final = instance - 1
-        """The host's index in a broadcast's random draw."""
+        """The index of this host's word among the random words of a broadcast."""
         self.last_event = self.id_base
-        """Id of the last event that this instance caused; survives restarts."""
+        """The id of the last event that this host scheduled; it survives restarts."""
         self.heap: Final = world.scheduler.heap
         self.incarnation = 0
-        """Changes at each start and each end of the process."""
+        """A counter that changes whenever the node's process starts or ends."""
         self.paused = False
         self.resumed_us = 0
         """End of the last pause. Waiting during a pause is not queueing delay."""

@@ -65,8 +65,8 @@ class Processor(HostBase):
         self.count: Callable[[Message, int], int] = no_fast_path
         """The running node's fast path for votes (``Validator.count``)."""
         self.violations: Callable[[Collection[TimerKey]], Iterable[str]] | None = None
-        """Evaluates the replica's invariants. That is done before a timer event: often enough to
-        see any state that lasts, and much more rarely than messages arrive."""
+        """Evaluates the replica's invariants. It is called before each timer event, which is often
+        enough to see any lasting state, and much cheaper than after each message."""
         self._fired_us = self._firings = 0
         self.ingress: Final = Ingress()
         self.inbox: LookAhead | None = None
@@ -135,8 +135,8 @@ class Processor(HostBase):
             self.arrive(now_us, event_id, message)
 
     def link_changed(self, now_us: int, peer: HostBase, mark: do.Send | None) -> None:
-        """Report a new connection, or a reset if ``mark`` is None, in order with the peer's
-        messages. ``mark`` precedes the effects of the event."""
+        """Tell the node of a new connection to ``peer``, or of a reset if ``mark`` is None. The
+        event is queued behind the peer's messages, and ``mark`` precedes its effects."""
         if self.busy_until_us > now_us:
             self._queue_in_order(now_us, peer, (LinkChanged, 0, (peer, mark)))
             return
@@ -273,8 +273,8 @@ class Processor(HostBase):
             self._wake_at(self.busy_until_us)
 
     def _reschedule_release(self) -> None:
-        """Requeue the pending release after an fsync that look-ahead started early, so that the
-        fsync is handled first if both end at the same time."""
+        """Reschedule the end of the current CPU work after an fsync was started ahead of time, so
+        that the fsync is handled first if both end at the same time."""
         if self.released:
             self._wake_at(self.busy_until_us)
 

@@ -24,7 +24,7 @@ class PromiseLog:
         """False if the process never crashes in this run, so that nothing needs recording."""
 
     def follow(self, replica: object) -> None:
-        """Observe the replica of a new process, if it shows its promises."""
+        """Start recording the commitments of a newly booted replica, if it has ``promises()``."""
         self._read = getattr(replica, "promises", None)
 
     def note(self) -> None:
@@ -46,7 +46,7 @@ class PromiseLog:
         self._read = None
 
     def booted(self) -> tuple[Promises, Promises] | None:
-        """The replica's commitments that had to survive a crash, and its current ones; or None."""
+        """After a boot: (commitments that had to survive, restored commitments), if recorded."""
         if self._read is None or not self._log:
             return None
         return self._log[0][1], self._read()

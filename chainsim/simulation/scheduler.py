@@ -52,22 +52,22 @@ class _Finished(Exception):
 
 
 class Scheduler:
-    """Runs events in order. ``heap`` and ``heappush`` are open to the hot paths."""
+    """Runs events in order. ``heap`` and ``heappush`` are public, for speed-critical callers."""
 
     __slots__ = ("_barriers", "_counter", "_far", "_latest_near", "events", "heap", "now_us")
 
     def __init__(self) -> None:
         self.heap: list[Entry] = []
         self.now_us = 0
-        """The virtual time; exact only between runs and at stop checks. Actions get their own."""
+        """The virtual time; updated only between runs and at stop checks."""
         self.events = 0
-        """Events run so far, in whole chunks while running."""
+        """The number of events run so far; during ``run`` it advances in steps of ``CHUNK``."""
         self._counter = 0
         self._barriers: list[int] = []
         self._far: list[Entry] = []
         """A heap of the submissions that aren't in ``heap`` yet; see ``push_far``."""
         self._latest_near: Entry | None = None
-        """The latest ``push_far`` entry in ``heap``, if any."""
+        """The latest client submission that has been moved into ``heap``, if any."""
 
     def push(
         self, at_us: int, priority: int, event_id: int, action: Action, payload: Any = None
@@ -99,7 +99,7 @@ class Scheduler:
             heappush(self._far, entry)
 
     def bring_near(self, event_id: int) -> None:
-        """Move the next client submission into the event heap if ``event_id`` was its last one."""
+        """If ``event_id`` was the last client submission in ``heap``, add the next one."""
         near = self._latest_near
         if near is not None and near[2] == event_id:
             self._latest_near = heappop(self._far) if self._far else None

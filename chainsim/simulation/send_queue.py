@@ -18,7 +18,7 @@ from consensus.types import NodeId
 BUFFER_NS: Final = 10_000_000
 """A backlog up to this long fits the socket's buffer, where nothing is dropped or deferred."""
 MAX_DEFERRED: Final = 65_536
-"""Limit on waiting requests; further ones are dropped."""
+"""The maximum number of forwarded requests that may wait; further ones are dropped."""
 MIN_PRUNE: Final = 256
 
 

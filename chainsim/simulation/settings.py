@@ -1,4 +1,4 @@
-"""The settings of the simulated world: a scenario's own tables, and what follows from them."""
+"""The settings of the simulated world: a scenario's hardware tables, and derived values."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     """The number of unsigned submissions that a client can keep."""
 
     def machine(self, node: NodeId) -> Machine:
-        """The default hardware, with the values that the node has of its own."""
+        """A node's hardware settings: the defaults, with the node's overrides applied."""
         machine: Machine = self
         for table, name, value in (
             schema.own_settings(self.nodes[node]) if node in self.nodes else ()

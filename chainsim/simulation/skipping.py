@@ -33,7 +33,7 @@ LOOK_INTERVALS: Final = 4
 """The number of status intervals between two checks whether a busy world has become idle."""
 RETRY_SHARE_PPM: Final = 618_034
 """The part of a status interval after which the check for idleness is repeated if messages were in
-flight. It is no simple fraction, so that checks can't stay in step with the traffic."""
+flight. It is irregular, so that checks can't stay in step with traffic."""
 
 
 class Sample(NamedTuple):
@@ -50,14 +50,14 @@ class Sample(NamedTuple):
 
     @property
     def period_us(self) -> int:
-        """The shortest time that all nodes allow to be skipped, and in which each timer repeats."""
+        """The shortest skippable period that suits every node, and in which each timer fires."""
         unit_us = lcm(*(idle.period_us for idle in self.declared.values()))
         periods_us = (it for idle in self.declared.values() for it in idle.timers.values())
         return -(-max(periods_us, default=1) // unit_us) * unit_us
 
 
 class Suspension(NamedTuple):
-    """The sampled period, and the events that were taken out of the queue at its end."""
+    """A skip in progress: the idle period that was sampled, and the timer events set aside."""
 
     first: Sample
     last: Sample
@@ -65,7 +65,7 @@ class Suspension(NamedTuple):
 
 
 class Skipper:
-    """Suspends the timers of an idle world, and resumes them before its next other event."""
+    """Skips idle time: suspends the repeating timers, and resumes them before any other event."""
 
     def __init__(self, world: Cluster, faults: FaultScheduler) -> None:
         self._world = world
@@ -81,7 +81,7 @@ class Skipper:
         """The detailed records of the sampled period; None if nothing is being sampled."""
         self._suspension: Suspension | None = None
         self._periods = 0
-        """The periods of the current suspension that are counted already."""
+        """The number of skipped periods whose traffic is already counted in the current skip."""
 
     def start(self) -> None:
         """Begin to watch for idle time, unless the network randomly loses, copies or reorders."""
@@ -161,8 +161,8 @@ class Skipper:
         return Sample(now_us, declared, due_us, counts, [it.busy_us for it in self._meters()])
 
     def _repeats(self, first: Sample, last: Sample) -> bool:
-        """Whether a period has passed without change. Where latencies are fixed, the timers must
-        have kept their periods and phases too."""
+        """Whether two samples of an idle simulation show the same state, one period apart. If
+        latencies are fixed, the timers must have kept their periods and phases too."""
         if _essence(first) != _essence(last):
             return False
         settings, length_us = self._world.settings, last.at_us - first.at_us
@@ -199,7 +199,7 @@ class Skipper:
         return self._suspension is not None
 
     def next_event_us(self) -> int | None:
-        """The time of the event that will end the suspension; None if there is none yet."""
+        """The time of the next event, which ends the skipping of idle time; None if unknown."""
         assert self._suspension is not None
         last = self._suspension.last
         times_us = [
@@ -213,7 +213,7 @@ class Skipper:
         return min(times_us, default=None)
 
     def arm(self) -> None:
-        """Schedule the end of a suspension; this lasts for one run or step of the scheduler."""
+        """Schedule the end of the current skip; call it before each scheduler run or step."""
         if self._suspension is not None and (at_us := self.next_event_us()) is not None:
             self._world.scheduler.push(at_us, HALT, 1, self._on_event_due)
 
@@ -222,7 +222,7 @@ class Skipper:
         self.resume(now_us)
 
     def resume(self, at_us: int) -> None:
-        """End any suspension, and run the repeating events that remain before ``at_us``."""
+        """Stop skipping idle time, and run the repeating events that are due before ``at_us``."""
         self.count(at_us)
         suspension, self._suspension, self._records = self._suspension, None, None
         if suspension is None:
@@ -250,7 +250,7 @@ class Skipper:
         world.scheduler.run_overdue(at_us)
 
     def count(self, now_us: int) -> None:
-        """Count the traffic and work of the periods that are certain to be skipped by now."""
+        """Add the messages and CPU work of the idle periods skipped so far to the counters."""
         if self._suspension is None:
             return
         first, last, _ = self._suspension

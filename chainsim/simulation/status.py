@@ -43,7 +43,7 @@ class MessageCounts(msgspec.Struct, frozen=True):
 
 
 def primary(world: Cluster) -> Host:
-    """The leader of the highest active view in the newest running epoch."""
+    """The leader of the highest view that a running validator of the newest epoch is active in."""
     newest = committee(world)
     if newest is None:
         statuses = [host.node.status() for host in _running(world)]  # type: ignore[union-attr]
@@ -114,7 +114,7 @@ def settled(world: Cluster) -> bool:
 
 
 def _differ_by_empty_blocks(hosts: Sequence[Host], lowest: int) -> bool:
-    """Whether no validator has executed a request above the height ``lowest``."""
+    """Whether all blocks that the validators have executed above height ``lowest`` are empty."""
     for host in hosts:
         node: Any = host.node
         if ahead := node.status()[2] - lowest:

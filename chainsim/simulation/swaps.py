@@ -10,7 +10,7 @@ _swapped = 0
 
 
 def code_is_unpatched() -> bool:
-    """Whether no function is patched; only then are fast paths known to match the plain ones."""
+    """Whether no mutant is applied; only then are the fast paths known to be equivalent."""
     return not _swapped
 
 

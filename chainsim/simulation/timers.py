@@ -49,8 +49,8 @@ class Timers(nodes.host.Timers):
         del self._host, self._on_expiry
 
     def follow(self, now_us: int, clock: Clock | None, unnoticed_us: int) -> None:
-        """Reschedule the timers after the host replaced its previous ``clock``. They keep their
-        remaining local time, minus ``unnoticed_us``."""
+        """Reschedule the timers after the host's clock changed; ``clock`` is the previous one. Each
+        keeps its remaining local time, minus the ``unnoticed_us`` that a clock jump skipped."""
         before, after = clock or RIGHT, self._host.clock or RIGHT
         if before.rate_ppm == after.rate_ppm and not unnoticed_us:
             return

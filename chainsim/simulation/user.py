@@ -40,7 +40,7 @@ class User:
 
     @property
     def next_ticket(self) -> int:
-        """The ticket that the next transaction will get."""
+        """The number (ticket) that will identify the user's next transaction."""
         return self._tickets + 1
 
     def wants(self, order: Order) -> int:
@@ -69,7 +69,7 @@ class User:
 
 
 def code_of(result: bytes) -> str:
-    """The receipt's code, first in ``Reply.result``; empty if the bytes hold none."""
+    """The receipt code at the start of a ``Reply.result``; empty if there is none."""
     try:
         fields = msgspec.msgpack.decode(result)
     except msgspec.DecodeError:

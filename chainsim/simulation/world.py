@@ -53,7 +53,7 @@ Prosecutor = Callable[[int, Misbehaviour], tuple[int, NodeId, bytes] | None]
 operation), or None."""
 
 MIN_LOOK_AHEAD_NODES: Final = 16
-"""From this number of validators on, CPUs work ahead; with fewer, it saves nothing."""
+"""The number of validators from which CPUs process messages early (``inbox``) to save time."""
 STOP_CHECK_US: Final = 50_000
 """Virtual time between two checks whether the run may end."""
 
@@ -156,8 +156,8 @@ class World:
     def submit(
         self, at_us: int, node: NodeId, operation: bytes, cosigners: tuple[str, ...] = ()
     ) -> None:
-        """Submit an operation to a client at ``at_us``, outside the order of any plan. Raises
-        ``KeyError`` for an unknown node."""
+        """Submit an operation to a client at ``at_us``, without waiting for any planned step.
+        Raises ``KeyError`` for an unknown node."""
         host = self.network.hosts[node]
         if not self.closed:
             self.dispatcher.add(Step(host, Submission(at_us, node, "", operation, cosigners)))
@@ -219,8 +219,9 @@ class World:
         self.skipper.count(scheduler.now_us)
 
     def reseed(self, name: str) -> None:
-        """Derive all later draws of network, disks and Byzantine nodes from ``name``. Submissions,
-        fault times and fault targets stay the same. Call it between two calls of ``run``."""
+        """Reseed the random numbers of the network, disks and Byzantine nodes from ``name``.
+        Submissions, fault times and fault targets stay the same. Call it between two calls of
+        ``run``."""
         self.reseeded = f"/reseeded/{name}"
         self.draws.reseed(self.settings.seed, self.reseeded)
         for window in self.faults.active:
@@ -228,12 +229,12 @@ class World:
 
     @property
     def events(self) -> int:
-        """The number of events run so far, excluding the kernel's own checks."""
+        """The number of events run so far, excluding the checks whether the run may stop."""
         return self.scheduler.events - self._stop_checks - self.skipper.looks
 
     def step(self) -> bool:
-        """Run the next event; False if it was only a check of the kernel. The events that remain of
-        skipped idle time make one step."""
+        """Run the next event; return False if it only checked whether the run may stop. The timer
+        events at the end of skipped idle time count as one step."""
         self._start()
         self._stepping = True
         self.skipper.arm()
@@ -286,7 +287,7 @@ class World:
         return self.network.hosts[id_].node
 
     def primary(self) -> Host:
-        """The leader of the highest active view in the newest running epoch."""
+        """The current leader: that of the highest active view in the newest epoch."""
         return self.emitter.elected or status.primary(self)
 
     def committee(self) -> Committee | None:
@@ -306,7 +307,7 @@ class World:
         return status.messages(self)
 
     def resources(self) -> tuple[ResourceUse, ...]:
-        """Resource use so far of all validators, and of other nodes where saturated."""
+        """The load on all validators' resources so far, and on other nodes' saturated ones."""
         return tuple(
             use
             for host in self.hosts[1:]

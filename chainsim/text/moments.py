@@ -80,7 +80,7 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 
 def clock_of(scenario: Scenario) -> Clock:
-    """The clock of a scenario; it has no dates if days are compressed and none is opened."""
+    """The ``Clock`` that formats a scenario's times; it shows dates only if the run has any."""
     days = timetable_of(scenario)
     if not (days.is_real or days.has_days):
         return Clock()

@@ -1,4 +1,4 @@
-"""Shows receipts to people. A receipt's own detail is hashed, and counts in minor units."""
+"""Formats receipts for display; their stored details are hashed and use minor units."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def readable(
 
 
 class Refusals:
-    """Shows the details of a run's refusals, in the units of its series."""
+    """Formats the details of a run's refused transactions, with amounts in major units."""
 
     def __init__(self, scenario: Scenario, plan: Iterable[Submission]) -> None:
         spec = merged(scenario)

@@ -61,7 +61,7 @@ def without_shared(record: Record) -> Record:
 
 
 class Recorder:
-    """Hashes a run's milestones, notifies subscribers and writes the trace file.
+    """Hashes a run's main records, notifies subscribers and writes the trace file.
 
     Neither the level nor subscribers change the digest. ``messages``, ``work`` and ``withheld`` say
     whether ``MessageMoved``, ``Worked`` and ``Withheld`` records need to be built.
@@ -76,7 +76,7 @@ class Recorder:
         self.after_seal: Callable[[Recorder], None] | None = None
         """A callback that renews the subscriptions that must continue after ``seal``."""
         self.hashes_notes = False
-        """Whether an external protocol's notes are milestones, as they were up to 0.3.0."""
+        """Whether the digest covers an external protocol's notes, as it did up to release 0.3.0."""
         self._subscribers: dict[type[Record], list[Subscriber]] = {}
         self._signed: dict[str, list[Subscriber]] = {}
         """Subscribers to ``Signed``, for each message type that a subscription names."""
@@ -124,7 +124,7 @@ class Recorder:
             self.inspects = True
 
     def seal(self) -> None:
-        """Freezes the digest and file and drops subscribers; only violations still go through."""
+        """Ends the measured run: freezes digest and file, and passes on only violations."""
         self._settle()
         self.sealed = True
         found = self._subscribers.get(Violation, [])
@@ -160,7 +160,7 @@ class Recorder:
             subscriber(record)
 
     def take(self, record: Any) -> None:
-        """Takes a record of any type, and hashes, writes or only publishes it as that requires."""
+        """Dispatches a record by its type to ``record``, ``note`` or ``detail``."""
         if isinstance(record, MILESTONES):
             self.record(record)
         elif type(record) in NOTES:

@@ -112,15 +112,15 @@ class Offered(Record, frozen=True, tag="offered"):
 
 
 class Held(Record, frozen=True, tag="held"):
-    """A step of the plan is due, but its client (``node``) doesn't get it yet."""
+    """A planned transaction of the client ``node`` is due, but waits for earlier ones."""
 
     step: int
     """The step's position in the plan."""
 
 
 class Deferred(Record, frozen=True, tag="deferred"):
-    """The plan goes on without one of its steps, because a client (``node``) is absent. The step is
-    that client's, or depends on one of its steps."""
+    """Later planned transactions stop waiting for this one, because the client ``node`` is
+    unresponsive. The transaction is that client's, or depends on one of that client's."""
 
     step: int
     """The step's position in the plan."""
@@ -129,11 +129,10 @@ class Deferred(Record, frozen=True, tag="deferred"):
 class Refused(Record, frozen=True, tag="refused"):
     """A request of a client (``node``) will never get a result. ``reason`` is one of:
 
-    - queue-full: the client's queue had no space;
-    - window-passed: the ledger no longer stores the result;
-    - disk-lost: the client lost its record of the request, which may still have executed;
-    - abandoned: an operator gave up the request, which may still have executed;
-    - not-recorded: the request was executed, but the client's journal breaks off before a result.
+    - queue-full: the client's queue had no space; - window-passed: the ledger no longer stores the
+    result; - disk-lost: the client lost its record of the request, which may still have executed; -
+    abandoned: an operator gave up the request, which may still have executed; - not-recorded: the
+    request was executed, but the client's trace ends before a result.
     """
 
     ticket: int
@@ -228,7 +227,7 @@ class Inconsistent(Record, frozen=True, tag="inconsistent"):
 
 
 class Claimed(Record, frozen=True, tag="claimed"):
-    """A claim of the node's protocol took effect. For subscribers only."""
+    """A value that a node's protocol stated (a claim) took effect. For subscribers only."""
 
     claim: Claim
 
@@ -290,7 +289,7 @@ class Handled(Record, frozen=True, tag="handled"):
 
     @property
     def lane(self) -> str:
-        """The node's name, with a prime for its second copy."""
+        """The node's name, with a prime mark for the second copy of a twinned validator."""
         return self.node + "'" * self.is_twin
 
 
@@ -344,9 +343,9 @@ DELAY_RESOLUTION = 128
 
 
 class Delayed(Record, frozen=True, tag="delayed"):
-    """Work in a queue of the node between the two times waits or runs for up to ``delay_us``.
-    Without a node, messages on some ordered link wait that long for a retransmission or for earlier
-    ones. Sent to subscribers only."""
+    """Between the two times, work in one of the node's queues is delayed by up to ``delay_us``.
+    Without a node, the delay is that of messages on some ordered link, which wait for a
+    retransmission or for earlier messages. For subscribers only."""
 
     queue: Queue
     since_us: int

@@ -26,5 +26,5 @@ FAULTS: Final = by_kind(
 
 
 def traits_of(kind: str) -> type[Fault]:
-    """The class of a recorded fault; ``Fault`` if a stored run names a kind that is gone."""
+    """The class of the fault ``kind``; the base ``Fault`` if an old run names a removed kind."""
     return FAULTS.get(kind, Fault)

@@ -114,7 +114,7 @@ class Fault(
     SUDDEN: ClassVar[bool] = False
     """Whether a report gives only the fault's start, because its duration is irrelevant."""
     CONDITION: ClassVar[tuple[str, str] | None] = None
-    """The verb ("is" or "has") and complement that describe an affected leader in the dashboard."""
+    """The words for an affected leader in the dashboard, such as ("is", "Byzantine")."""
     OUTAGE: ClassVar[bool] = False
     """Whether the fault stops its nodes or blocks its links, whatever its fields are."""
     REBOOTS: ClassVar[bool] = False
@@ -122,7 +122,7 @@ class Fault(
     CUTS_LINKS: ClassVar[bool] = False
     """Whether the fault cuts or degrades links, so that reconnecting a validator ends it."""
     PICKS_MESSAGES: ClassVar[bool] = False
-    """Whether the fault acts on single messages, which ordered links and opaque protocols hide."""
+    """Whether the fault selects single messages, which ordered or opaque traffic doesn't allow."""
     DAMAGES_DATA: ClassVar[bool] = False
     """Whether the fault damages durable data in a way that the node notices at its next boot."""
     DRIFTS: ClassVar[bool] = False
@@ -177,8 +177,8 @@ class Fault(
         return False
 
     def exceeds_crash_model(self) -> bool:
-        """Whether the fault is outside the fault model ``crash``. Wrong clocks are inside, and so
-        is the loss of data that a validator notices, because it then stays down."""
+        """Whether the fault goes beyond what a crash-tolerant protocol must survive. Wrong clocks
+        don't, and nor does data loss that a validator notices, because it then stays down."""
         return self.makes_hostile()
 
     def is_outage(self) -> bool:
@@ -186,7 +186,7 @@ class Fault(
         return self.OUTAGE
 
     def inability(self) -> str:
-        """A label for validators that the fault keeps from voting while they run; else empty."""
+        """A label such as "silent" if the fault keeps running validators from voting; else ""."""
         return ""
 
     def check(self) -> None:
@@ -255,14 +255,14 @@ class LineFault(Fault, frozen=True, kw_only=True):
         return (*several(self.from_), *several(self.to))
 
     def sources(self) -> tuple[str, ...]:
-        """Selectors of the sending side."""
+        """The selectors of the affected senders; all nodes if ``from`` is left out."""
         return several(self.from_) or (EVERYBODY,)
 
     def targets(self) -> tuple[str, ...]:
-        """Selectors of the receiving side."""
+        """The selectors of the affected receivers; all nodes if ``to`` is left out."""
         return several(self.to) or (EVERYBODY,)
 
 
 def several(ends: Ends) -> tuple[str, ...]:
-    """One selector or several, as a tuple."""
+    """Normalise one selector or a tuple of selectors to a tuple."""
     return (ends,) if isinstance(ends, str) else ends

@@ -28,7 +28,7 @@ class Primitive(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class OnLinks(Primitive, frozen=True, kw_only=True):
-    """Base of primitives that act on messages. A subclass's ``IDLE`` applies if any were sent."""
+    """Base of primitives on links. A subclass's ``IDLE`` is reported only if a message was sent."""
 
     IDLE = "no message went over its lines"
 

@@ -81,7 +81,7 @@ def money(
 
 
 def in_notation(cell: Entry, options: Reading) -> str | None:
-    """The amount of a cell in a scenario's own notation: "50000000000 PIB-3Y-20AUG2023"."""
+    """Parse a cell in scenario notation, like "50000000000 PIB-3Y-20AUG2023"; else None."""
     if not isinstance(cell.value, str) or " " not in cell.value:
         return None
     try:
@@ -162,7 +162,7 @@ def _converted(
 def _asset_and_scale(
     found: Table, record: Record, options: Reading, key: str, beside: str, asset: str, default: str
 ) -> tuple[str, int | None]:
-    """The asset and scale of an amount cell whose unit is ``beside``; the scale may be None."""
+    """Determine an amount's asset and scale (or None); ``beside`` is the unit in its cell."""
     cell, currencies = record.cells[key], options.currencies
     places = [_parsed(beside, cell), _row_unit(found, record)]
     places += _column_units(found.headers.get(key, ""), found.units.get(key, ""), key, options)
@@ -226,7 +226,7 @@ def readable_numbers(found: Table, cells: Iterable[Entry]) -> Iterator[Decimal]:
 
 
 def _refuse_undivided(cell: Entry) -> None:
-    """Raises ``OptionNeeded`` if a number that is too large may have implied decimals."""
+    """Raises ``OptionNeeded`` to suggest ``implied_decimals`` for an oversized whole number."""
     if str(cell.value).isdigit() and len(str(cell.value)) <= 45:
         text = f"the value is too large, got {quoted(str(cell.value))}; look up the decimals of "
         text += "its token; if it has the usual 18"
@@ -241,7 +241,7 @@ def _is_whole(number: Decimal, decimals: int) -> bool:
 
 
 def _may_be_millions(found: Table, key: str, decimals: int) -> bool:
-    """Whether every amount of a column would be exact, and of a usual size, in millions."""
+    """Whether a column's amounts are small and precise enough to be meant as millions."""
     try:
         numbers = [found.number(it)[0] for it in found.column(key)]
     except FileError:

@@ -1,4 +1,4 @@
-"""Determines the asset of each row of a register, and refuses to take securities for cash."""
+"""Determines the asset of each row of a balances file, so that no security is read as cash."""
 
 from __future__ import annotations
 
@@ -30,10 +30,10 @@ class Assets:
         self._titled = [it for title in titles for it in names.series_in(title, directory)]
         below = {it.text for it in found.remarks if it.line > found.records[0].line} & headings
         self.used = [SECTION] if all(it in self._headed or it in CURRENCIES for it in below) else []
-        """The section headings between the rows, if they all name assets."""
+        """``[SECTION]`` if the headings between the rows all name assets, and so count as read."""
 
     def of(self, record: Record) -> str:
-        """A row's series or currency; empty if its amount's unit decides. Raises ``FileError``."""
+        """A row's series or currency; empty if only its amount names one. Raises ``FileError``."""
         cells = [(key, record.cells[key]) for key in names.ASSET_KEYS if key in record.cells]
         own = [(key, cell) for key, cell in cells if cell.line]
         if not own and in_notation(record.required("amount"), self._options):

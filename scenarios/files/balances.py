@@ -160,8 +160,7 @@ class _Holders:
 
 
 def _second_name(found: Table, options: Reading) -> tuple[list[str], dict[str, tuple[str, str]]]:
-    """If the file has columns for the owners' BICs and names: the header of the unread one, and
-    each owner's (BIC, name) by its cell.
+    """Find a second owner column (BICs or names); return its header and each (BIC, name).
 
     A BIC beside an investor may be that of its bank. So the columns must match one to one, and
     either have like headers ("Participant BIC", "Participant name") or describe institutions.

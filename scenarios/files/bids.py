@@ -141,7 +141,7 @@ def _check_security(found: Table, options: Reading, series: Raw) -> None:
 
 
 def _quote_key(found: Table, options: Reading, series: Raw) -> str:
-    """Whether the bids are read as "price" or "rate"; if the file has both, the series decides."""
+    """Choose the bids' "price" or "rate" column; if the file has both, the series' terms decide."""
     terms = series.get("terms", {})
     form = terms.get("bids") if isinstance(terms, dict) else "price"
     has = [key for key in ("price", "rate") if found.column(key)]
@@ -229,7 +229,7 @@ def _numbering(found: Table, options: Reading) -> Callable[[Record], int]:
 
 
 def _check_size(rows: list[Raw], found: Table, series: Raw, options: Reading) -> None:
-    """Note the bids that the ledger will refuse for their size. Raises ``OptionNeeded`` if bids
+    """Warn of bids that aren't multiples of the denomination. Raises ``OptionNeeded`` if amounts
     without a unit don't seem to be in major units."""
     tokens = options.decimals
     try:

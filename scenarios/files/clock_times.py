@@ -74,7 +74,7 @@ class ClockTimes:
         self._dates: Final[dict[object, date]] = {}
         self._has_parsed = False
         self.had_date = False
-        """Whether the last cell had a date of its own."""
+        """Whether the last parsed cell contained a date as well as a time."""
         self._first: tuple[tzinfo | None, int] | None = None
         """The zone and line of the first cell."""
 

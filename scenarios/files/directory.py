@@ -91,7 +91,7 @@ class Directory:
         return {*self._listed, *(str(it.get("city", DEFAULT_NODE_CITY)) for it in tables)}
 
     def detached(self) -> Directory:
-        """A copy whose additions reach neither this directory nor the scenario."""
+        """A copy to which parties and accounts can be added without changing the scenario."""
         other = Directory({})
         vars(other).update((k, copy(it)) for k, it in vars(self).items() if k != "_document")
         other.series.update(deepcopy(self.series))
@@ -191,7 +191,7 @@ def _index(items: dict[str, Raw], *fields: str) -> dict[str, str]:
 
 
 def _unused(name: str, taken: dict[str, Any], fallback: str) -> str:
-    """An id for ``name``: its ASCII letters and digits, and a number if that id is taken."""
+    """Derive a free id from the ASCII letters and digits of ``name``, adding a number if needed."""
     stem = "-".join(re.findall("[a-z0-9]+", name_key(name)))[:_LONGEST_ID].strip("-") or fallback
     id_, number = stem, len(taken)
     while id_ in taken:

@@ -1,4 +1,4 @@
-"""Scans the sheets of a zipped workbook for what its reader would miss or crash on.
+"""Scans the sheets of a zipped workbook for content that python-calamine misses or crashes on.
 
 The reader allocates every cell between a sheet's first and last value, and aborts the process if it
 can't; one stray cell far from the table is enough. It also returns errors as empty cells, knows no
@@ -37,7 +37,7 @@ class Limits(NamedTuple):
 
 
 class Marks(msgspec.Struct):
-    """The size of one sheet, and its special cells by row and column, from 1."""
+    """A sheet's size, and its error, formatted and merged cells by row and column (from 1)."""
 
     name: str
     limits: Limits
@@ -50,7 +50,7 @@ class Marks(msgspec.Struct):
     """Top row -> the left column and the bottom row of each merged range."""
 
     def reach(self, row: int, column: int) -> None:
-        """Extend the sheet to a cell. Raises ``WithRemedy`` if it becomes too large."""
+        """Grow the sheet's size to include a cell. Raises ``WithRemedy`` if it is too large."""
         self.height, self.width = max(self.height, row), max(self.width, column)
         rows, columns, cells, *_ = self.limits
         if self.height > rows or self.width > columns or self.height * self.width > cells:
@@ -201,7 +201,7 @@ class Scanner:
 
 
 def _place(reference: str, row: int, column: int) -> tuple[int, int]:
-    """The row and column of a reference such as B7; without one, the given ones."""
+    """Parse a cell reference such as B7 into (row, column); the arguments are the defaults."""
     if found := _REFERENCE.fullmatch(reference):
         row, column = int(found[2]), 0
         for letter in found[1][:8].upper():

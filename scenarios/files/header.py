@@ -24,7 +24,7 @@ DEEPEST_HEADER: Final = 60
 """The number of leading rows searched for a header."""
 
 SAMPLED_ROWS: Final = 1000
-"""The number of rows whose cells a suggested mapping must fit."""
+"""The number of rows that are sampled to test a suggested column mapping."""
 
 PLACEHOLDER: Final = "HEADER"
 """Stands in a suggested mapping for a column that the user has to choose."""
@@ -50,11 +50,11 @@ class Column(msgspec.Struct, frozen=True):
     hints: str = ""
     """Words that suggest a header for a mapping, but don't suffice to read its column."""
     ranked: bool = False
-    """Whether, if two headers match, the one earlier in ``names`` is used without an error."""
+    """Whether ``names`` is in order of preference, so that two matching headers are no error."""
     varies: bool = False
     """Whether the column's values differ between rows; if so, a constant one isn't suggested."""
     opposite: str = ""
-    """The key of the column with a row's other party; the two are suggested as a pair."""
+    """For a party column, the key of the counterparty's column; both are suggested together."""
     fits: Callable[[str], bool] | None = None
     """A test that the cells must pass if the column's header has several meanings."""
 
@@ -139,7 +139,7 @@ def find(
 
 
 def _rank_as_header(header: Header, columns: tuple[Column, ...]) -> tuple[int, int]:
-    """Score a row as a candidate header: (recognised columns, minus 1 if it has numbers; width)."""
+    """Score a row as a header: (recognised columns, less 1 if it has numbers; text cells)."""
     texts = [it for it in header.title if it != "" and not _FIGURES.fullmatch(str(it))]
     if len(texts) < 2 or str(texts[0]).startswith("# "):
         return 0, min(len(texts), 1)
@@ -187,7 +187,7 @@ def _lacking(header: Header, columns: tuple[Column, ...], options: Reading) -> l
 def _places(
     sheet: Sheet, index: int, columns: tuple[Column, ...], options: Reading, *, rest: bool
 ) -> tuple[Places, FileError | None]:
-    """The columns that a row names, and the error to raise if it names one twice."""
+    """Match a row's cells to the expected columns; also return an error if two match the same."""
     row = sheet.rows[index]
     places, clash = _mapped(row, columns, options), None
     taken: dict[str, int] = {}
@@ -235,12 +235,12 @@ def cells_below(sheet: Sheet, index: int, number: int) -> list[Cell]:
 
 
 def _rank(header: Cell, column: Column) -> int:
-    """The position in ``names`` of the first name with which a header begins."""
+    """The index of the first of ``column.names`` with which ``header`` begins."""
     return next(n for n, it in enumerate(column.names) if f"{words(header)} ".startswith(f"{it} "))
 
 
 def _mapped(row: Row, columns: tuple[Column, ...], options: Reading) -> Places:
-    """The columns that the scenario maps, with the unit words in their headers."""
+    """Find the columns that the option ``columns`` names, with the units in their headers."""
     places: Places = {}
     units = {column.key: column.units for column in columns}
     is_title = sum(cell != "" for cell in row.cells) < min(2, sum(c.required for c in columns))
@@ -312,7 +312,7 @@ def _may_name_assets(
 
 
 def commonest(header: str, cells: Iterable[Cell]) -> str:
-    """A column's header, with its commonest values and their numbers."""
+    """Describe a column by its header and its commonest values, with their counts."""
     counts = Counter(str(it) for it in cells).most_common()
     values = (f"{quoted(it) if it else 'empty'} ({count:,})" for it, count in counts)
     return f"{quoted(header)}: {listed(values, 5)}"
@@ -342,7 +342,7 @@ def _proposal(
     chosen: dict[str, tuple[str, int]] = {}
 
     def is_matched(key: str, number: int) -> bool:
-        """Whether a header pairs with that of the other party, like "Buyer" with "Seller"."""
+        """Whether a column's header mirrors the counterparty's, as "Buyer" mirrors "Seller"."""
         settled = [*chosen.values(), *((it, n) for n, (it, _) in header.places.items())]
         mates = [n for it, n in settled if it == opposites[key]]
         mates = mates or [n for it, n in sides if it == opposites[key]]

@@ -82,7 +82,7 @@ def _dated(found: Table, records: list[Record], index: int) -> Iterator[tuple[st
 
 
 def _chosen_regions(header: Header, options: Reading) -> dict[str, int]:
-    """The index of each column of regions that ``where`` names."""
+    """The indexes of the region columns that the option ``where`` filters by."""
     rows, chosen = header.sheet.rows[header.index + 1 :], {}
     for name in options.where:
         for index in (n for n, cell in enumerate(header.title) if same(cell, name)):

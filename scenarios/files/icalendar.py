@@ -156,7 +156,7 @@ class _Reader:
         """For each holiday, the event properties that may name its regions."""
         self.closing: Final[dict[str, None]] = {}
         self.left_open: Final[dict[str, dict[str, None]]] = defaultdict(dict)
-        """The titles of the events that close nothing, by reason."""
+        """The titles of the events on which the market stays open, grouped by the reason."""
         for event in events:
             key = _identity(event)
             self._latest[key] = max(self._latest[key], _revision(event))
@@ -216,7 +216,7 @@ class _Reader:
             self._places.append(places)
 
     def check_regions(self) -> None:
-        """Question event properties, such as LOCATION, that may limit holidays to some regions."""
+        """Report event properties, such as LOCATION, that may limit holidays to some regions."""
         options, unused = self._options, {}
         chosen = {name.upper(): wanted for name, wanted in options.where.items()}
         for name in dict.fromkeys([*chosen, *(name for it in self._places for name in it)]):
@@ -279,7 +279,7 @@ def _mentions(event: Any, phrases: Iterable[str]) -> bool:
 
 
 def _covered(start: datetime, end: datetime, line: int, *, partly: bool) -> Days:
-    """The days whose business hours lie in a period, or with ``partly`` all that it touches."""
+    """The days whose business hours lie within a period; with ``partly``, all that it overlaps."""
     if start == end and (partly or start.time() == time()):
         return [(start.date(), line)]
     if start == end:

@@ -105,7 +105,7 @@ def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Ta
 
 def _add_parties(named: list[str], options: Reading) -> None:
     """Add each unknown name as a party with the default role, and two empty accounts. Without
-    that default, the workload's validation reports them."""
+    ``defaults.role``, the workload's validation reports the names instead."""
     directory, role, created = options.directory, options.defaults.get("role"), []
     known = {plain_name(id_) for id_ in directory.accounts}
     for party in directory.parties.values():
@@ -137,8 +137,8 @@ def _form(name: str) -> str:
 
 
 def _table(sheets: list[Sheet], options: Reading) -> Table:
-    """Read the records. The buyer's and seller's columns also serve as ``from`` and ``to`` if they
-    are mapped as both, or have headers such as "Debtor" and "Creditor"."""
+    """Read the log's table. The buyer and seller columns also serve as ``from`` and ``to`` if the
+    option ``columns`` says so, or if their headers are like "Debtor" and "Creditor"."""
     mapped = options.columns
     pairs = [(side, trader) for side in _SIDES for trader in ("buyer", "seller")]
     shared = {
@@ -282,7 +282,7 @@ class _Reader:
         return self._assets[key]
 
     def _check_quantity(self, what: dict[str, Any], currency: str, record: Record) -> None:
-        """Refuse a quantity that, judging by its cost, counts bonds and not face value."""
+        """Refuse a trade whose cost suggests that its quantity counts bonds, not face value."""
         cash = parse_amount(what["amount"], self._options.decimals)
         face = parse_amount(what["quantity"], self._options.decimals)
         is_metal = "metal" in self._directory.series[face.asset]

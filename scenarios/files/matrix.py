@@ -128,7 +128,7 @@ def _warn_of_diagonal(pairs: list[Raw], options: Reading) -> None:
 
 
 def _refuse_bare(sheets: list[Sheet]) -> None:
-    """Raises ``OptionNeeded`` for a square of numbers without names."""
+    """Raises ``OptionNeeded`` for a latency matrix that has only numbers and no city names."""
     for sheet in sheets:
         rows = bare_rows([sheet])
         cells = [cell for cell in rows[0].cells if cell != ""] if rows else []
@@ -138,7 +138,7 @@ def _refuse_bare(sheets: list[Sheet]) -> None:
 
 
 def _once(pairs: list[Raw], options: Reading) -> list[Raw]:
-    """Combine the measurements of each pair. Raises ``OptionNeeded`` unless the options say how."""
+    """Merge repeated latencies of a city pair; raises ``OptionNeeded`` without ``repeated``."""
     times: dict[tuple[str, str], list[Decimal]] = {}
     for pair in pairs:
         times.setdefault((pair["from"], pair["to"]), []).extend(filter(None, [pair["ms"]]))
@@ -266,7 +266,7 @@ def _refuse_further_tables(square: _Square) -> None:
 
 
 def _narrowed(square: _Square, options: Reading) -> tuple[Sheet, dict[int, str], list[str]]:
-    """Drop the cities that aren't needed; return the sheet, its city columns and the dropped."""
+    """Drop unneeded cities; return the smaller sheet, its city columns and the dropped names."""
     sheet, index, side = square.sheet, square.index, square.side
     every = _names(sheet.rows[index], side)
     below = (it for it in sheet.rows[index + 1 :] if sum(cell != "" for cell in it.cells) > 1)
@@ -325,8 +325,8 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
 
 
 def _measured(pairs: list[Raw], zeros: list[Raw], options: Reading) -> list[Raw]:
-    """Drop the city pairs without a measured latency. A city with none at all keeps an empty pair
-    with itself, so that an error can name the pairs that it lacks."""
+    """Drop the city pairs without a measured latency. A city without any measurement stays in the
+    matrix, so that a later error can name its missing pairs."""
     kept = [pair for pair in pairs if pair["ms"]]
     gaps = sum(not pair["ms"] and pair["from"] != pair["to"] for pair in pairs)
     linked = {frozenset((it["from"], it["to"])) for it in kept}
@@ -346,8 +346,8 @@ def _measured(pairs: list[Raw], zeros: list[Raw], options: Reading) -> list[Raw]
 
 
 def _needed(cities: Iterable[str], options: Reading) -> set[str]:
-    """The cities to convert, as ``words``. Of a large file, these are the scenario's own and, for
-    the message about one that is missing, the first and the most similar ones."""
+    """The normalised names of the cities to keep. From a large file, keep only the scenario's
+    cities and, if one is missing, some others for the error message to suggest."""
     known = list(dict.fromkeys(map(words, dict.fromkeys(cities))))
     if len(known) <= MAX_KEPT:
         return set(known)
@@ -390,7 +390,7 @@ def _from_rows(sheets: list[Sheet], options: Reading) -> list[Raw]:
 
 
 def _remarked(rows: Iterable[Row]) -> str:
-    """The unit that titles and notes give, or "". Raises ``FileError`` if they give two."""
+    """The latency unit in a table's titles and notes, or "". Raises ``FileError`` for two units."""
     name = ""
     for row in rows:
         for found in _REMARKED.finditer(row.text):

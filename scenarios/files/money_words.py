@@ -113,7 +113,7 @@ class Titles(msgspec.Struct):
     scales: dict[int, Row] = {}
     currencies: dict[tuple[str, ...], Row] = {}
     unclear: Row | None = None
-    """A row with a scale that may or may not be that of the table."""
+    """A title row that names a scale, such as millions, which may not apply to the table."""
     unknown: Row | None = None
     """A row that gives the amounts an unknown unit, such as "in millions of pesos"."""
     mentioned: dict[tuple[str, ...], Row] = {}

@@ -149,6 +149,6 @@ def firm(cell: Entry, options: Reading, created: list[str]) -> str:
 
 
 def note_created(what: str, ids: list[str], options: Reading) -> None:
-    """List the parties that a file added in its summary."""
+    """Add a note to a file's summary that lists the parties created for it."""
     if ids:
         options.summary.note(f"{what}: {listed(map(options.directory.shown, ids))}")

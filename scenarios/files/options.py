@@ -94,12 +94,12 @@ class Reading(FileTable, frozen=True, kw_only=True):
     summary: FileSummary = msgspec.field(default_factory=lambda: FileSummary(file=""))
     earlier: EarlierReading = msgspec.field(default_factory=lambda: EarlierReading({}))
     is_strict: bool = False
-    """Whether an assumption about the file is an error (``schema = 2``) or only a warning."""
+    """Whether ambiguities in the file are errors (``schema = 2``) rather than warnings."""
     is_trial: bool = False
-    """Whether the file was refused, and is read again to complete the suggested options."""
+    """Whether this is a repeated read of a refused file, to find all the options that it needs."""
 
     def doubt(self, cause: str, question: str, line: int = 0, **remedy: Any) -> None:
-        """Report an assumption: a warning under schema 1, ``OptionNeeded`` under schema 2."""
+        """Report an ambiguity in the file: warn under schema 1, raise ``OptionNeeded`` under 2."""
         if self.is_strict:
             raise OptionNeeded(f"{cause}; {question}", line, **remedy)
         self.summary.warn(cause)
@@ -147,7 +147,7 @@ class OptionNeeded(FileError):
         """Further lines that help to choose, such as the values of columns."""
 
     def added_to(self, options: T) -> T:
-        """The options that were given, with the remedy merged into them."""
+        """A copy of ``options`` with the options that this error suggests merged in."""
         moved = self.options.get("columns", {}).values()  # these columns lose their earlier fields
         merged: dict[str, Any] = {
             "columns": {key: it for key, it in options.columns.items() if it not in moved}

@@ -60,7 +60,7 @@ class Table(msgspec.Struct, frozen=True):
     units: dict[str, str]
     """Each column's unit, taken from the options, the header or the row below it."""
     numbers: Callable[[int], Numbers]
-    """Gives the number format of a column."""
+    """A function that returns the number parser of a column."""
     dates: Callable[[], Dates]
     remarks: tuple[Row, ...]
     """Titles above the header, and notes below it."""

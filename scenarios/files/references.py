@@ -38,7 +38,7 @@ def named_files(document: dict[str, Any], folder: Path) -> list[Path]:
 
 
 def move_files(document: dict[str, Any], folder: Path) -> None:
-    """Make the paths of a document's data files, which are relative to ``folder``, include it."""
+    """Prefix the relative paths of a document's data files with ``folder``, in place."""
 
     def moved(item: Any) -> Any:
         if isinstance(item, list):

@@ -79,7 +79,7 @@ def _regions(cells: Iterable[str]) -> list[str]:
 
 
 def check_choice(header: str, cells: Collection[str], wanted: str, options: Reading) -> None:
-    """Note the regions that ``wanted`` leaves out. Raises ``FileError`` if it names none."""
+    """Note the regions that the filter ``wanted`` excludes. Raises ``FileError`` if unknown."""
     parts = {part for cell in set(cells) for part in _EXCEPT.split(cell)}
     for region in wanted.split("|"):
         if not _EVERYWHERE.fullmatch(words(region)) and not any(_lists(p, region) for p in parts):
@@ -91,8 +91,8 @@ def check_choice(header: str, cells: Collection[str], wanted: str, options: Read
 
 
 def question_general(header: str, rows: list[tuple[str, date]], options: Reading) -> None:
-    """Question a region label that ``where`` leaves out, if only its rows have New Year's Day or
-    Christmas: the label may mean the whole country."""
+    """Report a region label that ``where`` excludes although only its rows have New Year's Day or
+    Christmas: such a label probably means the whole country."""
     wanted = options.where[header]
     feasts = [(cell, day) for cell, day in rows if (day.month, day.day) in ((1, 1), (12, 25))]
     if feasts and not options.ignores(header) and not any(applies(it, wanted) for it, _ in feasts):

@@ -38,7 +38,7 @@ def explained(error: FileError, options: FileTable, field: str) -> str:
 
 
 def _writing(options: FileTable, field: str) -> str:
-    """The instruction to write a file's options; in Python's notation for a DataFrame."""
+    """The advice on how to write a file's options: in TOML, or in Python for a DataFrame."""
     given = {it: getattr(options, it) for it in FileTable.__struct_fields__ if it != "text"}
     given = {name: value for name, value in given.items() if value}
     if options.text is None or options.file != FRAME:
@@ -47,7 +47,7 @@ def _writing(options: FileTable, field: str) -> str:
 
 
 def refusal(error: FileError, options: Reading, read: Callable[[Reading], Any]) -> list[str]:
-    """The lines of the one message about a file that was refused with ``error``.
+    """Build the lines of a single error message for a data file that was refused with ``error``.
 
     The file is ``read`` again with each suggested option, until it loads. The message then has all
     questions, the first rows as they would be read, and the complete mapping.
@@ -105,7 +105,7 @@ def skipping(error: FileError, lines: Sequence[int], *, by_line: bool = True) ->
 
 
 def _abridged(lines: Sequence[int]) -> list[int | str]:
-    """Ascending lines, with a range in place of each long run."""
+    """Shorten ascending line numbers by replacing each long consecutive run with a range."""
     found: list[int | str] = []
     for _, group in groupby(enumerate(lines), key=lambda it: it[1] - it[0]):
         run = [line for _, line in group]
@@ -119,7 +119,7 @@ def converted(
     options: Reading,
     records: Iterable[Record] | None = None,
 ) -> tuple[list[T], Table]:
-    """Convert the records, by default all; also return the table of those that could be read.
+    """Convert a table's records; return the results, and the table without the unreadable rows.
 
     Raises one ``FileError`` for all unreadable rows, unless the options skip them. An error with
     its own remedy, such as an ambiguous date, is raised at once and is never skipped.

@@ -301,7 +301,7 @@ def same(one: Cell, other: Cell) -> bool:
 
 
 def folded(cell: Cell) -> str:
-    """A cell without letter case and spaces, as ``where`` compares it."""
+    """Normalise a cell by removing letter case and spaces, for comparisons by ``where``."""
     return "".join(trimmed(str(cell)).casefold().split())
 
 

@@ -90,7 +90,7 @@ def _with_latency_file(origins: Origins, error: ScenarioError) -> ScenarioError:
 
 
 def _source(origins: Origins, error: ScenarioError) -> tuple[str, FileError] | None:
-    """The field that imported an invalid value, and the error at its place in the file."""
+    """Trace an error in an imported value to its file: (scenario field, error with its line)."""
     for path, (_, places) in origins.items():
         found = _ITEM.match(error.path, len(path)) if error.path.startswith(path) else None
         if found is not None and int(found[1]) < len(places):
@@ -131,7 +131,7 @@ def fill(
     )
 
     def content(named: Any, path: str, use: str, parent: dict[str, Any]) -> Content:
-        """Read one file; a placeholder if it is refused."""
+        """Read one data file; return a placeholder value if the file is refused."""
         if (options := _options(named, path, errors)) is not None:
             summary = FileSummary(file=options.file, field=path, decimals=context.decimals)
             reading = replace(context, **asdict(options), parent=parent, summary=summary)
@@ -200,7 +200,7 @@ def _options(named: Any, path: str, errors: list[ScenarioError]) -> FileTable | 
 def _content(
     use: str, options: Reading, folder: Path, errors: list[ScenarioError]
 ) -> Content | None:
-    """Read a file, or add the one message about it to ``errors``."""
+    """Read a data file; if that fails, add a single error for the whole file to ``errors``."""
     untouched = replace(options, directory=options.directory.detached())
     try:
         read = _reader(use, options, folder)
@@ -238,7 +238,7 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
 
 
 def _chosen(found: list[Sheet], options: FileTable) -> list[Sheet]:
-    """The sheets that the options ``sheet`` and ``header`` describe."""
+    """Select the sheet that the option ``sheet`` names, and add any ``header`` option as a row."""
     if options.sheet is not None:
         known = ", ".join(sheet.name for sheet in found if sheet.name)
         found = [sheet for sheet in found if sheet.name == options.sheet]

@@ -37,7 +37,7 @@ class FileSummary(msgspec.Struct, kw_only=True):
     warnings: list[str] = []
     """Assumptions that may make the result wrong; the closing line of a run repeats them."""
     sample: list[str] = []
-    """The header and the first rows, as they stand in the file, and the columns that are read."""
+    """A preview for error messages: the file's header and first rows, and the columns in use."""
 
     def warn(self, text: str) -> None:
         """Add a warning, unless it is there already."""

@@ -181,8 +181,8 @@ def _refuse_split(row: Row, numbers: Iterable[Entry]) -> None:
 def _number_formats(
     header: Header, records: list[Record], columns: tuple[Column, ...], options: Reading
 ) -> Callable[[int], Numbers]:
-    """A function from a column, counted from 1, to the number format of its own cells. Columns
-    without names, as in a matrix, hold one quantity and share a format."""
+    """Return a function that gives a column (counted from 1) the number parser inferred from its
+    cells. The unnamed columns of a matrix share one parser."""
     separator, numeric = header.sheet.separator, {it.key: it for it in columns if it.numeric}
     others = [n for n, (key, _) in header.places.items() if key in numeric]
 
@@ -209,8 +209,8 @@ def _number_formats(
 
 
 def _date_format(records: list[Record], options: Reading) -> Callable[[], Dates]:
-    """A function that gives the order of day and month in the columns that are read. Under schema
-    1, the other columns decide it if these don't."""
+    """Return a function that gives the date parser inferred from the columns in use. Under schema
+    1, the unused columns decide the order of day and month if it is still ambiguous."""
 
     @cache
     def dates() -> Dates:

@@ -31,7 +31,7 @@ _TOTAL: Final = re.compile(f"({_SUM}){_OF}")
 _STATISTIC: Final = re.compile(f"((weighted )?average|mean|cut off){_OF}")
 _LABEL: Final = re.compile(rf"(?i)(?<![\w/-])({_SUM}|average|mean|cut.off)(?![\w/]|-\w)")
 _IN_TOTALS_TOO: Final = ("amount", "asset", "isin", "currency", "unit")
-"""The fields that total rows also fill, and that so don't distinguish them from records."""
+"""The fields that total rows fill too, and that therefore can't distinguish them from records."""
 
 
 class _Sums:
@@ -51,14 +51,14 @@ class _Sums:
         self._by_cell: dict[str, Decimal] | None = None
 
     def closes_group(self, record: Record) -> bool:
-        """Whether a heading, a total or the end of the table follows a row."""
+        """Whether a row is the last before a heading, a total or the end of the table."""
         rows, ends = (
             it[(n := bisect(it, record.line)) : n + 1] for it in (self._lines, self._ends)
         )
         return not rows or bool(ends and ends < rows)
 
     def rows_of(self, record: Record) -> int:
-        """The number of rows that add up to a record's amount; 0 if no group does."""
+        """The size of a group of rows whose sum equals ``record``'s amount; 0 if there is none."""
         if not (total := self.value(record)):
             return 0
         here = bisect(self._lines, record.line)
@@ -128,7 +128,7 @@ def without_totals(
 def _judged(
     record: Record, label: str, usual: list[int], ledgers: list[_Sums], options: Reading
 ) -> Literal["record", "likely total", "total"]:
-    """Classify an incomplete row with a label like "Total"; others fill the ``usual`` columns."""
+    """Decide if an incomplete row is a total or a record; records fill the ``usual`` columns."""
     total, is_plain = ledgers[0].value(record), bool(_TOTAL.fullmatch(words(label)))
     count = max(it.rows_of(record) for it in ledgers)
     has_gap = any(record.at(n) in ("", *NIL) for n in usual)
@@ -189,7 +189,7 @@ def _value(found: Table, key: str, record: Record) -> Decimal | None:
 
 
 def _label(record: Record, key: str, options: Reading) -> str | None:
-    """The text that may mark a row as a total; empty for a row with only its ``key``."""
+    """A row's label, such as "Total", or None; empty if only the column ``key`` is filled."""
     filled = [cell for cell in record.row if cell != ""]
     if len(filled) == 1 and key in record.cells:
         return ""
@@ -201,7 +201,7 @@ def _label(record: Record, key: str, options: Reading) -> str | None:
 
 
 def _is_complete(record: Record, label: str, fields: set[str], numeric: set[str]) -> bool:
-    """Whether a row fills the same ``fields`` as the other records, and more than a total would."""
+    """Whether a row fills all ``fields`` of a record, including one that a total leaves empty."""
     own = {key: it.value for key, it in record.cells.items() if it.line and it.value not in NIL}
     is_summary = _TOTAL.fullmatch(words(label)) or _STATISTIC.fullmatch(words(label))
     shared = {*_IN_TOTALS_TOO, *(numeric if is_summary else ())}

@@ -1,4 +1,4 @@
-"""Accounts for the columns of a file that are not read.
+"""Checks that the unread columns of a data file can't change the meaning of its rows.
 
 Such a column is harmless by its header, or named in ``ignore`` or ``where``. Any other may change
 what its rows mean, so it is refused under schema 2, and a warning under schema 1. A column that
@@ -78,7 +78,7 @@ def question(
     unused: Mapping[str, list[str]], options: Reading, proposed: Mapping[str, str] = {}
 ) -> None:
     """Report unread columns: a warning under schema 1, ``OptionNeeded`` under schema 2.
-    ``proposed`` has the fields that some of their headers suggest."""
+    ``proposed`` maps fields to the unread headers that may hold them."""
     if not unused:
         return
     if not options.is_strict:
@@ -119,8 +119,8 @@ def _is_given(key: str, found: Table, options: Reading) -> bool:
 
 def refuse_contradictions(found: Table, options: Reading, home: str, *keys: str) -> None:
     """Raises ``OptionNeeded`` if an unread column names another currency, asset or unit than the
-    one that applies to all rows. ``keys`` are those of the three to check; ``home`` is the
-    default currency."""
+    one that applies to all rows. ``keys`` selects which of these to check; ``home`` is the default
+    currency."""
     unit = found.units.get("amount", "")
     stated = unit_of(unit).currency if is_unit(unit) else ()
     usual = {*(stated or next(iter(titles(found.remarks).currencies), (home,))), _default(options)}
@@ -163,7 +163,7 @@ def _default(options: Reading) -> str:
 
 
 def _mentioned(cell: str, options: Reading) -> set[str]:
-    """The asset that a cell names, and the usual currency of each word, as in "Pakistan Rupee"."""
+    """The assets that a cell may name: as a whole, or by one word, as in "Pakistan Rupee"."""
     name, directory = options.names.get(cell, cell), options.directory
     own = names.currency_code(name, directory) or directory.security(name)
     units = (unit_of(it) for it in words(cell).split() if is_unit(it))

@@ -54,7 +54,7 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
 
 
 def _sheet_names(packed: ZipFile) -> dict[str, str]:
-    """The name of the xlsx sheet in each part."""
+    """Map each worksheet file inside an xlsx archive to the sheet's name."""
     names = {}
     with suppress(KeyError, ParseError):
         links = fromstring(packed.read("xl/_rels/workbook.xml.rels"))

@@ -18,13 +18,13 @@ from scenarios.workload.evidence import EvidenceDesk
 MAX_NODES: Final = 4095
 """The limit on validators, observers and clients together: event ids have 12 bits for a node."""
 FEW_PARTIES: Final = 100
-"""Up to this number of listed parties, each has a client, so that a change of the workload doesn't
-shift the random draws of other clients."""
+"""With at most this many genesis parties, each gets a client, even if it sends nothing. A change of
+the workload then doesn't affect the random numbers of other clients."""
 
 
 def active_parties(scenario: Scenario, plan: Collection[Submission]) -> list[str]:
-    """The parties that get a client, in the order of their nodes: those that send a transaction or
-    whose client a fault names and, if there is room, all of a short list in genesis."""
+    """The parties that get a client node: those that send a transaction or whose client a fault
+    names. If genesis has at most ``FEW_PARTIES`` and there is room, all of them get one."""
     listed = client_parties(scenario)
     needed = [secretary] if (secretary := council_secretary(scenario, plan)) else []
     needed += dict.fromkeys(submission.party for submission in plan)

@@ -22,7 +22,7 @@ def hours_of(scenario: Scenario) -> OpeningHours | None:
 
 
 def planned_days(scenario: Scenario) -> tuple[datetime.date, frozenset[datetime.date], list[int]]:
-    """The first date, the holidays that no seed changes, and the times at which days open."""
+    """Return (first business date, holidays that don't depend on the seed, days' opening times)."""
     spec, workloads = merged(scenario), scenario.workload
     first = first_business_day(scenario, spec)
     closed = frozenset(holidays(spec.calendar)).union(*(it.holidays(first) for it in workloads))

@@ -33,18 +33,18 @@ class Subjects(NamedTuple):
     """Whether this step opens the deal, so that the deal's other steps refer to it."""
 
     def rank_in_deal(self, at_us: int) -> int:
-        """The rank of a step with this planned time; it waits for lower ones of its deal."""
+        """A step's sort key within its trade, payment or bid; lower keys are sent first."""
         return 2 * at_us + (not self.opens)
 
 
 class Place(msgspec.Struct, frozen=True, gc=False):
-    """A step's place in the order of the plan."""
+    """A planned transaction's round, and the accounts and deal on which it waits for others."""
 
     round: int
     subjects: Subjects | None
-    """The deal and accounts that the step concerns; None for an operator's step."""
+    """The deal and accounts that the step concerns; None for an administrative transaction."""
     overlap_us: int = 0
-    """The step doesn't wait for steps on its accounts that are planned up to this much earlier."""
+    """The step doesn't wait for steps on its accounts planned at most this long before it."""
 
 
 def subjects_of(party: str, body: tx.Body | None) -> Subjects | None:
@@ -83,7 +83,7 @@ def body_of(step: Submission) -> tx.Body | None:
 
 
 def places(plan: Iterable[Submission], genesis: Genesis, overlap_us: int) -> Iterator[Place | None]:
-    """Yield the place of each step of a plan, or None for a step that is unordered.
+    """Yield each planned transaction's ``Place``, or None for one that waits for no other.
 
     ``overlap_us`` is the time in which a healthy network gives a result. Steps that may overlap
     don't wait for such recent ones on their accounts, so that the order limits no load.
@@ -105,7 +105,7 @@ class _Placer:
         self._in_business: Final[set[str]] = set()
         """The accounts that orders, bids, trades or queued payments have named."""
         self._assured: Final[dict[tuple[str, str], int]] = defaultdict(int)
-        """The certain balance by (account, asset): genesis and transfers, less recent credits."""
+        """By (account, asset): the balance from genesis and transfers, without recent credits."""
         self._recent: Final[dict[tuple[str, str], deque[tuple[int, int]]]] = defaultdict(deque)
         """By account and asset: (planned time, amount) of the credits that may be under way."""
         for balance in genesis.balances:
@@ -113,7 +113,7 @@ class _Placer:
                 self._assured[balance.account, balance.asset] += balance.amount
 
     def instant(self, steps: list[Submission]) -> list[Place | None]:
-        """The places of all steps that have one planned time."""
+        """Assign a ``Place`` to each of ``steps``, which are all planned for the same time."""
         read, is_own_round = [], False
         for step in steps:
             body = None if step.ordering == "none" else body_of(step)

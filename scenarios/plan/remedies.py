@@ -67,7 +67,7 @@ def names_of(step: Submission, place: Place | None) -> list[str]:
 
 
 def deal_of(place: Place | None) -> list[Key]:
-    """The key of a step's deal, if it has one."""
+    """The lookup key of the trade, payment or bid that a step belongs to, if any."""
     return (
         [("deal", place.subjects.deal)] if place and place.subjects and place.subjects.deal else []
     )

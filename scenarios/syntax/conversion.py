@@ -217,7 +217,7 @@ def _fields_by_name(cls: type) -> dict[str, inspect.Field]:
 
 
 def _fits(type_: inspect.Type, value: Any) -> bool:
-    """Whether a value has the outer form of a type."""
+    """Whether a value has the right shape for a type, such as a table for a struct."""
     if isinstance(type_, inspect.Metadata):
         return _fits(type_.type, value) or (type_.extra or {}).get("unit") is not None
     if isinstance(type_, inspect.StructType | inspect.DictType):

@@ -30,7 +30,7 @@ _HEADERS: Final = {
 
 
 class EarlierReading:
-    """Collects how release 0.2.0 read an unvalidated scenario and its data files."""
+    """Finds the amounts in a scenario and its data files that release 0.2.0 read differently."""
 
     def __init__(self, document: Mapping[str, Any]) -> None:
         genesis = document.get("genesis")
@@ -47,8 +47,8 @@ class EarlierReading:
                 self.add_text(value)
 
     def add_text(self, text: str) -> bool:
-        """Compare the old and new reading of a text that may be an amount; return whether it is
-        one. An amount with decimals, like "100.00 EUR", never meant minor units."""
+        """Note if release 0.2.0 read ``text`` as a different amount; return whether it is an amount
+        at all. An amount with decimals, like "100.00 EUR", never meant minor units."""
         try:
             amount = parse_amount(text)
         except UnitError:
@@ -64,8 +64,8 @@ class EarlierReading:
         return True
 
     def add_cell(self, text: str, number: Decimal, unit: str, asset: str, places: int) -> None:
-        """Compare the old and new reading of an amount cell with the ``unit`` beside it. ``asset``
-        comes from a column, or is empty, and now has ``places`` decimals."""
+        """Note if release 0.2.0 read a data file's amount cell differently. ``unit`` is the text
+        beside the number; ``asset`` (possibly empty) now has ``places`` decimals."""
         if not asset and unit.upper() in self._codes and self.add_text(text):
             return
         self.loaded &= number % Decimal("0.01") == 0 if number < 10**20 else False
@@ -74,12 +74,12 @@ class EarlierReading:
             self._changed = f"{asset} in data files with two decimals; it now has {places}"
 
     def add_register(self, headers: Mapping[str, str], *, adds_parties: bool) -> None:
-        """Note whether release 0.2.0 could have loaded a register with these ``headers``."""
+        """Note whether release 0.2.0 could have loaded a balances file with these ``headers``."""
         known = all(re.fullmatch(it, headers.get(key, "")) for key, it in _HEADERS.items())
         self.loaded &= known and not adds_parties
 
     def warning(self) -> str:
-        """A warning about changed amounts; empty if release 0.2.0 refused or read them the same."""
+        """A warning if release 0.2.0 loaded this scenario with other amounts; otherwise empty."""
         if not (self.loaded and self._changed):
             return ""
         return (
@@ -96,8 +96,8 @@ def _fields() -> dict[str, str]:
 
 
 def _values(value: Any, path: str) -> Iterator[tuple[str, Any]]:
-    """Each plain value with its path, which has kinds in place of indexes: ``faults:crash.at``.
-    The entries of a table with free keys have that table's path."""
+    """Yield each scalar of a document with its path, like ``faults:crash.at``, where the kind
+    replaces the index. A table with user-defined keys gives all its entries its own path."""
     if isinstance(value, list):
         for item in value:
             yield from _values(item, path)

@@ -22,7 +22,7 @@ class Extension:
         self._inherited: Final[set[str]] = set()
         self.errors: Final[list[ScenarioError]] = []
         self.mixed: Final[list[str]] = []
-        """The arrays that have entries of both documents, so that their indexes have changed."""
+        """The arrays that mix entries of base and extension, which changes their indexes."""
 
     def merged(self, base: dict[str, Any], own: dict[str, Any]) -> dict[str, Any]:
         """The merged document. Problems are added to ``errors``."""

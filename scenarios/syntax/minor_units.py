@@ -36,7 +36,7 @@ def minor_codes(genesis: Any) -> frozenset[str]:
 
 def token_decimals(genesis: Any) -> dict[str, int]:
     """The decimal places of every token, given the ``genesis`` table of a document. An invalid
-    setting, which validation reports, counts as the most places, so that no amount is refused."""
+    setting, which validation reports, counts as ``MAX_DECIMALS``, to avoid more errors."""
     table = genesis if isinstance(genesis, dict) else {}
     codes, stated = table.get("currencies"), table.get("decimals", {})
     found = dict.fromkeys(map(str, codes if isinstance(codes, list) else ()), 0)

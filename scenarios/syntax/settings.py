@@ -49,7 +49,7 @@ def with_settings(settings: type, place: int = 0) -> Callable[[type[T]], type[T]
 
 
 def settings_of(settings: Callable[..., T], table: Table | None) -> T:
-    """The ``settings`` that a derived table stands for, with defaults for what it leaves out."""
+    """Build the struct ``settings`` from its scenario table, with defaults for omitted fields."""
     values = {
         field.name: settings_of(field.type, value) if isinstance(value, Table) else value
         for name, field in settable(settings).items()

@@ -23,7 +23,7 @@ NEGLIGIBLE_US: Final = 100_000
 
 
 def lock_warnings(scenario: Scenario) -> Iterator[str]:
-    """Yield a warning for each workload that can lock onto the timer and states no ``arrivals``."""
+    """Warn of each workload without ``arrivals`` whose even spacing is in step with blocks."""
     interval_us = scenario.consensus.block_interval
     has_empty_blocks = conduct(scenario).empty_block_us is not None
     for index, load in enumerate(scenario.workload):
@@ -39,7 +39,7 @@ def lock_warnings(scenario: Scenario) -> Iterator[str]:
 
 
 def _missed_us(load: Steady, interval_us: int, *, has_empty_blocks: bool) -> int:
-    """The longest part of the block interval into which no arrival falls."""
+    """The widest gap between a workload's arrival times, taken modulo the block interval."""
     gap_us = HOUR_US // load.rate
     if min(gap_us, interval_us) <= NEGLIGIBLE_US:
         return 0

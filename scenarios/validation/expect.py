@@ -99,7 +99,7 @@ def _balances(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
 
 
 def account_names(scenario: Scenario, genesis: Genesis) -> list[str]:
-    """The accounts of genesis, and those that scripts open (with the series that they define)."""
+    """The ids of the genesis accounts, and of the accounts and series that scripts create."""
     return [*(account.id for account in genesis.accounts), *_created(scenario)]
 
 

@@ -50,9 +50,9 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def forgets_votes(scenario: Scenario, fault: Fault) -> bool:
-    """Whether a fault restarts validators that keep no votes on disk (QBFT rule 19). They count
-    against f for drawn faults. A scenario's own restarts are counted during the run instead, as
-    only the run shows whether they had signed anything."""
+    """Whether a fault restarts validators that keep no votes on disk (QBFT rule 19). Sweeps count
+    such validators against f in advance. Restarts that a scenario lists are counted during the run,
+    which shows whether the validators had signed anything."""
     if conduct(scenario).remembers_votes:
         return False
     return fault.REBOOTS and (fault.length_us() is not None or fault.until is not None)
@@ -163,7 +163,7 @@ def total_clock_error_us(scenario: Scenario) -> int:
 
 
 def _apart(errors: dict[str, int]) -> list[str]:
-    """The nodes whose clocks differ by more than the drift bound from the most agreed-on clock."""
+    """The nodes whose clocks are beyond the drift bound from the time that most clocks show."""
 
     def agree(clock_us: int) -> int:
         return sum(abs(error_us - clock_us) <= CLOCK_DRIFT_US for error_us in errors.values())

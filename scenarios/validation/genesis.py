@@ -177,7 +177,7 @@ def _currency_problems(own: GenesisSpec, spec: GenesisSpec) -> Iterator[Scenario
 def _unit_problems(
     path: str, series: SeriesSpec, currency: str, spec: GenesisSpec
 ) -> Iterator[ScenarioError]:
-    """Report amounts that are neither in the series itself nor, unless metal, in its currency."""
+    """Report a series' amounts whose unit is neither the series nor (except metal) its currency."""
     allowed = (series.id,) if series.metal else (currency, series.id)
     amounts = {f"rules.{name}": getattr(series.rules, name, None) for name in RULE_AMOUNTS}
     for name, value in {"denomination": series.denomination, **amounts}.items():

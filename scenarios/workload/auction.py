@@ -168,8 +168,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         yield Submission.of(self.settles, sbp, tx.AuctionSettle(auction=self.id))
 
     def decision(self, missing: Container[int] = ()) -> tuple[int, int]:
-        """The central bank's cut-off price or negated rate (10^-4), and accepted face value.
-        ``missing`` has the references of the bids that it never got."""
+        """Return the auction's cut-off (a price or negated rate, in 10^-4) and accepted face value.
+        The bids whose references are in ``missing`` never arrived, and are left out."""
         target, bids = parse_amount(self.target).minor, self._competitive(missing)
         cut_off_e4, amount = clearing(bids, target)
         if self.cut_off is not None:
@@ -402,5 +402,5 @@ def _without_bids(
     references: Mapping[bytes, int],
     missing: Iterable[bytes],
 ) -> bytes:
-    """Build the auction's transaction from its bids, omitting those among ``missing``."""
+    """Rebuild an auction's transaction with ``decide``, without the bids that never arrived."""
     return tx.Transaction(decide({references[it] for it in missing if it in references})).encode()

@@ -24,7 +24,7 @@ from scenarios.units import show_duration
 
 
 class Definition(msgspec.Struct, frozen=True):
-    """A series known to the plan, and the time of its SERIES_DEFINE; -1 for one of genesis."""
+    """A series, and the planned time of its SERIES_DEFINE; -1 if genesis defines it."""
 
     series: Series
     at_us: int = -1
@@ -34,7 +34,7 @@ class Context(msgspec.Struct, frozen=True):
     """The inputs from which a workload generates submissions: genesis, keys, seed and durations.
 
     ``index``, the workload's position in the file, names its random stream, so that appending a
-    workload doesn't change the others' draws.
+    workload doesn't affect the others.
     """
 
     genesis: Genesis
@@ -99,13 +99,13 @@ class Context(msgspec.Struct, frozen=True):
         return sorted(found, key=lambda definition: definition.at_us)
 
     def _refusal(self, series: Series) -> str:
-        """Why every rules version would refuse to define a series; empty if one accepts it."""
+        """The reason why the ledger would refuse to define a series; empty if it is valid."""
         if series.currency not in self.genesis.currencies:
             return f"currency: {series.currency} is not in genesis.currencies"
         return next(iter(term_problems(series, LATEST_RULES)), "")
 
     def version_problems(self, rule: Rule, **used: object) -> Iterator[ScenarioError]:
-        """Report each field that is not None, if the chain starts without ``rule``."""
+        """Report each given field that is set, if the chain's rules version predates ``rule``."""
         for field, value in used.items():
             if value is not None and self.genesis.rules_version < rule.since:
                 yield ScenarioError(field, f"this needs genesis.rules_version = {rule.since}")
@@ -155,8 +155,8 @@ class Submission(msgspec.Struct, frozen=True):
     fault: int | None = None
     """The index of the fault that the submission carries out; None for a workload's step."""
     revised: Callable[[Iterable[bytes]], bytes] | None = None
-    """For a step that depends on earlier ones: rebuilds its operation, given the operations that an
-    absent party never got onto the ledger."""
+    """For a step that depends on earlier ones: a function that rebuilds its transaction, given the
+    earlier transactions that an unresponsive client never got executed."""
     workload: int | None = None
     """The index of the workload that plans the submission; None if a fault does."""
     row: int | None = None
@@ -193,7 +193,7 @@ class Workload(
         return "usual"
 
     def steady_count(self, hours: OpeningHours | None = None) -> int:
-        """The approximate number of submissions if a rate sets it, otherwise 0."""
+        """The approximate number of submissions of a workload with a ``rate``; otherwise 0."""
         return 0
 
     def holidays(self, first: datetime.date) -> Iterable[datetime.date]:

@@ -84,8 +84,8 @@ def read_body(
 
 
 def stated_units(type_name: str, fields: dict[str, Any], rules_version: int) -> tuple[str, ...]:
-    """The units, such as "USD", written with a step's amounts, for the ledger to check. Under rules
-    version 1, only currencies other than PKR are returned; the ledger refuses them as malformed."""
+    """The units, such as "USD", that a script step's amounts state, for the ledger to check. Under
+    rules version 1, only currencies other than PKR, which the ledger refuses as malformed."""
     found = sorted(set(_units(struct_type(BODIES[type_name]), "", fields)))
     if not RuleSet(rules_version).envelope_fields:
         return tuple(unit for unit in found if unit in CURRENCIES and unit != PKR)
@@ -288,7 +288,7 @@ def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report
 
 
 def _as_rupees(value: Any) -> str:
-    """A bare number as an amount of rupees; an example if it can't be one."""
+    """Format a bare number as a PKR amount for an error's example; "1000.00 PKR" if it can't be."""
     if type(value) in (int, Decimal) and re.fullmatch(r"\d{1,15}(\.\d\d?)?", str(value)):
         return f"{Decimal(value):.2f} {PKR}"
     return f"1000.00 {PKR}"

@@ -84,7 +84,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
         return [it for it in known if it.at_us < 0 or (pays_new and it.series.id not in scripted)]
 
     def _limits(self, context: Context, series: Series) -> list[int | None]:
-        """The ``limit`` of each COUPON_PAY of one coupon."""
+        """For each COUPON_PAY of one coupon, the maximum number of accounts that it pays."""
         if self.pages is not None or self.page is None:
             return [self.page] * (self.pages or 1)
         holders = {it.account for it in context.genesis.balances if it.asset == series.id}

@@ -32,7 +32,7 @@ class Approving(Table, frozen=True, kw_only=True):
 def approved(
     transaction: Transaction, sender: str, approving: Approving, context: Context, place: int = 0
 ) -> Transaction:
-    """The transaction with signed approvals; ``place`` makes a default nonce unique."""
+    """Add signed approvals to a transaction; ``place`` makes the default nonce unique."""
     nonce = approving.nonce
     if nonce is None:
         nonce = 2**61 + (context.index << 32) + place

@@ -183,8 +183,8 @@ class Directory:
         raise (FixableRow if ids else UnknownName)(field, self._unknown[name])
 
     def _account_of(self, party: str, asset: str, field: str) -> Account:
-        """A party's account with the usual name, unless that is for other currencies; else the
-        only one that holds the asset at the start, or its only one."""
+        """Choose a party's account for an asset: the one with the configured name, unless it holds
+        only other currencies; else the only one that holds the asset; else the party's only one."""
         option = "securities" if asset in self._series else "cash"
         owned = self._owned[party]
         usual = [it for it in owned if it.id == f"{party}/{self._suffixes[option]}"]

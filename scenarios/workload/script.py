@@ -165,8 +165,8 @@ def _body_of(step: Step, keys: Keys, report: Report) -> Body | None:
 
 
 def step_of(submission: Submission, keys: Keys | None = None) -> Step:
-    """The step that sends a planned submission. With ``keys``, it omits the public keys that a step
-    has by default, so that it stays valid under another seed."""
+    """Convert a planned submission to a script step. With ``keys``, the step omits the public keys
+    that are its defaults, so that it stays valid under another seed."""
     transaction = decode(submission.operation)
     code = None if transaction else E_SCHEMA
     transaction = transaction or out_of_range(submission.operation)

@@ -36,12 +36,12 @@ class Steady(Workload, frozen=True, kw_only=True):
 
     @property
     def each(self) -> int:
-        """The number of submissions for each arrival."""
+        """The number of transactions that each request, transfer or trade consists of."""
         return 1
 
     @property
     def lasts_us(self) -> int:
-        """The time that all steps of one arrival take; that much must remain before the close."""
+        """The time that one transfer or trade takes, which must fit before the market closes."""
         return 0
 
     def periods(self, hours: OpeningHours | None) -> list[tuple[int, int]]:

@@ -1,4 +1,4 @@
-"""A node's local clock: its reading, and how long its timers run.
+"""A node's local clock: the time that it shows, and how long its timers run.
 
 A host with an exact clock has no ``Clock``. Faults change a clock's offset (``skew``, ``jump``) or
 its rate (``drift``).
@@ -25,7 +25,7 @@ class Pace(msgspec.Struct, frozen=True):
 
 
 class Clock:
-    """Converts virtual time into a node's readings, and its delays into virtual ones."""
+    """Converts virtual time to a node's local time, and local durations to virtual ones."""
 
     def __init__(
         self,
@@ -45,14 +45,14 @@ class Clock:
         """The virtual time at which ``read`` was last called."""
 
     def peek(self, now_us: int) -> int:
-        """The local reading at virtual time ``now_us``; before the epoch it is negative."""
+        """The clock's local time at virtual time ``now_us``; negative before local time 0."""
         reading_us = now_us + self._ahead_us
         for pace in self._paces:
             reading_us += (now_us - pace.since_us) * (pace.rate_ppm - PPM) // PPM
         return reading_us
 
     def read(self, now_us: int) -> int:
-        """Like ``peek``, but a wrong reading counts as an effect of the clock's faults."""
+        """Return the local time; if it is wrong, count that as an effect of the clock faults."""
         self.read_at_us, reading_us = now_us, self.peek(now_us)
         if reading_us != now_us:
             for touched in self._because:

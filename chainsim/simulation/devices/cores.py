@@ -44,7 +44,7 @@ class Cores:
         self._loaded_us = min(self._loaded_us, now_us)
 
     def dequeued(self, now_us: int, since_us: int) -> None:
-        """Note that the event which the node takes now has waited since ``since_us``."""
+        """Note that the event that the node handles next has been queued since ``since_us``."""
         self._taken = now_us, since_us
 
     def schedule(self, now_us: int, work: Worked, factor_ppm: int) -> Scheduled:

@@ -37,14 +37,14 @@ class Ingress:
         self._turns: tuple[deque[int], ...] = (deque(), deque(), deque())
         """For each class, the senders with waiting events, in the order of their turns."""
         self._granted = 0
-        """The number of turns that clients take before the next consensus message."""
+        """The number of client messages that may overtake the next consensus message."""
         self.waiting = 0
         self.popped_class = self.popped_us = 0
         """Class and arrival time of the item that ``pop`` returned last."""
 
     @property
     def owns(self) -> bool:
-        """Whether a local event, or a client message with a granted turn, goes first."""
+        """Whether a local event or a prioritised client message precedes consensus messages."""
         return bool(self._turns[OWN] or self._granted)
 
     def grant_turns(self) -> None:

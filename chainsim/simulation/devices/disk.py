@@ -1,8 +1,8 @@
 """A node's simulated disk: its durable files, and the difference between written and synced.
 
-An fsync makes everything durable that was appended before it started (group commit), and moves the
-marks. Later appends wait for the next one. A crash leaves the files as bytes (``nodes.durable``),
-and a boot reads nothing else.
+An fsync makes everything durable that was appended before it started (group commit), and advances
+each file's durable position. Later appends wait for the next one. A crash leaves the files as bytes
+(``nodes.durable``), and a boot reads nothing else.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ class Disk(nodes.host.Disk):
         self.liar = Touched()
         """Counts the effects of the fault that skips fsyncs."""
         self.tears: Stream | None = None
-        """Draws which part of the unsynced writes survives a crash; None: no part."""
+        """The random stream that picks the unsynced bytes that survive a crash; None: none do."""
         self.torn_effects = Touched()
         """Counts the effects of the fault that tears writes."""
         self.format()
@@ -89,7 +89,7 @@ class Disk(nodes.host.Disk):
         self.appended += 1
 
     def buffer(self, write: Write) -> None:
-        """Record a write that isn't appended yet; a crash keeps it only as a torn write."""
+        """Note a write that isn't appended yet. It can survive a crash only as a torn write."""
         self._buffered.append(write)
 
     def complete(self, mark: int) -> int:
@@ -140,7 +140,7 @@ class Disk(nodes.host.Disk):
         return outlives
 
     def _cut_power(self) -> int:
-        """Drop what wasn't synced, apart from the part that a tearing disk has written."""
+        """Drop the unsynced writes, except any part that a ``torn-write`` fault keeps."""
         unsynced = [*self._cached, *self._pending]
         if self._cached:
             self.liar.add(LOST_WRITES, len(self._cached))
@@ -152,8 +152,8 @@ class Disk(nodes.host.Disk):
         return log[complete_writes] - 1 if complete_writes < len(log) else self.appended
 
     def _tear(self, unsynced: Sequence[Write], stream: Stream) -> int:
-        """Simulate a torn write: keep a random prefix of each file's unsynced bytes, leaving the
-        durability marks unchanged. Returns how many vote-log writes survive completely."""
+        """Simulate a torn write: keep a random prefix of each file's unsynced bytes, without
+        advancing its durable position. Returns how many vote-log writes survive completely."""
         complete_writes = 0
         for area, file in self._files.items():
             writes = [write for write in unsynced if write.area == area]
@@ -194,10 +194,9 @@ class Disk(nodes.host.Disk):
         return image
 
     def open(self) -> Found:
-        """Read the files as a node does when it boots, and cut off unusable ends.
+        """Read the files as a node does when it boots, and truncate their unreadable tails.
 
-        The contents are synced before the process acts on them. The first boot is noted in the
-        superblock. Neither takes simulated time.
+        This also syncs the files and notes the first boot in the superblock, in no simulated time.
         """
         if self._files and not self._booted and not self.appended:
             self._booted = True

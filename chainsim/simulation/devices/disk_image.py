@@ -43,7 +43,7 @@ class FileImage:
         self._bytes = bytearray()
         """The encoded part of the file; empty until the header is needed."""
         self._ends: list[int] = []
-        """Where each frame of ``_bytes`` ends, the header's first."""
+        """The end offset of each frame in ``_bytes``, starting with the header's frame."""
         self._unencoded: list[Any] = []
         """Records that aren't encoded yet."""
         self._initial = 0
@@ -53,7 +53,7 @@ class FileImage:
         self._rotten: list[Touched] = []
         """The fault's effect counter for each damaged record that hasn't been read yet."""
         self.damaged = False
-        """Whether a fault corrupted a durable record of this generation of the file."""
+        """Whether a fault corrupted a durable record since the file was last rewritten."""
         self.replacement = b""
         """The partial replacement file left by a crash during compaction."""
 
@@ -69,7 +69,7 @@ class FileImage:
             self.replace(self._id.generation + 1, write.records)
 
     def replace(self, generation: int, records: Sequence[Any] = ()) -> None:
-        """Replace the contents with a new generation of the file."""
+        """Replace the file's contents with ``records``, as a compaction does."""
         self._id = FileId(self._owner, self._area, generation)
         self._bytes = bytearray()
         self._unencoded = list(records)
@@ -153,7 +153,7 @@ class FileImage:
         self._rotten.clear()
 
     def settle(self, reading: Reading) -> None:
-        """Truncate the file to its readable part, and move the mark to its end."""
+        """Truncate the file to its readable part, and treat all of that part as durable."""
         generation = self.mark.generation
         self._mark, self.replacement = None, b""
         if not reading.generation:

@@ -9,7 +9,7 @@ from consensus.crypto import Signer
 
 
 class KeyRing:
-    """A validator's keys by generation: the one in force and all later ones.
+    """A validator's signing keys in order of creation: the key in use and all newer ones.
 
     Usually there are two. A rotation may be refused while another committee change is under way, so
     the old key is erased only once a later one is in force.
@@ -19,9 +19,9 @@ class KeyRing:
         """``later_terms`` is the number of spare keys, one for each return to the validator set."""
         self._make: Final = make
         self.generations = tuple(range(later_terms + 1))
-        """The generations of the keys that aren't erased."""
+        """The sequence numbers (generations) of the keys that aren't erased."""
         self._served = set(self.generations)
-        """The key generations that were used, and are erased once a later one is in force."""
+        """The generations of the keys that were used; each is erased once a newer key is in use."""
         self._unstored = False
         """Whether the newest key is only with the operator and not on the disk yet."""
 
@@ -40,8 +40,8 @@ class KeyRing:
         self._unstored = False
 
     def survives_amnesia(self) -> bool:
-        """Whether the newest key survives a disk loss, not having been stored on that disk yet. If
-        so, the older keys are dropped."""
+        """Handle the loss of the disk. Return whether the newest key survives because it was not
+        stored there yet; if so, drop the older keys."""
         if self._unstored:
             self.generations = self.generations[-1:]
         return self._unstored
@@ -53,7 +53,7 @@ class KeyRing:
 
     @property
     def held(self) -> tuple[Signer, ...]:
-        """All keys that aren't erased: the one in use, then those that are to come into use."""
+        """All keys that aren't erased: the key in use, then the newer ones."""
         return tuple(map(self._make, self.generations))
 
     @property

@@ -1,4 +1,4 @@
-"""Moves the steps of the plan through their states; the package's docstring has the rules."""
+"""Sends the planned transactions (steps) in dependency order; see the package's docstring."""
 
 from __future__ import annotations
 
@@ -17,28 +17,28 @@ from nodes.ledger.codes import OK
 
 
 class Dispatcher:
-    """Hands each submission to its client, as soon as the order of the plan allows."""
+    """Hands each planned transaction to its client once the steps that it waits for are done."""
 
     def __init__(self, world: Cluster) -> None:
         self._world: Final = world
         self._patience: Final = Patience(world.settings.patience_us, world.settings.answer_us)
         self._senders: Final[dict[NodeId, Sender]] = {}
-        """The clients that have ordered steps."""
+        """The clients that send steps which take part in the plan's dependency order."""
         self._queues: Final = Queues()
         self._deferred: Final = DeferredSteps()
         self._unexamined: Final[deque[Step]] = deque()
-        """Held steps whose prerequisites have changed."""
+        """The waiting steps whose prerequisites have changed, and that may now be sendable."""
         self._held = 0
         self._will_examine = self._will_look = False
         """Whether an event is already scheduled for ``_examine_next`` and for ``_look``."""
 
     @property
     def keeps_order(self) -> bool:
-        """Whether any step is ordered, so that ``on_service`` has to be called."""
+        """Whether any planned step may wait for another; if so, ``on_service`` must be called."""
         return bool(self._senders)
 
     def add(self, step: Step) -> None:
-        """Schedule a submission. Ordered steps must be added in the order of the plan."""
+        """Schedule a planned transaction. Steps that may wait must be added in the plan's order."""
         world = self._world
         if step.place is not None and step.host.id not in self._senders:
             self._senders[step.host.id] = Sender(world.settings.client_queue)
@@ -73,7 +73,7 @@ class Dispatcher:
             self._examine_next(now_us, event_id)
 
     def _examine_next(self, now_us: int, event_id: int) -> None:
-        """Send the first step that has become free. A client takes one submission per event."""
+        """Send the first step that no longer has to wait; a client takes one step per event."""
         while self._unexamined:
             step = self._unexamined.popleft()
             sender = self._senders[step.host.id]
@@ -110,7 +110,7 @@ class Dispatcher:
         host.submit(now_us, event_id, (operation, plan.cosigners))
 
     def _go_on(self, now_us: int) -> None:
-        """Schedule the next events: to examine held steps, and to look for absent clients."""
+        """Schedule the events that re-examine waiting steps and detect unresponsive clients."""
         scheduler = self._world.scheduler
         if self._world.closed:
             return
@@ -147,8 +147,8 @@ class Dispatcher:
         self._go_on(now_us)
 
     def _conclude(self, now_us: int, answered: Step) -> None:
-        """Finish a step that has a result, or keep it to be sent again. Then decide the same for
-        the refused steps that were parked behind it."""
+        """Mark an answered step as done, unless a deferred step may explain its refusal; then keep
+        it for resending. Repeat this for the refused steps that waited for it."""
         undecided = [answered]
         for step in undecided:
             missing = None if step.code == OK else self._deferred.missed_by(step)
@@ -170,7 +170,7 @@ class Dispatcher:
     # Absence
 
     def on_service(self, at_us: int, is_ready: bool, has_result: bool) -> None:
-        """Track whether the network serves, so that outages don't make clients absent."""
+        """Note whether the network is serving, so that no client is blamed for an outage."""
         self._patience.on_service(at_us, is_ready, has_result)
         if self._held:
             self._go_on(at_us)
@@ -194,8 +194,8 @@ class Dispatcher:
                 self._unexamined.append(step)
 
     def _defer(self, now_us: int, step: Step, absent: NodeId) -> None:
-        """Let later steps proceed without this one, because the client ``absent`` is absent. If
-        ``absent`` is empty, make them wait for it again."""
+        """Let later steps proceed without ``step``, because the client ``absent`` is unresponsive.
+        If ``absent`` is empty, make them wait for ``step`` again."""
         if bool(absent) == bool(step.absent) or step.plan.type == "DAY_OPEN":
             return
         step.absent = absent

@@ -1,4 +1,4 @@
-"""The steps of the plan while a run is under way, and the places in which they wait."""
+"""The planned transactions (steps) of a running simulation, and the queues that order them."""
 
 from __future__ import annotations
 
@@ -41,18 +41,18 @@ class Step:
     def __init__(
         self, host: Host, plan: Submission, index: int = -1, place: Place | None = None
     ) -> None:
-        """``index`` is its position in the plan, if any. Without a ``place`` it is unordered."""
+        """``index`` is the step's position in the plan, if any; no ``place`` means no waiting."""
         self.host: Final = host
         self.plan: Final = plan
         self.index: Final = index
         self.place: Final = place
         self.state: Literal["planned", "held", "sent", "parked", "done"] = "planned"
         self.absent: NodeId = ""
-        """The absent client because of which the step is deferred; empty if it isn't."""
+        """The unresponsive client because of which later steps skip this one; empty if none."""
         self.deal: tuple[Queue, int] | None = None
         """The queue of the step's trade, payment or bid, and the step's rank there."""
         self.queues: tuple[tuple[Queue, int, int], ...] = ()
-        """The step's other queues, each as (queue, its rank, the rank below which it waits)."""
+        """The step's round and account queues, each as (queue, own rank, rank to wait below)."""
         self.waits_in: Queue | None = None
         self.sent_us = self.ended_us = 0
         """When the step was last handed to its client, and when it was done."""
@@ -66,14 +66,14 @@ class Step:
         return self.deal and self.deal[0].wait(self, self.deal[1])
 
     def wait_in_queues(self) -> bool:
-        """Wait for an earlier round, or for an earlier step on an account, if there is one."""
+        """Queue the step behind any earlier round or step on its accounts; True if it must wait."""
         for queue, _, limit in self.queues:  # noqa: SIM110 - a generator costs twice as much
             if queue.wait(self, limit):
                 return True
         return False
 
     def leave_queues(self) -> list[Step]:
-        """Return the steps that may be free now that this one is done or deferred."""
+        """Return the steps that may stop waiting, now that this step is done or deferred."""
         found = self.deal[0].released() if self.deal else []
         for queue, _, _ in self.queues:
             if queue.waiting:
@@ -81,7 +81,7 @@ class Step:
         return found
 
     def rejoin_queues(self) -> list[Step]:
-        """Make later steps wait for this one again; return the deferred steps of its deal."""
+        """Make later steps wait for this step again; return the deferred steps of its trade."""
         for queue, rank, _ in self.queues:
             queue.join(self, rank)
         if self.deal is None:
@@ -90,13 +90,13 @@ class Step:
         return self.deal[0].released()
 
     def park(self, refused: Step) -> None:
-        """Keep a refused step until this one is done."""
+        """Keep the step ``refused``, to be sent again when this step is done."""
         self.parked = self.parked or []
         self.parked.append(refused)
 
 
 class Queue:
-    """The unfinished steps on one subject, by rank, and those of them that wait for lower ranks.
+    """The unfinished steps of one account or deal, or of all rounds; lower ranks go first.
 
     Steps leave lazily: an entry stays until it comes first and is found to be out of date.
     """
@@ -113,7 +113,7 @@ class Queue:
         heappush(self._members, (rank, step.index, step))
 
     def wait(self, step: Step, limit: int) -> Step | None:
-        """If a member has a rank below ``limit``, keep the step waiting and return that member."""
+        """If a step ranks below ``limit``, make ``step`` wait here and return the blocking step."""
         earlier = self._first_below(limit)
         if earlier is not None and step.waits_in is not self:
             step.waits_in = self
@@ -121,8 +121,8 @@ class Queue:
         return earlier
 
     def released(self) -> list[Step]:
-        """Remove and return the steps that no longer have to wait here. In a deal that is all of
-        them, because each has to learn whether it is deferred."""
+        """Remove and return the steps that no longer have to wait in this queue. The queue of a
+        trade, payment or bid returns all its waiting steps, so that each is examined again."""
         waiting, found = self.waiting, []
         while waiting and (self._is_deal or self._first_below(waiting[0][0]) is None):
             step = heappop(waiting)[2]
@@ -142,7 +142,7 @@ class Queue:
 
 
 class Queues:
-    """The queue of all rounds, ranked by round, and those of accounts and deals, ranked by time."""
+    """All queues of planned steps: one for the rounds, and one for each account and deal."""
 
     def __init__(self) -> None:
         self._rounds: Final = Queue()
@@ -150,7 +150,7 @@ class Queues:
         self._deals: Final[dict[str, Queue]] = defaultdict(lambda: Queue(is_deal=True))
 
     def enter(self, step: Step) -> None:
-        """Put an ordered step into its queues, at its planned time."""
+        """Add a step that has become due to the queues of its round, accounts and deal."""
         place, at_us = step.place, step.plan.at_us
         assert place is not None
         queues = [(self._rounds, place.round, place.round)]
@@ -175,13 +175,13 @@ class Sender:
         self._limit: Final = client_queue
         self.is_absent = False
         self.steps: Final[dict[Step, None]] = {}
-        """The client's ordered steps that are due and not done."""
+        """The client's steps that are due and unfinished, except those that never wait."""
         self.backlog: Final[list[tuple[int, Step]]] = []
         """A heap of the steps that wait for room in the client's queue."""
         self._unsigned: Final[OrderedDict[int, Step]] = OrderedDict()
         """The submissions that the client has not signed yet, by ticket."""
         self._ordered = 0
-        """The number of unsigned submissions that are ordered steps."""
+        """The number of unsigned submissions that take part in the plan's dependency order."""
         self._signed: Final[dict[int, Step]] = {}
         """The signed submissions without a result, by request number."""
 
@@ -191,7 +191,7 @@ class Sender:
         return bool(self._signed or self._unsigned)
 
     def _has_room(self) -> bool:
-        """Whether the client's queue has room; ordered steps may fill only half of it."""
+        """Whether the client's queue has room. Steps with dependencies may fill only half of it."""
         return len(self._unsigned) < self._limit and 2 * self._ordered < self._limit
 
     def wait_for_room(self, step: Step) -> bool:
@@ -224,7 +224,7 @@ class Sender:
 
 
 class DeferredSteps:
-    """The steps that were ever deferred, indexed by the accounts and names that they affect."""
+    """The steps that the plan skipped for an unresponsive client, by the ids that they affect."""
 
     def __init__(self) -> None:
         self._known: Final[dict[Step, None]] = {}
@@ -241,7 +241,7 @@ class DeferredSteps:
         return True
 
     def missing(self) -> list[bytes]:
-        """The operations of the deferred steps that have not succeeded."""
+        """The encoded transactions of the skipped (deferred) steps that have not succeeded."""
         return [step.plan.operation for step in self._known if step.code != OK]
 
     def missed_by(self, refused: Step) -> Step | None:

@@ -82,7 +82,7 @@ def hindered(
 
 
 def _impairs(rule: LinkRule) -> bool:
-    """Whether the rule makes a link too unreliable to require progress over it."""
+    """Whether a fault's link rule makes the link too unreliable to require progress over it."""
     mangles = rule.mangler is not None and (
         rule.mangler.action.drop or rule.mangler.action.field is not None
     )

@@ -58,7 +58,7 @@ class Interpreter:
         self._world: Final = world
         self._active: Final = active
         self._occupied: dict[int, int] = {}
-        """By instance: the end of the work that a host began while it was slow."""
+        """By host index: when the host finishes the work that it began during a slow-down."""
         world.network.transmission.struck = self._emit_impairments
 
     def change(self, now_us: int, window: Window) -> None:
@@ -146,8 +146,7 @@ class Interpreter:
                 self._release(now_us, rule.clog)
 
     def _by_start(self) -> list[Window]:
-        """The active faults in order of start; an effect that several share counts for the
-        first."""
+        """The active faults by start time. An effect of several faults is credited to the first."""
         return sorted(self._active, key=lambda window: (window.began_us, window.order))
 
     def _release(self, now_us: int, clog: Clogged) -> None:
@@ -259,7 +258,7 @@ class Interpreter:
                         host.disk_watched = True
 
     def freeze(self, now_us: int, host: Host) -> None:
-        """Pause or resume a node if its state differs from the wanted one."""
+        """Pause a node if an active fault freezes it, and resume it otherwise."""
         if not host.up:
             return
         wanted = [

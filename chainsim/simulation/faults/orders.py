@@ -20,7 +20,7 @@ class Orders:
 
     def __init__(self) -> None:
         self._open: dict[tuple[str, int], Planned] = {}
-        """By party and request number."""
+        """The faults whose ledger requests have not been executed, by party and request number."""
         self._executed: list[tuple[Sequence, Window]] = []
         """Changes of the committee that aren't in force yet, by height."""
 
@@ -51,7 +51,7 @@ class Orders:
                 self._executed.append((block.header.height, window))
 
     def in_force(self, last: Sequence) -> None:
-        """At a new epoch, credit each fault whose membership change executed by height ``last``."""
+        """Credit an effect to each fault whose validator-set change executed by height ``last``."""
         for height, window in self._executed:
             if height <= last:
                 window.touched.add(SEATS)

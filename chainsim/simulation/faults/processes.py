@@ -128,7 +128,7 @@ class ProcessFaults:
             self.reaches(now_us, host, "written")
 
     def fills(self, now_us: int, host: Host) -> None:
-        """Ends a process that writes to a full disk."""
+        """Stop the host's process if a full-disk fault is active; called at each of its writes."""
         for window in self._active:
             if any(host in window.hit(full.nodes) for full in window.of(FullDisk)):
                 window.held_down.add(host.instance)

@@ -40,7 +40,7 @@ DISTANT_INTERVALS: Final = 10_000
 Any later end is treated as never."""
 
 Watcher = Callable[[int, str, Host, int | None, Message | None], Iterable[Fault]]
-"""Returns the faults to add, given a trigger's time, event, host, sequence number and message."""
+"""A callback that returns faults to add, given (time, event, host, sequence, message)."""
 
 
 class FaultScheduler:
@@ -54,30 +54,30 @@ class FaultScheduler:
         self.interpreter: Final = Interpreter(world, self.active)
         self.processes: Final = ProcessFaults(world, self.active)
         self.awaited: Final[dict[str, list[Planned]]] = {}
-        """By event: the faults that wait for it."""
+        """The faults that wait for each trigger event."""
         self._duplicates: dict[bytes, int] = {}
         self._windows: Final[list[Window]] = []
         self._cues: Final = Cues()
         self._stage: ActiveStage | None = None
         self._last_stage: Planned | None = None
-        """The last stage in the file so far."""
+        """The ``stage`` fault that was added last."""
         self.orders: Final = Orders()
         # The hooks that hosts call (``FaultHooks``).
         self.handler, self.freeze = self.interpreter.handler, self.interpreter.freeze
         self.writes, self.reaches = self.processes.writes, self.processes.reaches
         self.executed, self.in_force = self.orders.executed, self.orders.in_force
         self.ahead = 0
-        """The number of scheduled beginnings and ends, plus hosts still finishing slowed work."""
+        """The number of pending fault starts and ends, plus hosts still finishing slowed work."""
         self._beginnings = 0
         self.watcher: Watcher | None = None
-        """While it is set, any node may crash, and no idle time is skipped."""
+        """A callback that may add faults; while it is set, no idle time is skipped."""
         self.changes = 0
-        """The number of beginnings and ends so far."""
+        """The number of times that a fault has begun or ended so far."""
         self.distant: Final[list[Window]] = []
-        """Faults whose end is scheduled, but too far away to count in ``ahead``."""
+        """The faults that end so late that the run doesn't normally wait for their end."""
 
     def add(self, fault: Fault) -> None:
-        """Plans the next fault of the file. Raises ``SimulationError`` for an unknown node."""
+        """Schedules one more fault. Raises ``SimulationError`` for an unknown node."""
         planned = self._plan(fault)
         begins_us = fault.begins_us()
         if begins_us is not None:
@@ -94,8 +94,8 @@ class FaultScheduler:
     def watch(self, events: Iterable[str], watcher: Watcher) -> None:
         """Let ``watcher`` add faults at these trigger events, until ``self.watcher`` is cleared.
 
-        A fault with a trigger must name the current event. One whose time has passed must have
-        matched no message so far. The scenario with all these faults then gives the same run.
+        An added fault must be triggered by the current event or, if its start time has passed, have
+        matched no message so far. A scenario that lists the added faults then gives the same run.
         """
         self.watcher = watcher
         for event in events:
@@ -152,7 +152,7 @@ class FaultScheduler:
         return frozenset(found)
 
     def expect_no_more(self) -> None:
-        """Declare that no fault will be added, so that only nodes that may crash log promises."""
+        """Declare the faults complete, so that nodes that can't crash skip their crash checks."""
         if self.watcher is not None:
             return
         selectors = {
@@ -172,7 +172,7 @@ class FaultScheduler:
         return any(host.instance in window.disguises for window in self.active)
 
     def is_steady(self) -> bool:
-        """Whether faults treat each period of idle traffic alike, and none is triggered by it."""
+        """Whether idle time may be skipped: no fault varies or is triggered by idle traffic."""
         if self.watcher is not None:
             return False
         return all(window.is_steady for window in self.active) and not any(
@@ -296,7 +296,7 @@ class FaultScheduler:
         )
 
     def _emit(self, now_us: int, window: Window) -> None:
-        """Record a fault window's effects if they have changed."""
+        """Write a trace record of the effects of a fault's activation, if they have changed."""
         outcome = window.outcome(now_us)
         emitted = window.emitted
         if emitted is None or (outcome.touched, outcome.nothing) != (

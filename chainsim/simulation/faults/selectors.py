@@ -13,7 +13,7 @@ from scenarios.rng import Stream
 
 
 class Selection:
-    """Resolves node selectors and caches the result, so each keeps its meaning.
+    """Resolves selectors such as ``primary`` to hosts, and caches each result so that it is stable.
 
     ``name`` keys the draws of random selectors.
     """

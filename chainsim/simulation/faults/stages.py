@@ -1,4 +1,4 @@
-"""Follows the active ``stage`` fault through its cue and steps, and closes links accordingly."""
+"""Runs a ``stage`` fault: waits for its trigger event (cue), counts steps, and closes links."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ from consensus.declaration import LEADER_ELECTED
 from scenarios.faults.primitives import Gate
 
 CUES: Final = {LEADER_ELECTED: "election", "new-view-entered": "election", "committed": "decision"}
-"""The milestones that are cues."""
+"""Maps protocol milestones to the ``cue`` values that a ``stage`` fault can wait for."""
 
 
 class Cues:
-    """Recognises cues. Only the first validator to reach a term or an index gives one, because the
-    others, and restarted ones, repeat it at any later time."""
+    """Recognises the elections and decisions that ``stage`` faults wait for. Only the first
+    validator to reach a term or log index counts, because the others merely repeat it later."""
 
     def __init__(self) -> None:
         self._seen: Final[set[tuple[str, int | None, int | None]]] = set()
 
     def of(self, event: str, view: int | None, sequence: int | None) -> str:
-        """The cue that an event is; empty if it is none."""
+        """Classify an event as a new "election" or "decision"; empty if it is neither."""
         cue = CUES.get(event, "")
         key = cue, None if cue == "decision" else view, sequence
         if not cue or key in self._seen:
@@ -35,8 +35,8 @@ class Cues:
 
 
 class ActiveStage:
-    """Maintains a stage's ``window.links``. It calls ``on_closed`` after it has closed further
-    links, and ``on_cue`` with the time at which the stage should end."""
+    """Tracks the links that an active ``stage`` fault has closed. It calls ``on_closed`` after
+    closing more links, and ``on_cue`` with the time at which the stage should end."""
 
     def __init__(
         self,
@@ -53,7 +53,7 @@ class ActiveStage:
         self._gate: Final = gate
         self._cues_left = gate.count
         self._steps_left: dict[int, int] = {}
-        """By instance, for the validators that will be cut off."""
+        """By host index: the disk writes that a validator may still make before it is cut off."""
         validators = world.validators
         window.links, window.touched.why = [], gate.IDLE
         if gate.direction != "in":
@@ -66,7 +66,7 @@ class ActiveStage:
             self._limit_steps()
 
     def happened(self, now_us: int, event: str, host: Host) -> None:
-        """Count a step or an occurrence of the cue."""
+        """Count a validator's disk write, or an event that the stage waits for."""
         if event == STEPPED and host.instance in self._steps_left:
             self._steps_left[host.instance] -= 1
             if not self._steps_left[host.instance]:

@@ -45,7 +45,7 @@ class Planned:
         self.kind = fault.kind
         self.primitives: Final = fault.primitives()
         self.name: Final = name
-        """Keys the fault's random draws; independent of the scenario's other faults."""
+        """The name that seeds the fault's random numbers; other faults don't affect it."""
         self.windows = 0
         self.matches = 0
         """The number of trigger events so far, up to the required count."""
@@ -59,7 +59,7 @@ class Planned:
         return FaultTouched(now_us, "", self.index, self.kind, None, {}, why)
 
     def salt(self, primitive: int) -> int:
-        """The salt that keeps one fault action's random draws independent of the network's."""
+        """The salt that separates a fault action's random numbers from those of the network."""
         digest = sha256(f"{self.name}/{primitive}".encode()).digest()
         return 2 + int.from_bytes(digest[:8], "big") % ((1 << 64) - 2)
 
@@ -77,17 +77,16 @@ class Window:
         self.selection: Final = Selection(world, f"{planned.name}/{planned.windows}")
         self.hosts: Final = self.selection.hosts(planned.fault.selectors())
         self.held_down = {host.instance for down in self.of(Down) for host in self.hit(down.nodes)}
-        """Nodes that it keeps down, by instance."""
+        """The indexes of the hosts that the fault keeps down."""
         self.rules: Final = tuple(
             (primitive, rule)
             for number, primitive in enumerate(planned.primitives)
             if (rule := _rule(self, number, primitive, now_us)) is not None
         )
-        """The fault's link rules."""
         self.links: list[tuple[int, int, LinkRule]] | None = None
         """The affected links as (sender, receiver, rule); None until computed."""
         self.struck = False
-        """Whether the power has been cut."""
+        """Whether this ``power-loss`` fault has already cut the power."""
         self.disguises: Final[dict[int, Disguise]] = {}
         """Wrapper factories for the nodes that the fault makes Byzantine, by instance."""
         self.wrappers: Final[dict[int, tuple[int, HostileNode]]] = {}
@@ -111,7 +110,7 @@ class Window:
         )
 
     def hit(self, selectors: Iterable[str]) -> tuple[Host, ...]:
-        """The nodes that a selector named when the fault began."""
+        """The hosts that ``selectors`` matched when the fault began."""
         return self.selection.hosts(tuple(selectors))
 
     def stream(self, host: Host) -> Stream:

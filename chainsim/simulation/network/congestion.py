@@ -52,7 +52,7 @@ class Hole:
     sent_us: int
     is_retry: bool
     detected_us: int = NEVER_US
-    """When the acknowledgement of a later segment reveals the hole."""
+    """When the acknowledgement of a later segment reveals that these segments were lost."""
 
 
 @dataclass(slots=True, eq=False)
@@ -74,7 +74,7 @@ class Flow:
     """(time, segments) of the acknowledgements to come, in the order of sending."""
     queue: deque[Piece] = field(default_factory=deque)
     queued: set[bytes] = field(default_factory=set)
-    """The encodings of messages that wait behind a backlog."""
+    """The encoded messages that wait in this sender's backlog, to detect duplicates."""
     holes: list[Hole] = field(default_factory=list)
     room: int = 0
     """Unused bytes of the last segment; later data can fill them until ``room_until_ns``."""
@@ -88,7 +88,7 @@ class Flow:
     _grows_until_us: int = 0
     """The time until which acknowledgements may enlarge the congestion window (RFC 7661)."""
     _validated_us: int = 0
-    """When the window was last in use, or was shrunk because it wasn't."""
+    """When the congestion window was last fully used, or last shrunk for lack of use."""
     _used: int = 0
     """The largest number of segments in flight since ``_validated_us``."""
     _reduced_us: int = -1
@@ -132,8 +132,8 @@ class Flow:
         self.window = min(MAX_WINDOW, self.window + fast + more)
 
     def note_use(self, now_us: int) -> None:
-        """Let the segments in flight enlarge the window, if it is what limits them. After each RTO
-        in which it wasn't, it loses half of its unused part (``tcp_cwnd_application_limited``)."""
+        """Let the congestion window grow only if it limits the sender. Otherwise halve its unused
+        part after each retransmission time-out (``tcp_cwnd_application_limited``)."""
         is_slow_start = self.window < self.threshold and 2 * self.in_flight > self.window
         if self.acks and (is_slow_start or self.queue or self.in_flight >= self.window):
             self._grows_until_us = max(self._grows_until_us, self.acks[-1][0])
@@ -153,8 +153,8 @@ class Flow:
         lost: set[int],
         ack_us: int | None,
     ) -> None:
-        """Note the fate of ``count`` segments of ``piece`` that have just been sent: the positions
-        of those that are ``lost``, and when the others are acknowledged, if at all."""
+        """Record that ``count`` segments of ``piece`` were sent. ``lost`` has the positions of the
+        lost ones, and ``ack_us`` is when the others are acknowledged, if at all."""
         is_retry = piece.failed_us is not None
         failed_us = self.sent_us if piece.failed_us is None else piece.failed_us
 
@@ -176,7 +176,7 @@ class Flow:
             add_hole(lost_bytes - inner_bytes, tail, piece.is_copy)
 
     def _expect(self, at_us: int, count: int) -> None:
-        """Schedule an acknowledgement, which also reveals the losses before its segments."""
+        """Schedule an acknowledgement of ``count`` segments, which also reveals earlier losses."""
         if self.acks:
             at_us = max(at_us, self.acks[-1][0])
         self.acks.append((at_us, count))

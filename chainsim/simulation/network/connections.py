@@ -29,7 +29,7 @@ End = tuple[Connection, int]
 
 
 class Switch(Message, frozen=True, dict=True, tag="switch"):
-    """Marks the place in a node's sends at which it learnt of a new connection. It is never sent.
+    """A marker among a node's outgoing messages: those after it belong to a new connection.
 
     Sends can wait for an fsync. Without the mark, those meant for the old connection would enter
     the new one, after a gap that the receiver could not see.
@@ -41,7 +41,7 @@ class Switch(Message, frozen=True, dict=True, tag="switch"):
 
 
 class Carrier(Protocol):
-    """The sending and delivery of messages, which the life cycle starts and stops."""
+    """The interface through which ``Connections`` starts and stops the flow of messages."""
 
     def opened(self, now_us: int, connection: Connection, side: int) -> None: ...
     def abandon(self, now_us: int, segment: Segment) -> None: ...
@@ -68,14 +68,14 @@ class Connections:
         return self._draws.below(name, 1 << 64)
 
     def touch(self, now_us: int, rule: LinkRule, what: str = BROKEN) -> None:
-        """Count an effect of the fault behind ``rule``."""
+        """Count an effect of the fault that created the link rule ``rule``."""
         is_first = not rule.touched.counts
         rule.touched.add(what)
         if is_first:
             self._paths.struck(now_us)
 
     def later(self, at_us: int, action: Callable[[int, int, Any], None], payload: Any) -> None:
-        """Schedule an action among the arrivals of messages."""
+        """Schedule ``action`` with the same priority as a message's arrival."""
         self._scheduler.push_own(at_us, MESSAGE, action, payload)
 
     # Opening
@@ -92,8 +92,8 @@ class Connections:
         return connection
 
     def redial(self, now_us: int, pair: Pair, dialler: int | None = None) -> None:
-        """Schedule an attempt to connect a reported pair: at once for a ``dialler`` that has just
-        booted, otherwise at the next retry."""
+        """Schedule an attempt to reconnect two hosts that keep a permanent connection: at once if
+        ``dialler`` has just booted, otherwise after a random wait."""
         if not pair.reported or pair.live or pair.is_dialling:
             return
         pair.is_dialling = True
@@ -209,7 +209,7 @@ class Connections:
         self.later(now_us + wait_us, self._close, (connection, 1 - side))
 
     def _reset(self, now_us: int, connection: Connection) -> None:
-        """Drop each stream from its first message that isn't on its way to the receiver."""
+        """Reset a connection, and drop its messages from the first that isn't in flight onwards."""
         connection.is_reset = True
         for stream in connection.streams:
             kept = 0

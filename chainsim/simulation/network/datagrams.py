@@ -2,7 +2,7 @@
 
 A message leaves when the network card has sent everything before it (bandwidth), then takes the
 link's latency. Links don't preserve order. Faults are looked up at send time; a link without active
-faults costs one draw. ``send_queue`` has the rules for a congested link.
+faults needs one random number. ``send_queue`` has the rules for a congested link.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class Network:
         self.hosts: dict[str, Host] = {}
         """The hosts by every name that a ``Send`` may use: node ids and parties."""
         self.operator_clients: dict[str, NodeId] = {}
-        """The clients of parties that share a validator's name; they get that name's REPLYs."""
+        """The clients of parties that also run a validator; REPLYs to that name go to them."""
         self.transmission = Transmission(scheduler.heap, settings, draws_, self.drop)
         self._always_slow_path = self.transmission.everywhere
         self.gates: Gates | None = None
@@ -77,9 +77,9 @@ class Network:
         self._least_us: dict[str, int] = {}
         """The minimum latency, by city of the receiver."""
         self.allows_look_ahead = True
-        """Whether each arrival is known at least one latency ahead."""
+        """Whether each arrival is scheduled at least one latency early, as ``Inbox`` requires."""
         self.on_window_wait: Callable[[NodeId, NodeId, str, int, int], None] | None = None
-        """Called with (sender, receiver, message type, since, until) after a wait for a window."""
+        """Called with (sender, receiver, message type, since, until) after a TCP window stall."""
 
     # Sending
 
@@ -380,7 +380,7 @@ class Network:
     def _pass_gate(
         self, sender: Host, host: Host, arrive: Action, now_us: int, event_id: int, message: Message
     ) -> None:
-        """Deliver an arriving message, unless a stage holds or loses it."""
+        """Deliver an arriving message, unless a ``stage`` fault buffers or drops it."""
         assert self.gates is not None
         rule = self.gates.stopping(now_us, sender, host.instance)
         if rule is None:

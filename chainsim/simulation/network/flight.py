@@ -26,7 +26,7 @@ LOSS_SHIFT: Final = 24
 """The position of the bits in a random word that decide a loss."""
 
 Identity = tuple[int, int, Key, int, int]
-"""(sender, receiver, key, era, occurrence): what a message's draws are keyed by."""
+"""(sender, receiver, key, era, occurrence), from which a message's random numbers derive."""
 
 
 class Flight(msgspec.Struct):
@@ -36,7 +36,7 @@ class Flight(msgspec.Struct):
     cause: str = ""
     """Why the message is lost; empty if it isn't."""
     clog: Clogged | None = None
-    """The clog that holds the message back, if any."""
+    """The ``clog`` fault that buffers the message, if any."""
     manglings: list[Mangle] = []
     """The ``mangle`` actions that delay, copy or replay the message."""
     late_us: int = 0
@@ -52,7 +52,7 @@ class Flight(msgspec.Struct):
     acts: list[tuple[Touched, str]] = []
     """The effects of each fault, counted only if the message isn't lost."""
     strikes: bool = False
-    """Whether this is the first message that one of these faults affects."""
+    """Whether this message is the first to be affected by one of the link's faults."""
 
     def arrives(self, *, copied: bool, detoured: bool, rules: tuple[LinkRule, ...]) -> None:
         """On delivery, add this message to the tally of each fault that affected it."""
@@ -66,7 +66,7 @@ class Flight(msgspec.Struct):
                     self.touch(rule.touched, DELAYED)
 
     def touch(self, touched: Touched, what: str) -> None:
-        """Add ``what`` to a fault's tally of effects, noting whether it is the fault's first."""
+        """Count the effect ``what`` for a fault, and set ``strikes`` if it is the fault's first."""
         self.strikes = self.strikes or not touched.counts
         touched.add(what)
 

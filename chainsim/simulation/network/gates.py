@@ -15,15 +15,15 @@ from nodes.touched import HELD, LOST
 
 
 class Gates:
-    """Finds the rule that closes a link, and remembers what to do when the links open again."""
+    """Tracks the links that a ``stage`` fault has closed, and the messages stopped on them."""
 
     def __init__(self, struck: Callable[[int], None]) -> None:
         self._struck: Final = struck
         self.waiting: dict[Hashable, Callable[[int], None]] = {}
-        """For each stopped message or stream, the action to call with ``now_us`` on opening."""
+        """For each stopped message or stream, the callback to run when the links open again."""
 
     def stopping(self, now_us: int, sender: Host, receiver: int) -> LinkRule | None:
-        """The rule that stops a message on a link, if any; counts the message as its effect."""
+        """The fault rule that closes a link, if any; counts the stopped message as its effect."""
         for rule in sender.rules.get(receiver, ()):
             if rule.gate:
                 is_first = not rule.touched.counts
@@ -34,7 +34,7 @@ class Gates:
         return None
 
     def open(self, now_us: int) -> None:
-        """Release what a stage has stopped, because it has ended."""
+        """Release the messages that a ``stage`` fault has stopped; called when the stage ends."""
         waiting, self.waiting = self.waiting, {}
         for release in waiting.values():
             release(now_us)

@@ -31,7 +31,7 @@ from consensus.types import NodeId
 from nodes.touched import LOST
 
 ATTEMPT_SHIFT: Final = 48
-"""The bit position, in a random draw's ``era``, of the retransmission count."""
+"""The bit position of the retransmission count in the ``era`` of a message's random numbers."""
 
 
 class OrderedNetwork(Network):
@@ -60,7 +60,7 @@ class OrderedNetwork(Network):
         """Tells the checks how long streams were blocked on links that aren't cut."""
         self._connections = Connections(scheduler, draws, self._paths, self._waits, self)
         self._pairs: Final[dict[int, dict[int, tuple[Pair, int]]]] = defaultdict(dict)
-        """Instance -> the peer's instance -> (their pair, the side of the former)."""
+        """Host index -> peer's index -> (their ``Pair``, the first host's side in it)."""
         self._undelivered: Final[dict[Segment, None]] = {}
 
     def recovery_us(self) -> int:
@@ -263,8 +263,8 @@ class OrderedNetwork(Network):
             pair.host(1 - side).arrive_in_order(now_us, segment.event_id, segment.message)
 
     def _is_stopped(self, now_us: int, gates: Gates, connection: Connection, side: int) -> bool:
-        """Whether a stage blocks a stream. If it loses messages, the connection is reset when the
-        stage ends, so that the other direction works until then."""
+        """Whether a ``stage`` fault blocks one direction of a connection. If the stage drops
+        messages, the connection is reset only at its end, so the other direction keeps working."""
         sender, target = connection.pair.routes[side]
         if rule := gates.stopping(now_us, sender, target.instance):
             gates.waiting[connection, side] = partial(self._unblock, connection, side, rule)

@@ -40,12 +40,12 @@ class Route(NamedTuple):
 
 
 def cuts(rule: LinkRule) -> bool:
-    """Whether the rule lets nothing through for as long as it is active."""
+    """Whether a fault's link rule blocks all messages for as long as the fault is active."""
     return rule.cut or rule.clog is not None or max(rule.loss, rule.corrupt) >= CERTAIN
 
 
 def blocking(now_us: int, *routes: Route) -> Iterator[LinkRule]:
-    """Yield the rules that let nothing through one of the routes at this moment."""
+    """Yield the fault rules that block all messages on any of the given routes right now."""
     for route in routes:
         for rule in route.rules:
             if cuts(rule) or (rule.flapping is not None and rule.flapping.is_down(now_us)):
@@ -56,7 +56,7 @@ class Paths(Transmission):
     """Decides whether and when one transmission arrives. It keeps no order and never retries."""
 
     lost: Callable[[int], None]
-    """Called with ``now_us`` when ``network.loss`` takes a transmission."""
+    """Called with ``now_us`` when the random ``network.loss`` drops a transmission."""
 
     def transmit(
         self, now_us: int, route: Route, message: Message, identity: Identity, leaves_ns: int
@@ -83,7 +83,7 @@ class Paths(Transmission):
         is_lost: bool = False,
     ) -> int | None:
         """The arrival time of ``size`` bytes of a message under ``rules``; None if they are lost.
-        ``is_lost`` says that ``network.loss`` takes them."""
+        ``is_lost`` says that ``network.loss`` drops them."""
         sender = route.sender
         flight = flight_of(rules, identity, message, now_us, self._draws)
         if flight.cause or is_lost:
@@ -124,7 +124,7 @@ class Paths(Transmission):
         return fixed_latency(max(slow_us), self._settings.network.jitter).delay_us(word)
 
     def loses_signal(self, route: Route, word: int) -> bool:
-        """Whether random loss or damage takes a packet without data."""
+        """Whether random loss or corruption drops a packet without data, as of a handshake."""
         loss = self._loss
         for rule in route.rules:
             loss = either(loss, either(rule.loss, rule.corrupt))

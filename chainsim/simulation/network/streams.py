@@ -26,9 +26,9 @@ class Pair:
     latest: Connection | None = None
     """The pair's newest connection; all older ones are reset."""
     open: list[Connection | None] = field(default_factory=lambda: [None, None])
-    """By side: the connection that this end reads. It may not have noticed a reset yet."""
+    """For each end, the connection that it reads from; it may not have noticed a reset yet."""
     known: list[Connection | None] = field(default_factory=lambda: [None, None])
-    """For each side, the connection that the node knew of when it produced its current sends."""
+    """For each end, the connection that its node knew of when it queued its current messages."""
     is_dialling: bool = False
     """Whether an attempt to connect is scheduled."""
     draws: int = 0
@@ -52,9 +52,9 @@ class Connection:
     streams: tuple[deque[Segment], deque[Segment]] = field(
         default_factory=lambda: (deque(), deque())
     )
-    """By sender: the undelivered messages in order."""
+    """For each sending end, its undelivered messages in order."""
     last_arrival_us: list[int] = field(default_factory=lambda: [0, 0])
-    """By sender: the latest arrival time of a transmission so far."""
+    """For each sending end, the latest arrival time of its transmissions so far."""
     failures: int = 0
     is_reset: bool = False
     cut_us: int | None = None

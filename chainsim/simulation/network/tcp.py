@@ -59,7 +59,7 @@ class TcpNetwork(OrderedNetwork):
         super().__init__(scheduler, settings, draws, recorder, reports=reports)
         self._scheduler: Final = scheduler
         self._flows: Final[dict[int, Flow]] = {}
-        """The latest flow, by ``sender.id_base | receiver.packed``."""
+        """Each link's newest TCP sender state, by ``sender.id_base | receiver.packed``."""
         self._loss: Final = chance(settings.network.loss)
         self._is_plain: Final = not reports and not settings.network.reorder
         self._jitters: Final = settings.latency.spreads and settings.network.jitter > 0
@@ -117,8 +117,8 @@ class TcpNetwork(OrderedNetwork):
         era: int,
         occurrence: int,
     ) -> None:
-        """Send each copy at once if nothing can hold it up; otherwise add it to its flow. The first
-        case is ``_send_piece`` without faults, written out because nearly all messages take it."""
+        """Send a message to each target: at once if nothing can delay it, else through its TCP
+        queue. The first case inlines ``_send_piece`` without faults, for speed."""
         now_ns, size, loss = now_us * 1000, message.wire_size, self._loss
         flows, paths, is_traced = self._flows, self._paths, self._recorder.messages
         for target in targets:
@@ -184,7 +184,7 @@ class TcpNetwork(OrderedNetwork):
         return 0
 
     def _transmit(self, now_us: int, event_id: int, segment: Segment) -> None:
-        """Add a new message to the flow of its open connection."""
+        """Add a new message to the TCP send queue of its open connection."""
         flow = self._flow(segment.connection, segment.side)
         segment.missing = segment.message.wire_size
         flow.acknowledge(now_us)
@@ -238,7 +238,7 @@ class TcpNetwork(OrderedNetwork):
             self._report_waits(now_us, flow, there.sender)
 
     def _report_waits(self, now_us: int, flow: Flow, sender: Host) -> None:
-        """Tell the checks how long data will have waited at the flow's next event."""
+        """Report to the checks how long lost and queued data waits until the sender next acts."""
         failures_us = [hole.piece.failed_us or 0 for hole in flow.holes]
         if failures_us:
             self._waits.wait(now_us, min(failures_us), flow.wake_us, "link")
@@ -312,7 +312,7 @@ class TcpNetwork(OrderedNetwork):
     # Receiving
 
     def _complete(self, now_us: int, flow: Flow, piece: Piece, size: int, at_us: int) -> None:
-        """Note that bytes of a message will arrive, and deliver what they complete."""
+        """Note that ``size`` bytes of a message will arrive; if they are the last, deliver it."""
         segment, connection = piece.of, flow.connection
         segment.missing -= size
         segment.latest_us = max(segment.latest_us, at_us)
@@ -335,7 +335,7 @@ class TcpNetwork(OrderedNetwork):
             self._paths.arrives(at_us, segment.event_id, target, segment.message)
 
     def _in_order_us(self, now_us: int, flow: Flow, at_us: int) -> int:
-        """The time of delivery, which is never before that of an earlier message."""
+        """A message's time of delivery, which is never before that of an earlier message."""
         arrivals_us = flow.connection.last_arrival_us
         if arrivals_us[flow.side] > at_us:
             self._waits.wait(now_us, at_us, arrivals_us[flow.side], "link")

@@ -1,7 +1,7 @@
 """The effect of the network and its faults on TCP segments that leave together.
 
-Random loss and damage are drawn for each segment and for the acknowledgements. All other faults act
-on the segments of one transmission as they would on a message.
+Random loss and damage are decided separately for each segment and for the acknowledgements. All
+other faults act on the segments of one transmission as they would on a message.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class TcpPaths(Paths):
     """Decides which segments and acknowledgements are lost."""
 
     def without_random_loss(self, route: Route) -> tuple[LinkRule, ...]:
-        """The route's rules without the effects that ``lost_segments`` applies."""
+        """The route's fault rules without loss and corruption, which ``lost_segments`` applies."""
         return tuple(
             msgspec.structs.replace(rule, loss=0, corrupt=0) if _is_lossy(rule) else rule
             for rule in route.rules

@@ -1,8 +1,8 @@
 """Carries a message over a link with faults: loss, delay, copies, damage.
 
 The network's own probabilities apply to all links; ``flight`` adds the effects of active faults.
-Every draw is keyed by the message's identity and by the fault (``draws``), so no fault changes the
-draws of another one.
+Random numbers derive from the message's identity and from the fault (``draws``), so no fault
+changes those of another.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from consensus.messages import Message
 
 _JITTER_SHIFT: Final = 12
 _DUPLICATE_SHIFT: Final = 44
-"""A draw's word: 12 bits latency, 12 bits jitter, 20 bits loss, 20 bits duplication."""
+"""A message's random word has 12 bits for latency, 12 for jitter, 20 for loss, 20 for copies."""
 
 Drop = Callable[[int, str, str, Message, str, int], None]
 """Called with (now_us, sender, receiver, message, cause, event id) when a message is lost."""
@@ -165,13 +165,13 @@ class Transmission:
         del times_us[COPIES:]  # they have four bits of an event id
 
     def link_free_ns(self, sender: int, receiver: int) -> int:
-        """When a link with a bandwidth of its own has sent all its messages; 0 for other links."""
+        """When a link that a fault has limited in bandwidth becomes free; 0 for other links."""
         return self._link_free_ns.get((sender, receiver), 0)
 
     def _link_leaves_ns(
         self, ends: tuple[int, int], bandwidth_bps: int, size: int, leaves_ns: int
     ) -> int:
-        """When the last bit has entered a link that has a bandwidth of its own."""
+        """When a message's last bit has entered a link that a fault has limited in bandwidth."""
         start_ns = max(leaves_ns, self._link_free_ns.get(ends, 0))
         leaves_ns = start_ns + size * 8_000_000_000 // bandwidth_bps
         self._link_free_ns[ends] = leaves_ns

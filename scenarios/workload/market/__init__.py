@@ -52,7 +52,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
             yield from (draft.submission(plan.time_us(number), context) for draft in drafts)
 
     def plan(self, context: Context) -> Plan:
-        """Draw the workload's holidays and transactions."""
+        """Generate the workload's random holidays and transactions."""
         days = next((other for other in context.workloads if isinstance(other, Days)), None)
         start_us = self.start if days is None else days.start
         plan = Plan(context, _participants(context), start_us, self.stop, self.near_misses)
@@ -68,7 +68,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
         return plan
 
     def _drawn_features(self, plan: Plan) -> list[str]:
-        """Draw the kind of each transaction sequence to generate, sorted in planning order."""
+        """Choose at random the kind of each transaction sequence, sorted in planning order."""
         names = [
             name
             for name in self.features or FEATURES
@@ -99,7 +99,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
 
 
 def excluded_features(context: Context) -> tuple[str, ...]:
-    """Describe the activity that the ``market`` workloads would draw, but genesis doesn't allow."""
+    """Describe the kinds of activity that ``market`` workloads omit because of genesis."""
     participants = _participants(context)
     return tuple(text for name in _wanted(context) for text in excluded(name, participants))
 

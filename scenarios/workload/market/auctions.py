@@ -29,11 +29,11 @@ from scenarios.workload.market.terms import TERMS, define
 
 PRICES_E4: Final = (985_000, 990_000, 990_000, 997_531)
 RATES_E4: Final = (95_000, 100_000, 100_000, 103_217)
-"""The prices and rates from which bids are drawn; they are few, so that bids tie."""
+"""The prices and rates that random bids use; they are few, so that bids tie."""
 WIDE_TARGET: Final = 800
-"""A target, in units, that is large enough for non-competitive bids on a sukuk."""
+"""An auction size, in denominations, large enough for non-competitive bids on a sukuk."""
 SEALED_ROUNDS: Final = 4
-"""The rounds from opening a sealed auction to the end of its window."""
+"""The number of planning rounds from opening a sealed auction to its deadline for bids."""
 
 
 def auctions(cycle: Cycle) -> None:

@@ -19,7 +19,7 @@ from scenarios.workload.market.terms import define
 
 
 def commodities(cycle: Cycle) -> None:
-    """Metal is minted up to the attested weight; part is sold or frozen, and the rest redeemed."""
+    """Plan minting metal up to the attested weight, then selling, freezing or redeeming it."""
     plan, participants = cycle.plan, cycle.plan.participants
     mof, sbp = participants.mof, participants.sbp
     unused = [s for s in plan.genesis.series if s.metal and s.id not in plan.claimed]
@@ -59,7 +59,7 @@ def commodities(cycle: Cycle) -> None:
 
 
 def _sell(cycle: Cycle, series: Series, vault: str, attestation: tx.VaultAttest) -> None:
-    """The ministry sells metal for cash, in an offer or a trade, and may buy it back."""
+    """Plan the ministry's sale of metal for cash, by offer or trade, and perhaps a buy-back."""
     plan, participants = cycle.plan, cycle.plan.participants
     bar = tx.Bar(plan.name("bar"), plan.pick(2, 100, 100))
     attestation = replace(attestation, bars=(*attestation.bars, bar))

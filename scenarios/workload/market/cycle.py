@@ -29,11 +29,11 @@ class Feature(msgspec.Struct, frozen=True):
     kinds: str
     """The transaction types that the generator sends, separated by spaces."""
     rounds: int
-    """The usual length of a life cycle; it starts early enough to finish."""
+    """The usual number of rounds that the generator needs, so that it can start early enough."""
     needs: tuple[str, ...] = ()
     """The keys of ``features.NEEDS`` that genesis must satisfy."""
     weight: int = 1
-    """The relative frequency among a seed's features."""
+    """The relative probability that this generator is chosen."""
     succeeds: bool = True
     """False if the ledger must refuse every transaction of this generator."""
 
@@ -137,7 +137,7 @@ class Cycle:
         return tx.Money(self.plan.genesis.currency, minor)
 
     def fund(self, account: str, minor: int, currency: str = "") -> bool:
-        """Set aside an account's opening cash; if too little is left, mint it and return True."""
+        """Reserve cash from an account's opening balance, or else plan a mint and return True."""
         currency = currency or self.plan.genesis.currency
         participants, key = self.plan.participants, (account, currency)
         if participants.unspent.get(key, 0) >= minor:
@@ -147,8 +147,8 @@ class Cycle:
         return True
 
     def lot(self, series: Series | None = None) -> Lot | None:
-        """Claim part or all of an opening balance of ``series``, by default of any series that
-        doesn't mature during the workload. None if there is none."""
+        """Reserve part or all of a trader's opening balance of ``series``, by default of any series
+        that doesn't mature during the workload. None if there is no such balance."""
         plan, participants = self.plan, self.plan.participants
         last = plan.date_of(plan.days)
         choices = [series] if series else [s for s in plan.genesis.series if s.maturity_date > last]

@@ -1,4 +1,4 @@
-"""References and approvals for any planned transaction, and attempts to use them twice."""
+"""Adds idempotency keys and advance approvals to planned transactions, and tries to reuse them."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from scenarios.workload.market.plan import Draft, Plan
 
 
 def add_envelopes(plan: Plan) -> None:
-    """Give some transactions of a complete plan a reference, or approvals for co-signatures.
+    """Give some planned transactions an idempotency key, or approvals in place of co-signatures.
 
     Rules version 1 refuses both, so there the plain transaction follows.
     """

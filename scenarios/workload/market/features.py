@@ -111,7 +111,7 @@ def unmet(feature: Feature, participants: Participants) -> list[str]:
 
 
 def excluded(name: str, participants: Participants) -> Iterator[str]:
-    """Describe what genesis excludes of a feature, if anything: "commodities (needs a vault)"."""
+    """Yield the part of a generator that genesis rules out, like "commodities (needs a vault)"."""
     if lacking := unmet(FEATURES[name], participants):
         yield f"{name} (needs {' and '.join(lacking)})"
     elif name in _SKIPPED_WITHOUT:

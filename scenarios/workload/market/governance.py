@@ -25,7 +25,7 @@ from scenarios.workload.transfers import Transfers
 def holidays(cycle: Cycle) -> None:
     """Plan a transaction that makes a coming business day a holiday, often at a day's notice.
 
-    It lies after the workload's last day if other workloads follow the calendar of genesis.
+    If other workloads depend on the genesis calendar, the holiday lies after the end of the run.
     """
     plan, sbp = cycle.plan, cycle.plan.participants.sbp
     cycle.keep_day(2)

@@ -39,7 +39,7 @@ def _sent_by(plan: Plan, draft: Draft, candidates: list[str]) -> Draft | None:
 
 
 def _outsiders(plan: Plan) -> list[str]:
-    """The parties that aren't validators; proactive recovery needs a validator party idle."""
+    """The parties that aren't validators; proactive recovery needs an idle validator party."""
     parties = plan.participants.parties.values()
     return [p.id for p in parties if p.role != "validator" and p.id not in plan.genesis.committee]
 
@@ -195,7 +195,7 @@ VARIATIONS: Final[tuple[Variation, ...]] = (
     wrong_date,
     expired,
 )
-"""The variations; one that is listed twice is drawn twice as often."""
+"""The functions that vary a transaction; one that is listed twice is chosen twice as often."""
 
 
 def varied(plan: Plan, draft: Draft) -> Draft:

@@ -1,4 +1,4 @@
-"""Life cycles of fixed-price sales and buy-backs, and of the issuers of cash tokens."""
+"""Generates fixed-price sales and buy-backs, and the issuing of cash tokens."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from scenarios.workload.market.servicing import next_payment, service
 from scenarios.workload.market.terms import define
 
 METAL_CASH: Final = 200_000
-"""Cash, in minor units, that is enough for 0.001 ounce of metal at any drawn price."""
+"""Cash, in minor units, that is enough for 0.001 ounce of metal at any generated price."""
 
 
 def subscriptions(cycle: Cycle) -> None:
-    """Clients of exchanges subscribe to a new or an existing series, often for too much."""
+    """Plan a sale of a new or existing series to exchanges' clients, often oversubscribed."""
     plan = cycle.plan
     last = plan.date_of(plan.days)
     existing = [s for s in plan.genesis.series if s.maturity_date > last and not s.metal]
@@ -53,7 +53,7 @@ def sell(cycle: Cycle, series: Series) -> list[Lot]:
 
 
 def tenders(cycle: Cycle) -> None:
-    """Holders tender to a buy-back, which may straddle a record date or the series' maturity."""
+    """Plan a buy-back, which may span a coupon's record date or the series' maturity."""
     plan = cycle.plan
     if not plan.genesis.series:
         return
@@ -143,7 +143,7 @@ def _order(cycle: Cycle, offer: tx.OfferOpen, lot: Lot) -> None:
 
 
 def tokens(cycle: Cycle) -> None:
-    """An exchange or dealer is authorised, mints and burns a token, and loses its authority."""
+    """Plan that an exchange or dealer is authorised, mints and burns a token, and is revoked."""
     plan, participants = cycle.plan, cycle.plan.participants
     sbp, currency = participants.sbp, plan.stream.pick(plan.genesis.currencies)
     minter, holder = plan.trader(among=participants.trading("dealer", "vasp")), plan.trader()

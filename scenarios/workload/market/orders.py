@@ -1,4 +1,4 @@
-"""Life cycles of authorities' orders: freezes, forced transfers, bars and pauses."""
+"""Generates the orders of authorities: freezes, forced transfers, bars and pauses."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def freeze(cycle: Cycle, account: str, amount: tx.Money) -> tuple[str, tx.Unfree
 
 
 def unfreeze(cycle: Cycle, authority: str, lifting: tx.UnfreezeOrder, unit: int = 1) -> None:
-    """Lift an order on an amount, after attempts by another authority or for one unit more."""
+    """Plan the lifting of a freeze, after faulty attempts such as one by another authority."""
     assert lifting.amount is not None
     more = replace(lifting.amount, amount=lifting.amount.amount + unit)
     for other in cycle.plan.participants.of_role("sbp", "pvara"):
@@ -61,7 +61,7 @@ def seize(cycle: Cycle, source: str, amount: tx.Money, order: str) -> None:
 
 
 def spend(cycle: Cycle, owner: Trader, account: str, amount: tx.Money) -> None:
-    """The owner tries to transfer an amount that may be frozen."""
+    """Plan an owner's attempt to transfer an amount that may be frozen."""
     target = cycle.plan.trader(owner).securities
     body = tx.Transfer(source=account, target=target, amount=amount, travel_hash=TRAVEL_HASH)
     cycle.add(owner.id, body)
@@ -69,7 +69,7 @@ def spend(cycle: Cycle, owner: Trader, account: str, amount: tx.Money) -> None:
 
 
 def freezes(cycle: Cycle) -> None:
-    """Cash or securities are frozen, perhaps under a trade, and then released or seized."""
+    """Plan a freeze of cash or securities, perhaps during a trade, then a release or seizure."""
     plan = cycle.plan
     lot = None if plan.one_in(3) else cycle.lot()
     if lot is None:
@@ -114,7 +114,7 @@ def freeze_lot(cycle: Cycle, lot: Lot) -> None:
 
 
 def sanctions(cycle: Cycle) -> None:
-    """A trader is barred, frozen as a whole or suspended, tries to deal, and is released."""
+    """Plan that a trader is barred, frozen or suspended, tries to trade, and is then released."""
     plan, participants = cycle.plan, cycle.plan.participants
     trader = plan.trader()
     impose, lift = obstacle(plan, trader)

@@ -39,7 +39,7 @@ class Participants:
     """The genesis parties that may send generated transactions, and their unspent balances."""
 
     def __init__(self, genesis: Genesis, excluded: Set[str], signers: Set[str]) -> None:
-        """``excluded`` parties are left alone; ``signers`` must keep their keys."""
+        """``excluded`` parties are never used; the keys of ``signers`` must not be rotated."""
         owners = {account.owner for account in genesis.accounts}
         parties = [party for party in genesis.parties if party.id not in excluded]
         idle = [p.id for p in parties if p.role == "investor" and p.id not in owners]
@@ -47,7 +47,7 @@ class Participants:
         """Investors without an account, which nothing else uses, so that their keys may change."""
         self.parties: Final = {party.id: party for party in parties if party.id not in idle}
         self.unspent: Final[dict[tuple[str, str], int]] = {}
-        """Opening balances by (account, asset), less what life cycles have claimed."""
+        """Opening balances by (account, asset), less the amounts that generators have reserved."""
         for balance in (it for it in genesis.balances if not it.frozen_by):
             key = (balance.account, balance.asset)
             self.unspent[key] = self.unspent.get(key, 0) + balance.amount
@@ -82,7 +82,7 @@ class Participants:
         return [trader for trader in self.traders if trader.role in roles]
 
     def holders(self, series: Series) -> list[Trader]:
-        """The traders with an unclaimed opening balance of a series."""
+        """The traders with an opening balance of a series that no generator has reserved."""
         return [t for t in self.traders if self.unspent.get((t.securities, series.id))]
 
     def _trader(self, party: Party) -> Trader | None:

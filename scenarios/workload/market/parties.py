@@ -51,7 +51,7 @@ def _register(cycle: Cycle, registrar: str, role: Role, *, verified: bool = True
 
 
 def onboarding(cycle: Cycle) -> None:
-    """A custodian takes on a client, who is verified, funded and later loses its verification."""
+    """Plan that a custodian registers, verifies and funds a client, who is later unverified."""
     plan, participants = cycle.plan, cycle.plan.participants
     custodian = plan.trader(among=participants.trading("dealer", "vasp"))
     verified = plan.one_in(2)
@@ -83,7 +83,7 @@ def onboarding(cycle: Cycle) -> None:
 
 
 def _change_custodian(cycle: Cycle) -> None:
-    """An investor of genesis opens an account with another custodian."""
+    """Plan that a genesis investor opens an account with another custodian."""
     plan, participants = cycle.plan, cycle.plan.participants
     investors = participants.trading("investor")
     if investors and plan.one_in(2):
@@ -99,7 +99,7 @@ def _change_custodian(cycle: Cycle) -> None:
 
 
 def licences(cycle: Cycle) -> None:
-    """A new exchange gets a licence, or lets its certificate lapse, or loses the licence again."""
+    """Plan a new exchange's licensing, which succeeds, lapses or ends in the licence's loss."""
     plan, participants = cycle.plan, cycle.plan.participants
     pvara, secp = participants.pvara, participants.first("secp")
     firm = _register(cycle, pvara, "vasp")
@@ -133,7 +133,7 @@ def licences(cycle: Cycle) -> None:
 
 
 def recoveries(cycle: Cycle) -> None:
-    """A new party's key is replaced, and restored, by its custodian or by two authorities."""
+    """Plan that a custodian or two authorities replace a new party's key, then restore it."""
     plan, participants = cycle.plan, cycle.plan.participants
     sbp, pvara = participants.sbp, participants.pvara
     custodians = participants.trading("dealer", "vasp")
@@ -151,7 +151,7 @@ def recoveries(cycle: Cycle) -> None:
 
 
 def rotations(cycle: Cycle) -> None:
-    """An idle investor rotates its key. It sends no more, because its client keeps the old one."""
+    """Plan an idle investor's key rotation. Its client keeps the old key, so it sends no more."""
     plan = cycle.plan
     party = plan.stream.pick(plan.participants.idle)
     if plan.claim(party):

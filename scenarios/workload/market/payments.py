@@ -52,7 +52,7 @@ def payments(cycle: Cycle) -> None:
 
 
 def _travel_rule(cycle: Cycle) -> None:
-    """A payment between two exchanges, at or just below the threshold of the travel rule."""
+    """Plan a payment between two exchanges, at or just below the travel rule's threshold."""
     plan = cycle.plan
     threshold = plan.genesis.policies.travel_rule_threshold
     covered = [trader for trader in plan.participants.traders if trader.exchange]

@@ -70,9 +70,9 @@ class Plan:
         self.rounds: Final[list[list[Draft]]] = [[] for _ in range(count)]
         self.days: Final = -(-count // ROUNDS_PER_DAY)
         self.paused: Final[set[int]] = set()
-        """The rounds from a PAUSE to its UNPAUSE, which other life cycles skip."""
+        """The rounds between a PAUSE and its UNPAUSE, which other generators skip."""
         self.claimed: Final[set[str]] = set()
-        """The things that only one life cycle may use, such as the servicing of a series."""
+        """The names, such as series ids, that a generator has reserved with ``claim``."""
         self.closed = context.closed()
         """The holidays, with those that the plan adds."""
         self._dates: Final = [self.genesis.first_business_day]
@@ -116,7 +116,7 @@ class Plan:
         return is_free
 
     def allows(self, rule: Rule) -> bool:
-        """Whether to plan a step that needs ``rule``: always if the chain has it, else rarely."""
+        """Whether to plan a step that needs ``rule``; 1 time in 8 if the chain lacks that rule."""
         return self.genesis.rules_version >= rule.since or self.one_in(8)
 
     def one_in(self, count: int) -> bool:
@@ -126,6 +126,6 @@ class Plan:
         return self.stream.pick(choices)
 
     def trader(self, *besides: Trader, among: Sequence[Trader] = ()) -> Trader:
-        """A random trader, of ``among`` if given, and none of ``besides`` if there is another."""
+        """A random trader from ``among`` (default: all), avoiding ``besides`` if possible."""
         among = among or self.participants.traders
         return self.stream.pick([t for t in among if t not in besides] or among)

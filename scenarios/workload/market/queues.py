@@ -22,7 +22,7 @@ from scenarios.workload.market.payments import (
 
 
 def queued_payments(cycle: Cycle) -> None:
-    """Accounts with little cash pay each other in a ring; some payments expire or are cancelled."""
+    """Plan a ring of queued payments among accounts short of cash; some expire or are cancelled."""
     plan, unit = cycle.plan, cycle.plan.stream.between(1, MAX_PAYMENT // 10)
     owners = plan.stream.sample(plan.participants.traders, plan.stream.between(2, 4))
     ring = [funded_account(cycle.branch(), it, unit * plan.stream.between(1, 3)) for it in owners]

@@ -1,4 +1,4 @@
-"""Draws the terms of new series. Most are backdated, so that they pay or mature within the run."""
+"""Generates random terms of new series, mostly backdated to pay or mature within the run."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def _sukuk(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefin
 
 
 def _conventions(cycle: Cycle) -> terms_.Terms:
-    """Draw random rounding, business-day and auction conventions, valid for bonds and bills."""
+    """Choose random rounding, business-day and auction conventions, valid for bonds and bills."""
     plan = cycle.plan
     return terms_.Terms(
         business_day=plan.pick(None, *get_args(terms_.BusinessDay)),
@@ -174,7 +174,7 @@ def define(cycle: Cycle, instrument: InstrumentName) -> Series:
 
 
 def _tax(cycle: Cycle) -> terms_.Tax:
-    """Withholding tax, perhaps with a treaty rate, to the issuer's own or any trader's account."""
+    """Generate withholding tax terms, perhaps with a treaty rate, paid to a random account."""
     plan = cycle.plan
     rates_e4 = (0, 100_000, 150_000, 333_333, 1_000_000)
     treaty = terms_.CountryRate(plan.pick("AE", "PK"), plan.pick(*rates_e4))
@@ -186,7 +186,7 @@ def _tax(cycle: Cycle) -> terms_.Tax:
 
 
 def _after(terms: tx.SeriesDefine, day: date, periods: int) -> date:
-    """The date ``periods`` weeks after ``day`` for the instrument "mtb", else as many years."""
+    """The date ``periods`` weeks after ``day`` for a treasury bill, or years for other series."""
     if terms.instrument == "mtb":
         return day + timedelta(weeks=periods)
     return add_months(day, 12 * periods)
