@@ -59,4 +59,4 @@ class Explore(Table, frozen=True, kw_only=True):
 
     def __post_init__(self) -> None:
         if self.min_faults > self.max_faults:
-            raise ValueError(f"max_faults must be at least min_faults ({self.min_faults})")
+            raise ValueError(f"`max_faults` must be at least `min_faults` ({self.min_faults})")

@@ -78,9 +78,9 @@ class When(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     def __post_init__(self) -> None:
         filters = self.node, self.view, self.sequence, self.count
         if self.type is not None and self.event != SENT:
-            raise ValueError(f'type requires event = "{SENT}"')
+            raise ValueError(f'the field `type` requires event = "{SENT}"')
         if self.event == STAGE_ENDED and filters != (None, None, None, 1):
-            raise ValueError(f"{STAGE_ENDED} takes no node, view, sequence or count")
+            raise ValueError(f"{STAGE_ENDED} takes no `node`, `view`, `sequence` or `count`")
 
 
 class Fault(
@@ -134,28 +134,28 @@ class Fault(
 
     def __post_init__(self) -> None:
         if self.at is not None and self.when is not None:
-            raise ValueError("expected either at or when")
+            raise ValueError("expected exactly one of the fields `at` and `when`")
         if self.at is None and self.when is None and not self.ALWAYS_BY_DEFAULT:
-            raise ValueError("expected either at or when")
+            raise ValueError("expected exactly one of the fields `at` and `when`")
         if self.every is not None:
             self._check_every()
         elif self.for_ is not None and self.until is not None:
-            raise ValueError("expected for or until, not both (unless with every)")
+            raise ValueError("the fields `for` and `until` can be combined only with `every`")
         if self.at is not None and self.until is not None and self.until <= self.at:
-            raise ValueError("until must be later than at")
+            raise ValueError("the field `until` must be later than `at`")
         if self.for_ == 0:
-            raise ValueError("for must be above zero")
+            raise ValueError("the field `for` must be above zero")
         self.check()
 
     def _check_every(self) -> None:
         if self.at is None:
-            raise ValueError("every requires at and cannot be used with when")
+            raise ValueError("the field `every` requires `at` and cannot be used with `when`")
         if not self.every:
-            raise ValueError("every must be above zero")
+            raise ValueError("the field `every` must be above zero")
         if self.length_us() is None:
-            raise ValueError("every requires for, the duration of each repetition")
+            raise ValueError("the field `every` requires `for`, the duration of each repetition")
         if (self.length_us() or 0) >= self.every:
-            raise ValueError("for must be shorter than every")
+            raise ValueError("the field `for` must be shorter than `every`")
 
     @property
     def kind(self) -> str:
@@ -224,7 +224,7 @@ class NodeFault(Fault, frozen=True, kw_only=True):
     def __post_init__(self) -> None:
         super().__post_init__()
         if (self.node is None) == (not self.nodes):
-            raise ValueError("expected either node or nodes")
+            raise ValueError("expected exactly one of the fields `node` and `nodes`")
 
     def selectors(self) -> tuple[str, ...]:
         return self.nodes if self.node is None else (self.node,)
@@ -246,7 +246,7 @@ class LineFault(Fault, frozen=True, kw_only=True):
     def __post_init__(self) -> None:
         super().__post_init__()
         if not self.from_ and not self.to and not self._may_be_everywhere():
-            raise ValueError("expected from, to or both")
+            raise ValueError("expected the field `from`, the field `to`, or both")
 
     def _may_be_everywhere(self) -> bool:
         return False

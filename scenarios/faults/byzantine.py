@@ -93,16 +93,16 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
             raise ValueError(f'unknown behaviour "{self.behaviour}"; one of {", ".join(NAMES)}')
         self._check_groups()
         if self.behaviour == COALITION and len(self.nodes) < 2:
-            raise ValueError("collude needs at least two validators in nodes")
+            raise ValueError("the behaviour collude needs at least two validators in `nodes`")
         if self.delay == 0:
-            raise ValueError("delay must be above zero")
+            raise ValueError("the field `delay` must be above zero")
         for kind in self.transactions:
             if kind not in BODIES:
                 raise ValueError(f'unknown transaction "{kind}"{did_you_mean(kind, BODIES)}')
         self._check_changes()
 
         if self.field not in MUTABLE:
-            raise ValueError(f'field is one of {", ".join(MUTABLE)}, not "{self.field}"')
+            raise ValueError(f'`field` must be one of {", ".join(MUTABLE)}, not "{self.field}"')
 
     def _check_changes(self) -> None:
         if not self.changes or self.behaviour == ONE_FIELD:
@@ -114,15 +114,15 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
             return
         known = BEHAVIOURS[self.behaviour].CHANGES if self.behaviour in BEHAVIOURS else ()
         if not known:
-            raise ValueError(f"{self.behaviour} takes no changes")
+            raise ValueError(f"{self.behaviour} does not take the field `changes`")
         _check_known(self.changes, known)
 
     def _check_groups(self) -> None:
         by_view = self.behaviour == "twins" and len(self.groups) > 2
         if by_view and len(self.groups) % 2:
-            raise ValueError("expected pairs of groups: two for each view")
+            raise ValueError("the field `groups` must list two groups for each view")
         if not by_view and self.groups and (len(self.groups) != 2 or not all(self.groups)):
-            raise ValueError("expected two groups, neither empty")
+            raise ValueError("the field `groups` must list two groups, neither of them empty")
 
     def meant_for(self, protocol: Declaration) -> ByzantineFault:
         own = tuple(map(protocol.own_type, self.types))
@@ -131,7 +131,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     def check_messages(self, protocol: Declaration) -> None:
         if protocol.opaque and self.behaviour not in ON_OPAQUE:
             raise ValueError(
-                f"{self.behaviour} must read messages, and this protocol's are opaque; "
+                f"{self.behaviour} must read messages, but this protocol's are opaque; "
                 f"use one of {', '.join(ON_OPAQUE)}"
             )
         needs = BEHAVIOURS[self.behaviour].NEEDS if self.behaviour in BEHAVIOURS else ()

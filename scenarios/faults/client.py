@@ -30,7 +30,7 @@ class ClientFault(NodeFault, frozen=True, kw_only=True):
 
     def check(self) -> None:
         if _HOUR_US // self.rate < FASTEST_US:
-            raise ValueError("rate must be at most 10000/s")
+            raise ValueError("the field `rate` must be at most 10000/s")
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (

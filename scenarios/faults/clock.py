@@ -38,7 +38,7 @@ class Skew(ClockFault, frozen=True, kw_only=True, tag="skew"):
 
     def check(self) -> None:
         if self.by == 0:
-            raise ValueError("by must not be zero")
+            raise ValueError("the field `by` must not be zero")
 
     def makes_hostile(self) -> bool:
         return abs(self.by) > CLOCK_DRIFT_US
@@ -64,7 +64,7 @@ class Drift(ClockFault, frozen=True, kw_only=True, tag="drift"):
 
     def check(self) -> None:
         if not PPM // 100 <= self.rate <= PPM * 100 or self.rate == PPM:
-            raise ValueError("rate must be between 0.01 and 100, and not 1")
+            raise ValueError("the field `rate` must be between 0.01 and 100, and not 1")
 
     def makes_hostile(self) -> bool:
         length_us = self.length_us()
@@ -92,7 +92,7 @@ class Jump(ClockFault, frozen=True, kw_only=True, tag="jump"):
 
     def check(self) -> None:
         if self.by == 0:
-            raise ValueError("by must not be zero")
+            raise ValueError("the field `by` must not be zero")
 
     def makes_hostile(self) -> bool:
         return abs(self.by) > CLOCK_DRIFT_US

@@ -30,7 +30,7 @@ class SlowFsync(NodeFault, frozen=True, kw_only=True, tag="slow-fsync"):
 
     def check(self) -> None:
         if self.factor == 0:
-            raise ValueError("factor must be above zero")
+            raise ValueError("the field `factor` must be above zero")
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (SlowDisk(nodes=self.selectors(), factor_ppm=self.factor),)

@@ -26,11 +26,11 @@ class CommitteeChange(NodeFault, frozen=True, kw_only=True):
 
     def check(self) -> None:
         if self.at is None or self.for_ is not None or self.until is not None:
-            raise ValueError(f"{self.CALLED} requires at and takes no other timing field")
+            raise ValueError(f"{self.CALLED} requires the field `at`, and no other timing field")
         if self.every is not None:
-            raise ValueError(f"{self.CALLED} cannot repeat: remove every")
+            raise ValueError(f"{self.CALLED} cannot repeat: remove the field `every`")
         if self.node is None:
-            raise ValueError(f"{self.CALLED} takes one node, not nodes")
+            raise ValueError(f"{self.CALLED} affects one node: use the field `node`, not `nodes`")
 
     @property
     def about(self) -> str:
@@ -102,9 +102,9 @@ class ProactiveRecovery(Fault, frozen=True, kw_only=True, tag="proactive-recover
 
     def check(self) -> None:
         if self.at is None or self.every is None:
-            raise ValueError("proactive-recovery requires at (first reboot) and every (interval)")
+            raise ValueError("proactive-recovery needs `at` (first reboot) and `every` (interval)")
         if self.for_ is not None:
-            raise ValueError("proactive-recovery has no duration: remove for")
+            raise ValueError("proactive-recovery has no duration: remove the field `for`")
 
     def selectors(self) -> tuple[str, ...]:
         return ()
@@ -133,7 +133,7 @@ class RevokeLicence(CommitteeChange, frozen=True, kw_only=True, tag="revoke-lice
     def check(self) -> None:
         super().check()
         if self.notice > (self.at or 0):
-            raise ValueError("the suspension would come before the run: at is less than notice")
+            raise ValueError("the suspension would precede the run: `at` must be at least `notice`")
 
     @property
     def about(self) -> str:

@@ -39,11 +39,11 @@ class Partition(Fault, frozen=True, kw_only=True, tag="partition"):
 
     def check(self) -> None:
         if not self.groups or not all(self.groups):
-            raise ValueError("groups needs at least one group, and none may be empty")
+            raise ValueError("the field `groups` needs at least one group, and none may be empty")
         named = self.selectors()
         twice = sorted({name for name in named if named.count(name) > 1})
         if twice:
-            raise ValueError(f"named twice: {', '.join(twice)}")
+            raise ValueError(f"the partition names these nodes twice: {', '.join(twice)}")
 
     def selectors(self) -> tuple[str, ...]:
         return (*(name for group in self.groups for name in group), *self.bridge)
@@ -94,9 +94,9 @@ class Link(LineFault, frozen=True, kw_only=True, tag="link"):
 
     def check(self) -> None:
         if not self.from_ and not self.to:
-            raise ValueError("expected from, to or both")
+            raise ValueError("expected the field `from`, the field `to`, or both")
         if all(getattr(self, name) is None for name in _CHANGES):
-            raise ValueError(f"expected at least one of {', '.join(_CHANGES)}")
+            raise ValueError(f"expected at least one of the fields {', '.join(_CHANGES)}")
 
     def is_outage(self) -> bool:
         return PPM in (self.loss, self.corrupt)
@@ -147,7 +147,7 @@ class Flapping(LineFault, frozen=True, kw_only=True, tag="flapping"):
 
     def check(self) -> None:
         if not self.down or not self.up:
-            raise ValueError("down and up must be above zero")
+            raise ValueError("the fields `down` and `up` must be above zero")
 
     def primitives(self) -> tuple[Primitive, ...]:
         there = Flap(
@@ -193,13 +193,13 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
     def check(self) -> None:
         given = [name for name in _ACTIONS if getattr(self, name) not in (None, False)]
         if len(given) != 1:
-            raise ValueError(f"expected exactly one of {', '.join(_ACTIONS)}")
+            raise ValueError(f"expected exactly one of the fields {', '.join(_ACTIONS)}")
         if self.nth == 0:
-            raise ValueError("nth counts from 1")
+            raise ValueError("the field `nth` must be at least 1")
         if self.duplicate is not None and not 1 <= self.duplicate <= _MAX_COPIES:
-            raise ValueError(f"expected 1 to {_MAX_COPIES} copies (duplicate)")
+            raise ValueError(f"the field `duplicate` must be 1 to {_MAX_COPIES} copies")
         if not self.probability:
-            raise ValueError("probability must be above zero")
+            raise ValueError("the field `probability` must be above zero")
 
     def is_outage(self) -> bool:
         always = self.probability == PPM and self.nth is None and self.view is None
@@ -260,13 +260,13 @@ class Priorities(Fault, frozen=True, kw_only=True, tag="priorities"):
 
     def check(self) -> None:
         if len(self.order) < 2:
-            raise ValueError("order needs at least two nodes")
+            raise ValueError("the field `order` needs at least two nodes")
         if len(set(self.order)) < len(self.order):
-            raise ValueError("order names a node twice")
+            raise ValueError("the field `order` names a node twice")
         if not self.step:
-            raise ValueError("step must be above zero")
+            raise ValueError("the field `step` must be above zero")
         if 0 in self.changes:
-            raise ValueError("changes count from 1")
+            raise ValueError("the message numbers in the field `changes` must be at least 1")
 
     def selectors(self) -> tuple[str, ...]:
         return self.order

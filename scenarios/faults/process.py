@@ -33,7 +33,7 @@ class Crash(NodeFault, frozen=True, kw_only=True, tag="crash"):
 
     def check(self) -> None:
         if self.rejoins and self.mode != "amnesia":
-            raise ValueError("rejoins requires mode = amnesia")
+            raise ValueError("the field `rejoins` requires `mode` to be amnesia")
 
     def makes_hostile(self) -> bool:
         return self.mode == "amnesia"
@@ -65,11 +65,11 @@ class Restart(NodeFault, frozen=True, kw_only=True, tag="restart"):
 
     def check(self) -> None:
         if self.for_ is not None:
-            raise ValueError("restart takes downtime, not for")
+            raise ValueError("a restart takes the field `downtime` instead of `for`")
         if self.until is not None and self.every is None:
-            raise ValueError("restart takes downtime, not until (unless with every)")
+            raise ValueError("a restart takes `until` only with `every`; use the field `downtime`")
         if not self.downtime:
-            raise ValueError("downtime must be above zero")
+            raise ValueError("the field `downtime` must be above zero")
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (Down(nodes=self.selectors(), mode="restart"),)
@@ -100,7 +100,7 @@ class SlowCpu(NodeFault, frozen=True, kw_only=True, tag="slow"):
 
     def check(self) -> None:
         if self.factor == 0:
-            raise ValueError("factor must be above zero")
+            raise ValueError("the field `factor` must be above zero")
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (Slow(nodes=self.selectors(), factor_ppm=self.factor),)
@@ -116,7 +116,7 @@ class LateStart(NodeFault, frozen=True, kw_only=True, tag="late-start"):
 
     def check(self) -> None:
         if self.for_ is not None or self.until is not None or self.every is not None:
-            raise ValueError("late-start takes only at or when, the moment when it starts")
+            raise ValueError("late-start takes no `for`, `until` or `every`, only `at` or `when`")
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (Down(nodes=self.selectors(), mode="durable"),)

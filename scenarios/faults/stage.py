@@ -49,18 +49,18 @@ class Stage(Fault, frozen=True, kw_only=True, tag="stage"):
 
     def __post_init__(self) -> None:
         if self.at is not None or self.until is not None or self.when != AFTER_STAGE:
-            raise ValueError("a stage follows the previous one, so it takes no at, until or when")
+            raise ValueError("a stage follows the previous one: remove `at`, `until` and `when`")
         super().__post_init__()
 
     def check(self) -> None:
         if self.for_ is None:
-            raise ValueError("expected for, the longest time that the stage may last")
+            raise ValueError("expected the field `for`, the longest time that the stage may last")
         if self.cue is None and (self.count > 1 or self.linger):
-            raise ValueError("count and linger require cue")
+            raise ValueError("the fields `count` and `linger` require the field `cue`")
         if self.steps is None and self.spared:
-            raise ValueError("spared requires steps")
+            raise ValueError("the field `spared` requires the field `steps`")
         if self.steps is not None and self.cue is not None and not self.linger:
-            raise ValueError("steps after a cue require linger, the time in which they are taken")
+            raise ValueError("`steps` with `cue` requires `linger`, the time allowed for the steps")
 
     def selectors(self) -> tuple[str, ...]:
         return self.isolated

@@ -57,7 +57,7 @@ def _placement(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield ScenarioError(path, f'no validator has the role "{group}"{hint}')
     if expect.max_downtime_per_year is not None and scenario.reliability is None:
         example = 'reliability.city = { mtbf = "1y", mttr = "8h" }'
-        message = f"needs failure and repair times, like {example}"
+        message = f"this limit needs failure and repair times, like {example}"
         yield ScenarioError("expect.max_downtime_per_year", message)
 
 
@@ -68,9 +68,9 @@ def _receipts(expect: Expect) -> Iterator[ScenarioError]:
         yield from unknown(f"{path}.code", "code", row.code, CODES)
         bounds = row.min is not None or row.max is not None
         if row.count is not None and bounds:
-            yield ScenarioError(path, "give either count, or min and max, but not both")
+            yield ScenarioError(path, "the field `count` cannot be combined with `min` or `max`")
         if row.count is None and not bounds:
-            yield ScenarioError(path, "the expectation needs count, min or max")
+            yield ScenarioError(path, "expected one of the fields `count`, `min` and `max`")
 
 
 def _metrics(expect: Expect) -> Iterator[ScenarioError]:
@@ -80,7 +80,7 @@ def _metrics(expect: Expect) -> Iterator[ScenarioError]:
         if metric.name not in METRICS:
             yield from unknown(f"{path}.name", "metric", metric.name, METRICS)
         elif metric.name.startswith(COMPARISON) and expect.beside is None:
-            message = 'needs another run to compare with: expect.beside = "undisturbed"'
+            message = 'this metric needs a baseline run; set expect.beside = "undisturbed"'
             yield ScenarioError(f"{path}.name", message)
         elif comparable(metric.name, metric.value) is None:
             message = f"expected {METRICS[metric.name].value}, got {quoted(metric.value)}"

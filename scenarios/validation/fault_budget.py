@@ -22,7 +22,7 @@ from scenarios.syntax.conversion import entries, whole
 FEWEST = 4
 """The ledger refuses to shrink the validator set below this size."""
 
-_CONTROL_RUN = 'for a control run, set expect.safety = "violated", or "ignore"'
+_CONTROL_RUN = 'if this is intended, set expect.safety = "violated" or "ignore"'
 
 
 def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
@@ -42,7 +42,7 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         if count > f:
             allowed = f"{n} validators tolerate {f}"
             if change:
-                allowed = f"the {n} validators that {change} leaves tolerate {f}"
+                allowed = f"the {n} validators that remain after {change} tolerate {f}"
             message = f"{count} validators may be Byzantine with this fault"
             message += " (misbehaving, losing synced data, or with a clock beyond the drift bound)"
             yield ScenarioError(path, f"{message}, but {allowed}; {_CONTROL_RUN}")

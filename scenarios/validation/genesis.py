@@ -163,7 +163,7 @@ def _currency_problems(own: GenesisSpec, spec: GenesisSpec) -> Iterator[Scenario
     merged = {item.id: item for item in reversed(spec.series)}
     for path, series in entries("genesis.series", own.series, SeriesSpec):
         if series.pkr_per_usd is not None and currencies[series.id] != PKR:
-            message = f"the series is in {currencies[series.id]}: use per_usd"
+            message = f"the series is in {currencies[series.id]}: use the field `per_usd` instead"
             yield ScenarioError(f"{path}.pkr_per_usd", message)
         complete = merged[series.id]
         currency = currencies[series.id]
@@ -227,7 +227,7 @@ def _crowd_problems(crowd: CrowdSpec, place: str, spec: GenesisSpec) -> Iterator
         yield from unknown(f"{place}.custodian", "party", crowd.custodian, parties)
         if crowd.owner is not None:
             yield ScenarioError(
-                f"{place}.owner", "each investor owns its own account: remove owner"
+                f"{place}.owner", "each investor owns its own account: remove the field `owner`"
             )
         if len(crowd.id) > MAX_CROWD_ID:
             yield ScenarioError(f"{place}.id", f"expected at most {MAX_CROWD_ID} characters")

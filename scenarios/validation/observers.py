@@ -22,7 +22,7 @@ def observer_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[S
     for path, observer in entries("observers", scenario.observers, Observer):
         if observer.light is not True:
             if observer.watch:
-                message = "watch applies only to light observers"
+                message = "the field `watch` applies only to light observers"
                 yield ScenarioError(f"{path}.watch", f"{message}; add light = true")
             continue
         if observer.id in parties:

@@ -108,7 +108,7 @@ def _replica_problem(name: str, genesis: Genesis, keys: Keys, tuning: Any) -> st
     except Exception as error:
         trace = error.__traceback__
         called = trace is not None and trace.tb_next is not None
-        return "" if called else f"it takes no Environment ({error})"
+        return "" if called else f"it cannot be called with an Environment ({error})"
     return (
         ""
         if callable(getattr(replica, "handle", None))

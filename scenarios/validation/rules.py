@@ -291,7 +291,7 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
 
 def _random_problem(count: str, n: int, fault_model: Tolerance) -> str:
     if count == "f":
-        problem = f"{n} validators tolerate no fault, so f selects no node"
+        problem = f"{n} validators tolerate no fault, so random:f selects no node"
         return "" if max_faulty(n, fault_model) else problem
     return "" if int(count) <= n else f"expected at most {n}, the number of validators"
 
@@ -339,7 +339,7 @@ def _recovery_proposer(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iter
     for path, fault in entries("faults", scenario.faults, ProactiveRecovery):
         if whole(fault) and not council_secretary(scenario, submissions(scenario, genesis, keys)):
             remedy = "add a validator, or remove one validator's party from [[workload]]"
-            yield ScenarioError(path, f"no validator's party is free to propose keys; {remedy}")
+            yield ScenarioError(path, f"no idle validator party can send the new keys; {remedy}")
 
 
 def _evidence_senders(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:

@@ -96,7 +96,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         accounts = [account.id for account in context.genesis.accounts]
         yield from unknown("account", "account", self.account, accounts)
         if self.account is None and (self.mint or self.redeem):
-            yield ScenarioError("account", "an account is required when mint or redeem is set")
+            yield ScenarioError("account", "an account is required when `mint` or `redeem` is set")
         for name in ("bars", "bar") if self.account is None else ("bars", "bar", "mint"):
             if getattr(self, name) < 1:
                 yield ScenarioError(name, "expected a number of at least 1")

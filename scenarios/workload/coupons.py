@@ -139,7 +139,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
             message = "expected a time after the last page of payments"
             if self.pages is None and pages > 1:
                 message += f": the holders need {pages:,} pages, until {show_duration(last_page)}"
-                message += "; or raise page, or lower page_interval"
+                message += "; or raise `page`, or lower `page_interval`"
             yield ScenarioError("redeem_after", message)
         if self.redeem_after >= context.day_us:
             yield ScenarioError("redeem_after", "expected a time shorter than calendar.day")

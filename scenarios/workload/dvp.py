@@ -127,7 +127,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
         try:
             if not 0 < ten_thousandths(self.lowest) <= ten_thousandths(self.highest):
                 yield ScenarioError(
-                    "highest", "lowest and highest must be above zero, and lowest at most highest"
+                    "highest", "`lowest` must be above zero and no more than `highest`"
                 )
         except UnitError as error:
             yield ScenarioError("lowest", str(error))

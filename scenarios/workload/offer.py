@@ -169,7 +169,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             if name not in known and all(it.id != name for it in accounts):
                 yield from unknown(f"accounts[{index}]", "account or crowd", name, sorted(known))
         if self.minter is not None and self.deposit is None:
-            yield ScenarioError("minter", "the minter has nothing to mint: add deposit")
+            yield ScenarioError("minter", "the minter has nothing to mint: add `deposit`")
         try:
             highest_e4 = _MAX_METAL_PRICE_E4 if metal else MAX_DEBT_PRICE_E4
             if not 0 < ten_thousandths(self.price) <= highest_e4 or (metal and self.price is _PAR):
@@ -208,7 +208,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     ) -> Iterator[ScenarioError]:
         settlement = self._settlement(context)
         if self.start >= self.close:
-            yield ScenarioError("close", "expected a time later than start")
+            yield ScenarioError("close", "expected a time later than `start`")
         elif settlement is None:
             yield ScenarioError(
                 "close", "the offer settles on a later day; add a days workload to open it"

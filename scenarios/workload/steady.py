@@ -84,7 +84,7 @@ class Steady(Workload, frozen=True, kw_only=True):
             message = f"calendar.hours leave no time from start to stop{room} change the times"
             yield ScenarioError("", message)
         elif self.start >= self.stop:
-            yield ScenarioError("stop", "expected a time later than start")
+            yield ScenarioError("stop", "expected a time later than `start`")
         elif self.stop > context.duration_us:
             yield ScenarioError("stop", "this time is after the end of the run (duration)")
         if (count := clipped.steady_count(hours)) > MAX_SUBMISSIONS:

@@ -92,7 +92,7 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
         if low.asset != high.asset:
             yield ScenarioError("largest", f"expected {low.asset} like smallest, got {high.asset}")
         elif low.minor > high.minor:
-            yield ScenarioError("largest", "largest must not be less than smallest")
+            yield ScenarioError("largest", "`largest` must not be less than `smallest`")
         if low.minor < 1:
             yield ScenarioError("smallest", "expected an amount above zero")
         if self.deadline is not None and not self.queue:

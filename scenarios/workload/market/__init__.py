@@ -85,7 +85,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
         if not participants.sbp:
             yield ScenarioError("", "needs a party with the role sbp that is free to send")
         if self.start >= self.stop:
-            yield ScenarioError("stop", "expected a time later than start")
+            yield ScenarioError("stop", "expected a time later than `start`")
         elif self.stop > context.duration_us:
             yield ScenarioError("stop", "later than the end of the run (duration)")
         elif self.stop - self.start > MAX_DAYS * context.day_us:

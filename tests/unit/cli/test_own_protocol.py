@@ -62,7 +62,7 @@ def test_invalid_effect_names_the_custom_protocol_as_a_possible_cause(chainsim: 
 @pytest.mark.parametrize(
     ("name", "why"),
     [
-        ("os:system", "it takes no Environment"),
+        ("os:system", "it cannot be called with an Environment"),
         ("third_party:nothing", "the object it returns has no handle()"),
     ],
 )

@@ -147,7 +147,7 @@ def test_trigger_with_a_type_fires_just_after_the_matching_message():
     ("trigger", "message"),
     [
         ('event="sent",type="comit"', 'no message has the type "comit"'),
-        ('event="prepared",type="commit"', 'type requires event = "sent"'),
+        ('event="prepared",type="commit"', '`type` requires event = "sent"'),
     ],
 )
 def test_trigger_with_a_wrong_type_is_refused(trigger, message):

@@ -70,7 +70,7 @@ def test_the_explore_table_of_a_scenario_sets_the_fields_of_the_fault_model():
 
 
 def test_a_maximum_below_the_minimum_number_of_faults_is_rejected():
-    with pytest.raises(ScenarioErrors, match="at least min_faults"):
+    with pytest.raises(ScenarioErrors, match="at least `min_faults`"):
         base_with(4, settings=["explore.max_faults=1"])
 
 

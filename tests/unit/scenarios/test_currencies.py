@@ -128,7 +128,7 @@ def test_terms_survive_the_resolved_scenario() -> None:
 @pytest.mark.parametrize(
     ("more", "message"),
     [
-        ("pkr_per_usd = 150", "the series is in JPY: use per_usd"),
+        ("pkr_per_usd = 150", "the series is in JPY: use the field `per_usd` instead"),
         ("terms.spread = 0.00001", "at most four decimals"),
         ("terms.spread = 1", 'need "floating"'),
         ('terms.day_count = "ACT/364"', "ACT/365"),

@@ -88,13 +88,16 @@ def test_only_validators_can_be_byzantine() -> None:
         (CENSOR + 'clients = ["dealer-x"]', 'unknown party "dealer-x"; did you mean "dealer-'),
         (CENSOR + 'transactions = ["BIDS"]', 'unknown transaction "BIDS"; did you mean "BID"?'),
         (CENSOR.replace("censor", "collude"), "collude needs at least two validators"),
-        (CENSOR.replace("censor", "delay-proposals") + 'delay = "0s"', "delay must be above zero"),
-        ('kind = "mangle"\nat = "1s"\ndrop = true\ndelay = "1s"', "exactly one of drop"),
+        (
+            CENSOR.replace("censor", "delay-proposals") + 'delay = "0s"',
+            "`delay` must be above zero",
+        ),
+        ('kind = "mangle"\nat = "1s"\ndrop = true\ndelay = "1s"', "one of the fields drop"),
         ('kind = "mangle"\nat = "1s"\ntype = "prepar"\ndrop = true', 'the type "prepar"'),
         ('kind = "mangle"\nat = "1s"\ntype = "prepare"\ncorrupt = "batch"', 'no field "batch"'),
         ('kind = "mangle"\nat = "1s"\nduplicate = 9', "1 to 8 copies"),
-        ('kind = "late-start"\nat = "1s"\nfor = "1s"\nnode = "v0"', "moment when it starts"),
-        ('kind = "crash"\nat = "1s"\nrejoins = true\nnode = "v0"', "requires mode = amnesia"),
+        ('kind = "late-start"\nat = "1s"\nfor = "1s"\nnode = "v0"', "only `at` or `when`"),
+        ('kind = "crash"\nat = "1s"\nrejoins = true\nnode = "v0"', "`mode` to be amnesia"),
     ],
 )
 def test_invalid_fault_options_are_reported(fault: str, says: str) -> None:
@@ -133,7 +136,7 @@ def test_fault_budget_applies_to_every_planned_committee() -> None:
     (error,) = caught.value.errors
     assert error.path == "faults[1]"
     assert "2 validators may be Byzantine" in error.message
-    assert "the 6 validators that faults[2] leaves tolerate 1" in error.message
+    assert "the 6 validators that remain after faults[2] tolerate 1" in error.message
     load_text(text(*TWO_BYZANTINE, removal("v0"), n=7, more='[expect]\nsafety = "violated"\n'))
 
 

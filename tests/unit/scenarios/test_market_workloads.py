@@ -160,7 +160,7 @@ def test_crowd_expands_to_numbered_funded_accounts() -> None:
         (CROWD.replace("count = 12\n", ""), "genesis.crowds[0].count: missing for the new crowd"),
         (TRADES.replace("bank-a", "bank-c"), 'workload[0].between[2]: "bank-c" has no account'),
         (TRADES.replace("PIB-5Y", "PIB-6Y"), 'workload[0].series: unknown series "PIB-6Y'),
-        (TRADES + "lowest = 99", "workload[0].highest: lowest and highest must be above zero"),
+        (TRADES + "lowest = 99", "workload[0].highest: `lowest` must be above zero"),
         (GOLD.replace('"gold"', '"GOLD"').replace("mint = 500", "mint = 0"), "workload[0].mint"),
         (GOLD.replace('series = "GOLD"', 'series = "GOLD-B"'), "workload[0].series: unknown comm"),
         (

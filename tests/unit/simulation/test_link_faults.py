@@ -201,7 +201,7 @@ def test_every_field_of_every_message_can_be_damaged(message: Message) -> None:
 @pytest.mark.parametrize("kind", [Clog, Flapping])
 def test_link_faults_must_name_their_links(kind: type[Fault]) -> None:
     fields = {"down": MS, "up": MS} if kind is Flapping else {}
-    with pytest.raises(ValueError, match="from, to or both"):
+    with pytest.raises(ValueError, match="`to`, or both"):
         kind(at=0, **fields)  # type: ignore[call-arg]
 
 

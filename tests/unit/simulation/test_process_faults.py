@@ -118,7 +118,7 @@ def test_late_start_can_be_triggered_by_an_event() -> None:
 
 
 def test_late_start_rejects_other_timing_fields() -> None:
-    with pytest.raises(ValueError, match="the moment when it starts"):
+    with pytest.raises(ValueError, match="only `at` or `when`"):
         LateStart(at=1, for_=1, node="a")
 
 

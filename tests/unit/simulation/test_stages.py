@@ -115,10 +115,10 @@ def test_stage_without_requests_decides_nothing() -> None:
 @pytest.mark.parametrize(
     ("fields", "message"),
     [
-        ('for = "1s", at = "1s"', "takes no at"),
-        ('cue = "election"', "expected for"),
-        ('for = "1s", cue = "election", steps = 1', "require linger"),
-        ('for = "1s", spared = ["n1"]', "requires steps"),
+        ('for = "1s", at = "1s"', "remove `at`"),
+        ('cue = "election"', "expected the field `for`"),
+        ('for = "1s", cue = "election", steps = 1', "requires `linger`"),
+        ('for = "1s", spared = ["n1"]', "requires the field `steps`"),
         ('for = "1s", isolated = ["n9"]', "n9"),
     ],
 )
