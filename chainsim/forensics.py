@@ -1,4 +1,4 @@
-"""Attributes a fork, from the findings that its run folder stores or else from a replay.
+"""Finds the validators that caused a fork, from a run's stored findings or else by a replay.
 
 The replay archives each honest validator's decisions and protocol-specific records, and
 ``consensus.forensics`` analyses them. A run recorded by another version may diverge on replay. The
@@ -56,9 +56,9 @@ def _judged(archive: Archive, result: RunResult) -> Investigation:
 def investigate_run(
     scenario: Scenario, folder: Path, progress: Callable[[Progress], None] | None = None
 ) -> Investigation:
-    """Investigates the run in ``folder``, by a replay unless it stores its forks; writes nothing.
+    """Investigates the forks of the run in ``folder``; replays it unless it stores its findings.
 
-    Raises ``NotReproducible`` if the run can't be repeated and has no trace.
+    Writes nothing. Raises ``NotReproducible`` if the run can't be repeated and has no trace.
     """
     if stored := stored_forks(folder, scenario):
         return stored

@@ -22,7 +22,7 @@ from scenarios.schema import Scenario
 
 
 class SearchInterrupted(KeyboardInterrupt):
-    """Ctrl-C during a capacity search; ``so_far`` has the bounds that were found until then."""
+    """Ctrl-C interrupted a capacity search; ``so_far`` has the bounds that it had found."""
 
     def __init__(self, so_far: Capacity) -> None:
         super().__init__(so_far.verdict)
@@ -40,8 +40,8 @@ def search(
     burst: bool,
     progress: Callable[[str], None] = lambda _line: None,
 ) -> Capacity:
-    """Searches between ``ends`` for the highest value of the setting ``path`` within ``limit``.
-    ``load`` applies a seed (None: the first) and settings. Raises ``Refused``."""
+    """Finds the highest value of the setting ``path``, between ``ends``, that meets ``limit``.
+    ``load`` builds the scenario for a seed (None: its own) and overrides. Raises ``Refused``."""
     try:
         bound, number = parse_limit(limit), Search(*ends).number
     except ValueError as error:
@@ -92,8 +92,8 @@ def _finished(executor: Executor, searches: Sequence[Steps[OneSeed]]) -> Iterato
 
 
 class Capacity(Variation):
-    """Each seed's search for the highest value within a limit; the lowest result is reported. As
-    with ``run --limit``, only an unexpected violation of safety is a failure."""
+    """The result of a capacity search over several seeds; the lowest capacity is reported. As with
+    ``run --limit``, only an unexpected violation of safety is a failure."""
 
     def __init__(
         self,

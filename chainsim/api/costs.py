@@ -1,4 +1,4 @@
-"""Prices a scenario or a volume of trades over a horizon, for ``costs``."""
+"""Estimates the operating costs of a scenario or a volume of trades, for ``costs``."""
 
 from __future__ import annotations
 
@@ -100,7 +100,7 @@ class Costs(Outcome):
 
     @cached_property
     def traffic(self) -> Table:
-        """The bytes sent from city to city in a business day, and in the whole horizon."""
+        """The bytes sent from city to city in a business day, and over all projected years."""
         horizon = self.report.horizon
         day, whole = map(self.report.traffic, (horizon.business_day, horizon.whole))
         rows = ((*link.split(" > ", 1), day[link], whole[link]) for link in day)

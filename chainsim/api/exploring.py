@@ -40,9 +40,9 @@ SEARCH_SHARE: Final = 0.8
 def explore(
     bases: Sequence[tuple[dict[str, str], Scenario]], plan: Plan, observer: Observer
 ) -> list[tuple[Job, SweepReport]]:
-    """Sweeps each scenario, given with its varied settings, and returns the sweeps that began.
+    """Sweeps each (varied settings, scenario) of ``bases``; returns a report per started sweep.
 
-    Raises ``Refused`` before the first run if any of them is impossible.
+    Raises ``Refused`` before the first run if any of the sweeps is impossible.
     """
     deadline_s = _now_s() + (inf if plan.limit_s is None else plan.limit_s)
     jobs = [
@@ -137,8 +137,8 @@ def _sweep(
 def _saved(
     job: Job, done: SweepReport, found: Sweep, plan: Plan, deadline_s: float, observer: Observer
 ) -> SweepReport:
-    """Record one failing run per group and the first undecided runs; optionally shrink and keep
-    one failure per class."""
+    """Saves a sweep's first run of each failure group, and its first runs without a verdict. If
+    ``plan`` asks for it, also shrinks one failure per class and saves it as a regression."""
     saver = Saver(job, plan.out, observer)
     classes: dict[tuple[str, str], Group] = {}
     for group in done.groups[:SAVED]:

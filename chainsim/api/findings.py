@@ -67,7 +67,7 @@ class Saver:
         self._observer: Final = observer
 
     def scenario_of(self, group: Group) -> Scenario:
-        """The scenario of a group's first failure."""
+        """The scenario of the first run in a group of similar failures."""
         return scenario_of(self._job, group.seed, group.scenario)
 
     def run_folder(self, scenario: Scenario) -> str:
@@ -88,8 +88,8 @@ class Saver:
         group.repeat = self._on_ledger(file, scenario)
 
     def shrink(self, group: Group, limit_s: float) -> None:
-        """Shrink a group's first failure. A failure of a standalone ledger is saved as an ordinary
-        run if the shrunk scenario fails in the same way on a network."""
+        """Shrink the first run of a failure group. If the failure occurred on a standalone ledger
+        and the shrunk scenario also fails on a network, save it as an ordinary run."""
         scenario, observer = self.scenario_of(group), self._observer
         run = run_on_ledger if group.ledger_only else None
         with observer.watching_shrink(limit_s) as tell:
@@ -148,7 +148,7 @@ def _with_time_for_steps(scenario: Scenario) -> Scenario:
 
 
 def write_shrunk(small: Shrunk, target: Path, observer: Observer) -> None:
-    """Writes a shrunk scenario; an unfinished one begins with the command that continues."""
+    """Writes a shrunk scenario; if shrinking is unfinished, a comment says how to resume it."""
     _write(small, target, _continuation(small, target, observer))
 
 

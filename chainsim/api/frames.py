@@ -1,4 +1,4 @@
-"""Writes a pandas DataFrame as CSV, so that it goes through the reader of data files."""
+"""Converts a pandas DataFrame to CSV, so that it can be loaded like a scenario's data file."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def is_frame(value: object) -> bool:
 
 
 def as_csv(frame: Any) -> str:
-    """The header and the rows. The index is a column, unless it is an unnamed one of integers."""
+    """Formats a DataFrame as CSV. Its index becomes a column, unless it is unnamed and integer."""
     has_index = any(frame.index.names) or frame.index.dtype.kind not in "iu"
     table = frame.reset_index(allow_duplicates=True) if has_index else frame
     text = io.StringIO()

@@ -136,7 +136,7 @@ def _kind(report: SweepReport, kind: str) -> Case:
 
 
 def _findings(report: SweepReport, kind: str) -> str:
-    """Lists a sweep's failure groups of one kind, or all groups if none has that kind."""
+    """Lists a sweep's failure groups of one ``kind``; lists all groups if none is of that kind."""
     groups = [group for group in report.groups if group.kind == kind] or report.groups
     count = f"{report.failures_by_kind[kind]} of {report.runs} runs fail"
     return "\n".join((count, *map(_group, groups)))
@@ -179,7 +179,7 @@ def _totals(suites: Sequence[Suite]) -> dict[str, str]:
 
 
 def _distinct(names: Iterable[str]) -> Iterator[str]:
-    """Numbers repeated names, because some readers keep only the last case of a name."""
+    """Adds numbers to repeated test case names, because some JUnit readers drop duplicates."""
     seen = Counter[str]()
     for name in map(harmless, names):
         seen[name] += 1

@@ -96,7 +96,7 @@ class Ledger:
         return Table.of((*head, *middle, *tail, *last), converted())
 
     def table(self, name: str, columns: Sequence[str] = ()) -> Table:
-        """Reads a stored table, or only its ``columns``; those that an earlier release lacks are
+        """Reads a stored table, or only its ``columns``; a column that an older database lacks is
         empty. Dates and local times become ``datetime`` objects."""
         stored = [row[1] for row in self._select(f"PRAGMA table_info({name})")]
         if not stored:
@@ -110,7 +110,7 @@ class Ledger:
         return table
 
     def log(self) -> Table:
-        """One row per row of a replayed log; empty for other runs."""
+        """The rows of the payment log that the run replayed; empty if it replayed none."""
         fields = LogLine.__struct_fields__
         cash, face = fields.index("amount"), fields.index("quantity")
         quantity = ("quantity_minor", "quantity_major")
@@ -138,7 +138,7 @@ class Ledger:
             return connection.execute(query).fetchall()
 
     def _payment(self, content: str) -> tuple[object, ...]:
-        """(source, target, asset, minor, major) of a body, as far as it has these fields."""
+        """Extracts (source, target, asset, minor units, major units) from a transaction's body."""
         try:
             body = decoded_body(content)
         except (msgspec.MsgspecError, RecursionError):
@@ -152,7 +152,7 @@ class Ledger:
         return (*sides, None, None, None)
 
     def _amount(self, minor: int | str | None, asset: str) -> tuple[int | None, Decimal | None]:
-        """Converts a stored amount, which is text beyond 64 bits, to (minor, major) units."""
+        """Converts a stored amount (text if it exceeds 64 bits) to minor and major units."""
         if minor is None:
             return None, None
         places = self._places.get(asset)

@@ -47,14 +47,15 @@ class Party:
     def submit_all(
         self, transactions: Place | Iterable[Mapping[str, Any]], *, cosigners: Iterable[Place] = ()
     ) -> list[Result]:
-        """Sends a file, or dicts of ``reference``, ``type`` and ``body``; repeat it to resume."""
+        """Sends a file's transactions, or dicts of ``reference``, ``type`` and ``body``. Repeat an
+        interrupted call to resume it."""
         if isinstance(transactions, str | os.PathLike):
             return self._send(read_orders(self._folder, Path(transactions)), cosigners)
         items = [(f"transactions[{n}]", item) for n, item in enumerate(transactions)]
         return self._send(orders_of(self._folder, items), cosigners) if items else []
 
     def wait(self) -> list[Result]:
-        """The results of the folder's last call; waits for those that are pending."""
+        """The results of the party's last submission; waits for those that are pending."""
         return self._send(None, ())
 
     def balance(self, account: str) -> reading.Balance:

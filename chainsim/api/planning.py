@@ -1,4 +1,4 @@
-"""The planning functions that ``chainsim`` exports; they follow the rules of ``functions``."""
+"""The planning functions that ``chainsim`` exports. Invalid input raises ``Refused``."""
 
 from __future__ import annotations
 
@@ -78,8 +78,8 @@ def capacity(
     command: str | None = None,
 ) -> Capacity:
     """Finds the highest value of the setting ``path`` that meets ``limit`` and can be sustained,
-    like ``run --vary PATH=LOW..HIGH --limit LIMIT``. After Ctrl-C, the ``KeyboardInterrupt`` has
-    the bounds as ``so_far``, once any value is decided."""
+    like ``run --vary PATH=LOW..HIGH --limit LIMIT``. After Ctrl-C, the attribute ``so_far`` of the
+    ``KeyboardInterrupt`` has the bounds found, if any value was already tested."""
     seeds = whole_number("seeds", seeds, MAX_VARIED_SEEDS)
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     fixed, ends = overrides(settings), (as_text(low, path), as_text(high, path))

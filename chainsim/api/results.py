@@ -124,12 +124,12 @@ class Run(Outcome):
 
     @cached_property
     def service(self) -> Table:
-        """The service periods, each with its state and cause."""
+        """The periods of the network's availability, each with its state and cause."""
         return self._ledger.table("service")
 
     @cached_property
     def figures(self) -> Table:
-        """Every known figure, in microseconds, per hour or millionths, and as outputs show it."""
+        """Every measured figure: its raw value (µs, per hour or millionths) and its text."""
         return Table.of(
             ("name", "value", "unit", "at_least", "text", "definition"),
             (
@@ -140,7 +140,7 @@ class Run(Outcome):
 
     @cached_property
     def log(self) -> Table:
-        """Each row of a replayed log, with its reference and outcome; empty for other runs."""
+        """The rows of the payment log that the run replayed, with their outcomes; else empty."""
         return self._ledger.log()
 
     @cached_property
@@ -189,7 +189,7 @@ class Variation(Outcome):
     """The runs of ``vary``; its exit code is that of ``run --vary --strict``."""
 
     def __init__(self, rows: Sequence[Row], values: Mapping[str, object]) -> None:
-        """``values`` has the caller's value for each ``PATH=VALUE`` of the rows."""
+        """``values`` maps each ``PATH=VALUE`` text in ``rows`` to the caller's Python value."""
         self.rows: Final = tuple(rows)
         lines = []
         for row in rows:
@@ -212,7 +212,7 @@ class Variation(Outcome):
 
 
 def _medians(runs: Sequence[Row]) -> dict[str, object]:
-    """The median of each figure over ``runs``; the key ``rising`` names the lower bounds."""
+    """The median of each figure over ``runs``; ``rising`` lists those that are lower bounds."""
     found = {name: median_figure(name, runs) for name, it in METRICS.items() if it.label}
     rising = " ".join(sorted(name for name, it in found.items() if it and it.at_least))
     return {_with_unit(name): it and it.value for name, it in found.items()} | {"rising": rising}

@@ -22,12 +22,12 @@ from scenarios.table import ROLES
 
 
 class Seats:
-    """The result of ``seats``, for the set ``current`` and, after a change, the set ``changed``."""
+    """The result of ``seats`` for the ``current`` validator set and any ``changed`` one."""
 
     def __init__(
         self, scenario: Scenario, add: Iterable[str], remove: Iterable[str], move: Iterable[str]
     ) -> None:
-        """The changes are written as on the command line. Raises ``Refused``."""
+        """``add``, ``remove`` and ``move`` use the command line's syntax. Raises ``Refused``."""
         current, times = seats(scenario), scenario.reliability
         changed = _changed(current, add, remove, move)
         self.fault_model: Final = declared(scenario).fault_model
@@ -51,7 +51,7 @@ class Seats:
 
     @cached_property
     def table(self) -> Table:
-        """One row per set. Its downtime is ``at_least`` that long if a part is unknown."""
+        """One row per validator set; ``at_least`` marks a downtime that is only a lower bound."""
         rows = []
         for name, members in self.sets.items():
             it, down = self.report[name], self.downtime.get(name)
@@ -63,7 +63,7 @@ class Seats:
 
     @cached_property
     def coalitions(self) -> Table:
-        """The smallest combinations of roles, cities and owners that can halt or fork each set."""
+        """The smallest groups of roles, cities and owners that can halt or fork the network."""
         return Table.of(
             ("set", "can", "by", "names", "size", "validators"),
             (
@@ -77,7 +77,7 @@ class Seats:
 
     @cached_property
     def causes(self) -> Table:
-        """The largest contributors to each set's time without a quorum."""
+        """The main causes of the time that each validator set spends without a quorum."""
         return Table.of(
             ("set", "cause", "hours_per_year"),
             (

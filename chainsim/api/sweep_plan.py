@@ -1,4 +1,4 @@
-"""The options of a sweep, and the validated job that they make of a scenario."""
+"""The options of a sweep, and their validation against a scenario to build a ``Job``."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
-    """The job that explores ``base`` as planned. Raises ``Refused``."""
+    """Builds the sweep job for the scenario ``base`` from the options. Raises ``Refused``."""
     if plan.strategy not in OFFERED:
         hint = did_you_mean(plan.strategy, OFFERED)
         raise Refused(f'--strategy: there is no "{plan.strategy}"{hint}')
@@ -95,7 +95,7 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
 
 
 def _attackers(text: str, base: Scenario) -> int | tuple[str, ...]:
-    """Parse ``--attackers``: a number, or ids of the base's validators. Raises ``Refused``."""
+    """Parse ``--attackers``: a number, or ids of the validators in ``base``. Raises ``Refused``."""
     if not text.isdecimal():
         ids = tuple(validator.id for validator in base.validators)
         return tuple(dict.fromkeys(known_names("--attackers", text, ids)))
@@ -115,7 +115,7 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
         raise Refused("--worst keeps the network and picks faults: leave out --sizes, --strategy")
     _refuse_excluded_kinds(job)
     if plan.kinds and (foreign := [kind for kind in job.model.kinds if kind in NO_ATTACKS]):
-        raise Refused(f"--worst keeps the validators and parties, so it can't draw {foreign[0]}")
+        raise Refused(f"--worst keeps the validators and parties, so it can't inject {foreign[0]}")
     try:
         Attacks(job.base, job.model, goal.attackers)
     except CantDraw as error:
@@ -128,7 +128,7 @@ def _refuse_excluded_kinds(job: Job) -> None:
     for kind in job.model.kinds:
         if kind in excluded:
             where = " for this protocol" * (kind in excluded_kinds(declared(job.base)))
-            raise Refused(f"{kind} can't be drawn{where}, because {excluded[kind]}")
+            raise Refused(f"{kind} can't be injected{where}, because {excluded[kind]}")
 
 
 def specified(base: Scenario) -> tuple[str, ...]:
@@ -164,7 +164,7 @@ def restricted(
 ) -> FaultModel:
     """Validate the fault model and override it with command-line options. Raises ``Refused``.
 
-    ``fixed_size``: the number of validators is varied, so that it can't be drawn too.
+    With ``fixed_size``, the sweep keeps the scenario's number of validators.
     """
     changes: dict[str, object] = {}
     if fixed_size:

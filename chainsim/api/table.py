@@ -16,7 +16,7 @@ SHOWN_CHARACTERS: Final = 120
 
 
 class Table(dict[str, list[Any]]):
-    """Named columns of equal length, for ``pandas.DataFrame(table)``; an empty table keeps them.
+    """Named columns of equal length, for ``pandas.DataFrame(table)``.
 
     As with a data frame, ``table[name]`` is a column, iteration yields the columns' names, and
     ``len`` is the number of rows. A missing value is None.

@@ -32,7 +32,7 @@ def overrides(settings: Settings) -> tuple[str, ...]:
 
 
 def _entries(settings: Mapping[str, object]) -> Iterator[tuple[str, object]]:
-    """Yields the settings; a DataFrame given as ``file`` keeps the table's other options."""
+    """Yields the settings; a DataFrame given as ``file`` replaces only that key of its table."""
     for path, value in settings.items():
         if path.endswith(".file") and is_frame(value):
             yield path, FRAME
@@ -46,7 +46,7 @@ class _Text(UserString):
 
 
 def as_text(value: object, path: str) -> str:
-    """A value as ``--set`` takes it; a string is passed on as if typed. Raises ``Refused``."""
+    """Formats a value for ``--set``; a string is passed on unchanged. Raises ``Refused``."""
     return value if isinstance(value, str) else inline(plain(value, path))
 
 

@@ -68,13 +68,13 @@ def worst_of(
 
 
 def _differs(attack: Attack, worse: Attack) -> bool:
-    """Whether an attack shares no method with ``worse``, or uses just one of its methods."""
+    """Whether ``attack`` shares no method with ``worse``, or uses only one of its several."""
     methods = attack.methods
     return methods.isdisjoint(worse.methods) or (len(methods) == 1 and methods != worse.methods)
 
 
 def _shrunk(search: Search, trial: Trial, limit_s: float, observer: Observer) -> tuple[Trial, bool]:
-    """The simplest attack that does the harm of ``trial``, and whether shrinking finished."""
+    """The simplest attack that is as harmful as ``trial``, and whether shrinking finished."""
     attacks, own = search.attacks, len(search.attacks.base.faults)
 
     def candidates(simplify: Pass, scenario: Scenario) -> Iterator[Scenario]:

@@ -52,7 +52,7 @@ def command(
     *,
     as_json: bool,
 ) -> ExitCode:
-    """Validates all sources, then runs each with every seed. Only Ctrl-C stops it early."""
+    """Validates all scenarios, then runs each with every seed; a failure doesn't stop the rest."""
     planned = [
         (source, it) for source, first in _loaded(sources, load) for it in seeded(first, seeds)
     ]

@@ -111,7 +111,7 @@ def _fields(compared: Comparison) -> dict[str, object]:
 
 
 def _place(row: Row) -> tuple[str, str]:
-    """Splits a row's name into its section heading and the label shown below that."""
+    """Splits the name of a comparison row into its section heading and its label."""
     parent, dot, name = row.name.rpartition(".")
     if row.section == "settlement" and dot:
         return f"{row.section}: {parent}", name
@@ -119,7 +119,7 @@ def _place(row: Row) -> tuple[str, str]:
 
 
 def _sections(rows: Sequence[Row], runs: Sequence[str], width: int) -> Iterator[RenderableType]:
-    """The names of the runs, then each heading with a table of its rows; all columns line up."""
+    """Renders the run names, then a table per section, with columns aligned across all tables."""
     from rich.table import Column, Table
     from rich.text import Text
 

@@ -71,8 +71,8 @@ def command(
 
 
 def _resolve(argument: str, *, has_trades: bool) -> tuple[str, str]:
-    """The scenario to load and its description. A shipped scenario takes precedence over the runs
-    whose names begin with its name."""
+    """Resolves the argument to (scenario to load, description). A shipped scenario takes precedence
+    over recorded runs whose names begin with the argument."""
     from scenarios.loader import shipped
 
     if argument in shipped():

@@ -67,7 +67,7 @@ def _traffic(costs: Costs) -> Table:
 
 
 def _own_traffic(costs: Costs) -> Table:
-    """Each validator's traffic in a business day, and its mean while the market is open."""
+    """A table of each validator's bytes per business day, and its mean rate in market hours."""
     table = grid("validator", ">sent/day", ">received/day", ">mean sent", ">mean received")
     for id_, day in costs.work_in(costs.horizon.business_day).items():
         busy = costs.work[id_].sent_bytes, costs.work[id_].received_bytes
@@ -86,7 +86,7 @@ def _work(costs: Costs) -> Table:
 
 
 def _years(result: Priced) -> Table:
-    """Each year's traffic and the disk space at its end, then the same for the whole horizon."""
+    """A table of each year's traffic and final disk space, and a total for all years."""
     sizes = (">traffic", ">between cities", ">validator disk", ">archive")
     table = grid("year", ">transactions", *sizes)
     for label, it in (*enumerate(result.report.years, 1), ("all", result.total)):

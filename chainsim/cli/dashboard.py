@@ -121,7 +121,7 @@ def print_events(simulation: Simulation) -> None:
 def replay_live(
     scenario: Scenario, folder: Path, at_us: int | None, speed: int | None
 ) -> tuple[int, str]:
-    """Replays a run in the dashboard; returns the exit code, and whether it matched, in words."""
+    """Replays a run in the dashboard; returns the exit code and a text on whether it matched."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.live_run import LiveRun
     from chainsim.dashboard.replay_check import ReplayCheck

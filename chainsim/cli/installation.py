@@ -50,8 +50,8 @@ def misplaced(folders: dict[str, Path | None]) -> str:
 
 
 def run_from_checkout(command: str, module: str, options: dict[str, Any]) -> int:
-    """Calls ``run`` of a module in ``tools/``, which wheels lack. The clone is the one that holds
-    this code, or else the current folder. Raises ``Refused`` if neither has the module."""
+    """Calls ``run`` of a module in ``tools/``, which only a clone of the repository has. Looks
+    beside this code, then in the current folder. Raises ``Refused`` if neither has the module."""
     files = (f"{module.replace('.', '/')}.py", "chainsim/__init__.py", "tests/mutants")
     places = (Path(__file__).resolve().parents[2], Path.cwd())
     roots = [place for place in places if all((place / file).exists() for file in files)]

@@ -13,7 +13,7 @@ from chainsim.exit_codes import Refused
 
 @contextmanager
 def collecting(target: Path | None, name: str) -> Iterator[list[junit.Suite]]:
-    """Yields a list for the command's suites, and then writes them to ``target``, if given.
+    """Yields a list to fill with JUnit suites, and afterwards writes them to ``target``, if given.
 
     An exception is added as an error of ``name``, so that CI never reads a stale or green report.
     """

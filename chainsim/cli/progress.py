@@ -31,8 +31,8 @@ Show = Callable[[int, str], None]
 def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
     """Yields a run's progress callback, which raises ``Interrupted`` after Ctrl-C.
 
-    A second Ctrl-C raises ``KeyboardInterrupt`` immediately. So does one before the first callback:
-    planning the workload may take minutes and leaves nothing worth saving.
+    A second Ctrl-C raises ``KeyboardInterrupt`` immediately. So does a Ctrl-C before the first
+    callback, because planning the workload may take minutes and leaves nothing worth saving.
     """
     say = known(scenario.consensus.protocol).say
     interval_ns = REDRAW_NS if output.animated() else LINE_NS
@@ -57,10 +57,11 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
 
 @contextmanager
 def interrupts(finishing: str = "") -> Iterator[Callable[[], None]]:
-    """Defers Ctrl-C: yields a checkpoint function that raises ``Interrupted`` once it is pressed.
+    """Defers Ctrl-C: yields a function that raises ``Interrupted`` if Ctrl-C has been pressed.
 
-    ``finishing`` is printed on the first Ctrl-C, for work with infrequent checkpoints. A second
-    Ctrl-C raises ``KeyboardInterrupt``; without ``finishing``, so does one before any checkpoint.
+    The text ``finishing`` is printed on the first Ctrl-C. A second one raises
+    ``KeyboardInterrupt``. Without ``finishing``, so does a Ctrl-C before the yielded function is
+    first called.
     """
     polled = requested = False
 

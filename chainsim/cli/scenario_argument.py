@@ -50,7 +50,7 @@ def load(
 
 
 def _warn_once(warning: str) -> None:
-    """Prints a warning once in a command, which may load its scenario for each varied value."""
+    """Prints a warning only once, even if the command loads its scenario repeatedly."""
     context = click.get_current_context(silent=True)
     printed = context.meta.setdefault("chainsim.warnings", set()) if context else set()
     if warning not in printed:

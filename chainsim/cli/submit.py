@@ -167,7 +167,7 @@ def command(
 def _report(
     client: OperatorClient, shown: set[int], *, is_list: bool, abandoned: bool, as_json: bool
 ) -> int:
-    """Prints the outcome of a call, without the lines of the tickets in ``shown``."""
+    """Prints a submission's results, except the tickets in ``shown``; returns the exit code."""
     sender = client.folder
     results = client.results if is_list else [client.result]
     codes = [result.code for result in results]
@@ -215,7 +215,7 @@ def _report(
 
 
 def _payment_text(result: Result, payment: PaymentState | None) -> str:
-    """A line on whether a queued payment was paid; empty for any other result."""
+    """A line that says whether a queued payment was paid; empty for any other result."""
     if not result.is_queued:
         return ""
     text = "OK means accepted into the queue, not that it was paid."
@@ -235,7 +235,7 @@ def _list_line(folder: Folder, result: Result) -> str:
 
 
 def _first_text(folder: Folder, result: Result, separator: str) -> str:
-    """Describes the other transaction that a result's reference belongs to, if there is one."""
+    """Describes the earlier transaction that used the same reference; empty if there is none."""
     if (first := result.first) is None:
         return ""
     unknown = "" if first.type else "; no validator supplied its fields, so it may be this one"

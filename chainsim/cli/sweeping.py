@@ -27,7 +27,7 @@ _display = partial(display, line_ns=LINE_NS, estimate=True)
 def watching_sweep(
     title: str, total: int, *, finds: bool = True
 ) -> Iterator[Callable[[Sweep], None]]:
-    """Yields a progress callback for a run of many seeds; ``finds`` also prints new failures."""
+    """Yields a sweep's progress callback; with ``finds``, it also prints each new failure."""
     printed = 0
     with interrupts(FINISHING) as checkpoint, _display(total) as (show, say):
 

@@ -78,7 +78,7 @@ def show_timeline(
 def _brief(
     steps: list[Step], ends: list[Step], summary: RunSummary | None, width: int
 ) -> tuple[list[Step], str, list[str]]:
-    """The steps of the default timeline, a description of them, and its lines."""
+    """Shortens a timeline to one screen; returns (selected steps, their description, lines)."""
     first = summary.first_violation if summary else None
     key = first.claims[0].key if first and first.claims else ""
     lines = view.View(steps, ends, width, view.BRIEF, key).lines
@@ -92,8 +92,8 @@ def _brief(
 
 
 def _obtain(folder: Path, until_us: int | None) -> tuple[Timeline, RunSummary | None, int]:
-    """The saved timeline, or that of a replay if none is saved or ``--exec`` is given; with the
-    summary of that execution, if it ended, and the exit code."""
+    """Returns a run's timeline, its summary (None if unfinished) and an exit code. The run is
+    replayed if it has no saved timeline, or if ``--exec`` is given."""
     path = folder / run_folder.SUMMARY
     try:
         summary = from_json(path.read_bytes()) if path.exists() else None

@@ -61,7 +61,7 @@ Column = tuple[str, ...]
 
 
 def search_columns(trials: Iterable[Trial]) -> list[Column]:
-    """Two columns: each tried value's worst result, and its longest load duration."""
+    """Table columns for a capacity search: each value's worst result and longest load duration."""
     results, lengths = ["result"], ["load"]
     for _, group in groupby(trials, key=lambda trial: trial.value):
         alike = list(group)
@@ -80,7 +80,7 @@ def brief_table(rows: Sequence[Row], width: int, further: Iterable[Column] = ())
 
 
 def tables(rows: Sequence[Row], width: int, further: Iterable[Column] = ()) -> Iterator[Table]:
-    """Tables that fit ``width``, and together have all columns."""
+    """Splits the result columns into as many tables as are needed to fit ``width``."""
     settings, figures = _columns(rows, width, further)
     while figures:
         fitting = _fitting([*settings, *figures], width) - len(settings)
@@ -91,7 +91,7 @@ def tables(rows: Sequence[Row], width: int, further: Iterable[Column] = ()) -> I
 def _columns(
     rows: Sequence[Row], width: int, further: Iterable[Column]
 ) -> tuple[list[Column], list[Column]]:
-    """Returns the setting columns, and the result columns: verdict, ``further``, medians."""
+    """The table's setting columns, and its result columns: verdict, ``further`` and medians."""
     points = by_point(rows)
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
@@ -125,8 +125,8 @@ def _cost(cost: Callable[[Row], int | None], runs: Iterable[Row]) -> str:
 
 
 def _shortened(settings: list[Column], width: int) -> list[Column]:
-    """The setting columns within ``width``. Labels lose their middle, and are numbered if that
-    makes different ones look alike."""
+    """Fits the setting columns into ``width`` by cutting out the middle of labels. Labels that then
+    look alike are numbered."""
     widths = [max(map(len, column)) for column in settings]
     while sum(widths) + len(widths) - 1 > width and max(widths) > 1:
         widths[widths.index(max(widths))] -= 1

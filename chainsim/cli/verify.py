@@ -51,7 +51,7 @@ def command(evidence: Path, run: str | None, as_json: bool) -> int:
 
 
 def judged(content: EvidenceFile, scenario: Scenario | None) -> tuple[Verdict, str]:
-    """Verifies evidence, against its run if known; returns the verdict and the keys' source."""
+    """Verifies evidence, against ``scenario`` if given; returns (verdict, origin of the keys)."""
     from chainsim.results.evidence import judge
 
     scheme, key_source = _scheme(content, scenario)
@@ -104,7 +104,7 @@ def _has_run_key(member: Member, keys: Keys) -> bool:
 
 
 def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
-    """A negative verdict if the file's chain, keys or window differ from the run's; else None."""
+    """A rejection if the evidence's chain, keys or ``consensus.window`` aren't the run's."""
     from consensus.evidence import Verdict
     from scenarios.genesis import make_genesis
     from scenarios.keys import Keys

@@ -56,8 +56,8 @@ class App:
         folder: Path = Path(),
         replay: Callable[[LiveRun], Statement] | None = None,
     ) -> None:
-        """``replay`` says whether a replay, which accepts no faults, matches its recording so far.
-        The ``w`` key saves scenarios in ``folder``."""
+        """For a replay, ``replay`` reports whether it matches its recording so far; a replay
+        accepts no faults. The ``w`` key saves scenarios in ``folder``."""
         self.run: Final = run
         self.player: Final = Player(run, speed, self.say)
         self.leaving = False
@@ -248,7 +248,7 @@ class App:
     def _rewind_preview(
         self, at_us: int, frame: list[Cell], scene: Scene, width: int, height: int
     ) -> list[Cell]:
-        """Shows a cached earlier frame while the run is re-executed up to that time."""
+        """Shows a cached frame of time ``at_us`` while the run is re-executed up to that time."""
         clock = scene.info.clock
         words = f" {scene.info.scenario}  ◀◀ as it was at {clock.at(at_us)}  "
         words += f"executing again: {clock.at(scene.now_us)}"

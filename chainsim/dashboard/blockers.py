@@ -45,7 +45,7 @@ def blocker_lines(scene: Scene, width: int) -> list[str]:
 
 
 def fitted(lead: str, groups: Sequence[Group], width: int, max_lines: int) -> list[str]:
-    """Wraps ``groups``, shortening the longest lists of names until every group is visible."""
+    """Wraps lists of names into ``max_lines``, shortening the longest until all are visible."""
     lines: list[str] = []
     for share in range(width * max_lines, 0, -4):
         text = lead + "".join(fit_names(ids, share) + after for ids, after in groups)

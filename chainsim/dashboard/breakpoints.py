@@ -49,7 +49,7 @@ class BadBreakpoint(Exception):
 def parse(text: str, nodes: Collection[str], terms: Mapping[str, str] | None = None) -> Condition:
     """Parses ``EVENT [at NODE] [view N] [sequence N]``; ``height N`` matches N or higher.
 
-    ``terms`` are the protocol's words for PBFT's; both are accepted. Raises ``BadBreakpoint``.
+    ``terms`` maps PBFT's terms to the protocol's own; both are accepted. Raises ``BadBreakpoint``.
     """
     shared = {own: word for word, own in (terms or {}).items() if own not in (*EVENTS, *nodes)}
     words = [shared.get(word, word) for word in text.split()]

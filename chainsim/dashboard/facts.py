@@ -101,7 +101,7 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
 
 
 def planned(faults: tuple[Fault, ...], given: int) -> tuple[PlannedFault, ...]:
-    """One timeline entry per fault; those from index ``given`` on were injected by the user."""
+    """Converts faults for display; those from index ``given`` on were injected by the user."""
     return tuple(_planned(fault, number >= given) for number, fault in enumerate(faults))
 
 

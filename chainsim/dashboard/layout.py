@@ -92,7 +92,7 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
 
 
 def _fault_rows(scene: Scene) -> int:
-    """With real days, each fault has a second row for its dates."""
+    """The rows that the fault panel needs: one per fault, or two if dates are shown."""
     return len(scene.info.faults) * (1 + scene.info.clock.is_real)
 
 

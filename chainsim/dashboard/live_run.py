@@ -248,7 +248,7 @@ class LiveRun:
         return last
 
     def _set_faults(self, faults: tuple[Fault, ...]) -> None:
-        """Replaces the scenario's faults; stops expecting safety if too many nodes are faulty."""
+        """Replaces the scenario's faults; safety is no longer expected if too many nodes fail."""
         scenario = msgspec.structs.replace(self.scenario, faults=faults)
         if any(budget_problems(scenario)):
             expect = msgspec.structs.replace(scenario.expect, safety="ignore")
@@ -293,8 +293,8 @@ class LiveRun:
             self.simulation.world.scheduler.halt(record.at_us)
 
     def _check_honest_set(self, record: FaultChanged) -> None:
-        """Flags the checks' list of honest validators as stale if one of them turns Byzantine, and
-        the faults have changed since the list was made. Otherwise it would come out the same."""
+        """Marks the checks' list of honest validators as stale if a newly added fault makes one of
+        them Byzantine."""
         faults = self.scenario.faults
         if record.active and faults[record.index].makes_hostile() and faults != self._byzantine_for:
             self._honest_set_stale |= not self.simulation.context.honest.isdisjoint(record.nodes)

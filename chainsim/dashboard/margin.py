@@ -141,7 +141,7 @@ def votes(group: Iterable[NodeId], voters: Container[NodeId]) -> int:
 def cut_off(
     groups_: tuple[tuple[NodeId, ...], ...], voters: Container[NodeId]
 ) -> frozenset[NodeId]:
-    """The nodes outside the group with the most ``voters``; all nodes if two groups tie."""
+    """The nodes outside the connected group with the most ``voters``; all nodes in a tie."""
     if len(groups_) < 2:
         return frozenset()
     tied = votes(groups_[0], voters) == votes(groups_[1], voters)
@@ -167,7 +167,7 @@ def _coalitions(
 
 
 def _failures_to_halt(core: list[NodeId], working: Working, quorum: int) -> int:
-    """The fewest of the validators ``core`` that must fail to leave no connected quorum."""
+    """The minimum number of failures among ``core`` that leaves no connected quorum."""
     upper_bound = len(core) - quorum + 1
     examined = 0
     for count in range(1, upper_bound):

@@ -101,7 +101,7 @@ class SeriesStatus(msgspec.Struct, frozen=True):
 
 
 class LedgerStatus(msgspec.Struct, frozen=True):
-    """Business day, programme cap use, licences and bond series at one block height."""
+    """The ledger's business day, use of its issuance cap, licences and bonds at one height."""
 
     height: int = 0
     day: datetime.date | None = None
@@ -127,7 +127,7 @@ class LedgerStatus(msgspec.Struct, frozen=True):
 def ledger_status(
     ledger: Ledger | None, assets: Iterable[str], before: LedgerStatus
 ) -> LedgerStatus:
-    """Reads the ledger's business day, cap, licences and bonds; ``before`` if no block is new."""
+    """Reads the ledger's status for the money panel; returns ``before`` if no block is new."""
     if ledger is None or (before.cap_cents and ledger.height == before.height):
         return before
     day = ledger.get(*DAY)

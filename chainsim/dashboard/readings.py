@@ -1,4 +1,4 @@
-"""The run's figures and obligations at the moment shown, from the same tables as its summary."""
+"""Measures a live run's figures and obligations, in the same way as its final summary."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class Reading:
         return self if may_lag or place == self._place else Reading(run)
 
     def rows(self, service: Service) -> dict[str, list[Measured]]:
-        """The figures to show by row, given the present ``service`` timeline."""
+        """Groups the figures by display row; availability is recomputed from ``service``."""
         present = Tables(requests=replace(self.requests, service=service))
         rows: dict[str, list[Measured]] = {
             it.row: [] for it in METRICS.values() if it.row and it.shows_zero and not it.repeats

@@ -38,7 +38,7 @@ class ReplayCheck:
         return run.result is None or self._digest in (None, run.result.digest)
 
     def exit_code(self, run: LiveRun) -> int:
-        """The code of a plain replay; before the end of the run, the code that was recorded."""
+        """The replay's exit code; if it is unfinished but matches so far, the recorded one."""
         if not self.equal(run):
             return ExitCode.DIVERGED
         ended = run.result or self._recorded

@@ -57,7 +57,7 @@ PLAIN: Final = str.maketrans(
 
 
 def in_protocol_terms(rows: list[Row], protocol: Declaration) -> list[Row]:
-    """Translates PBFT terms in ``rows`` into the protocol's, keeping alignment where possible."""
+    """Replaces PBFT's terms in ``rows`` with the protocol's own, keeping alignment if possible."""
     if not protocol.words:
         return rows
     return [

@@ -1,4 +1,4 @@
-"""Writes a run with its live faults as a scenario that gives the same digest."""
+"""Saves a dashboard run, with the injected faults, as a scenario that reproduces it."""
 
 from __future__ import annotations
 

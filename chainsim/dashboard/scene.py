@@ -44,7 +44,7 @@ class Property(msgspec.Struct, frozen=True):
 
 
 class Statement(NamedTuple):
-    """A status line that judges the run; without a label, it continues the previous one."""
+    """A status line with a verdict; one without a label continues the previous line."""
 
     label: str
     tone: Tone
@@ -97,7 +97,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self.info.clock.date(self.now_us)
 
     def stamps(self, times_us: list[int], digits: int = 3) -> list[str]:
-        """A column of times, with their dates unless all are of the day that the header shows."""
+        """Formats a column of times; adds dates unless all times are on the current day."""
         clock = self.info.clock
         texts = [f"{stamp(clock, at_us, digits):>8}" for at_us in times_us]
         days = [clock.date(at_us) for at_us in times_us]
@@ -108,8 +108,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def view(self) -> View:
-        """The view that most validators are in or, while they change to it, the last one entered
-        before it. If they are no quorum, it is at least the last view that a quorum entered."""
+        """The view that most validators are in; during a view change, the last view entered. If
+        that majority is less than a quorum, it is at least the last view that a quorum entered."""
         committee, nodes = self.committee, self.voting
         changes = [c for c in self.model.view_changes if c.committee.epoch == committee.epoch]
         if self.info.protocol.rounds:  # rounds of earlier heights don't count
@@ -154,7 +154,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 
 def most_common_view(nodes: Iterable[NodeProbe]) -> tuple[View, int]:
-    """The view that most nodes are in or change to (the highest in a tie), and their number."""
+    """The nodes' most common current or pending view (the highest in a tie), and its count."""
     return max(Counter(node.view for node in nodes).items(), key=lambda it: (it[1], it[0]))
 
 
@@ -203,7 +203,7 @@ class Collector:
 
 
 def statements(result: RunResult) -> list[Statement]:
-    """The RESULT lines. As in the summary, a run that doesn't fail leads with its concerns."""
+    """The dashboard's RESULT lines; if the run didn't fail, its warnings come first."""
     outcome, code = outcome_of(result), int(result.exit_code)
     closing = f"{verdict.conclusion(outcome, code)}, exit code {code}; digest {result.digest[:8]}"
     closing += "; settled" if result.ended == "settled" else "; time is up"

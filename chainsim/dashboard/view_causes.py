@@ -1,4 +1,4 @@
-"""Explains a view change by the fault that affected the leader whom it replaces."""
+"""Explains a view change by the fault that affected the previous leader."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ PAST: Final = {"is": "was", "has": "had"}
 
 
 class Why(NamedTuple):
-    """A cause of a view change: a clause about the old leader, or one like ``during clog``."""
+    """A view change's cause: a clause about the old leader, or a phrase like ``during clog``."""
 
     verb: str
     rest: str
@@ -40,13 +40,13 @@ def why(history: History, change: ViewChange, clock: Clock) -> Why | None:
 
 
 def fault_words(change: ViewChange, found: Why, *, past: bool) -> str:
-    """The fault as a clause, such as ``mof was down``."""
+    """Describes the fault behind a view change in a clause, such as ``mof was down``."""
     verb = PAST.get(found.verb, found.verb) if past else found.verb
     return f"{change.before} {verb} {found.rest}" if verb else found.rest
 
 
 def causes(history: History, change: ViewChange, clock: Clock, *, past: bool = False) -> str:
-    """Describes why the view changed: the old leader's fault, and a validator's reason."""
+    """Describes why the view changed: the old leader's fault, and the cause a validator gave."""
     found = why(history, change, clock)
     said = f"says: {with_names(change.cause)}" if change.cause else "gave no cause"
     said = f"{change.node} {said}"

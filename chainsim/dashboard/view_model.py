@@ -148,7 +148,7 @@ class ViewModel:
             self._mark_notable(record)
 
     def _on_view(self, record: Reached) -> None:
-        """Logs a view change; only the first request for a view and the first entry are notable."""
+        """Logs a view change; only its first request and first completion are marked important."""
         is_entered = record.event == "new-view-entered"
         self.phase[record.node] = ("new-view" if is_entered else "view-change", record.view)
         self.moves += 1

@@ -92,7 +92,7 @@ def sentence(record: Record, info: RunInfo) -> str:
 
 
 def with_names(text: str) -> str:
-    """Applies ``shown_node`` to the ids in a text that a node wrote, such as a cause."""
+    """Replaces the node ids in a node's message with their display names."""
     return re.sub(r"[\w-]+\.\w+", lambda found: shown_node(found[0]), text)
 
 

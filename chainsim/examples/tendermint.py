@@ -40,7 +40,7 @@ MUTABLE: Final = {
 
 
 class Node:
-    """One instance. ``handle`` takes an event and returns its effects."""
+    """One Tendermint node. ``handle`` takes an event and returns its effects."""
 
     def __init__(self, boot: Json, bug: str) -> None:
         self.id: Final[str] = boot["id"]
@@ -111,8 +111,8 @@ class Node:
         self.emit("claim", key=key, value=value, rule=rule, scope=scope)
 
     def claim_signed(self, own: Signed) -> None:
-        """State what a message promises, as it leaves. Any two quorums share an honest node,
-        so all precommits of a round that are not nil have the same value."""
+        """Emit the claims (invariants to check) that an outgoing message implies. Any two quorums
+        share an honest node, so all precommits of a round that are not nil have the same value."""
         self.claim(f"{own.step}/{own.height}/{own.round}", own.value)
         self.claim("round", (own.height, own.round), "grows")
         if own.step == "precommit" and own.value != NIL:
@@ -207,7 +207,7 @@ class Node:
                 self.start_timer(step)
 
     def is_valid(self, value: str) -> bool:
-        """The paper's ``valid(v)``: the value names the term of a round of this height so far."""
+        """The paper's ``valid(v)``: the value is from this or an earlier round of this height."""
         return any(value.startswith(f"{self.first_term + r}:") for r in range(self.round + 1))
 
     def propose(self, token: str | None) -> None:

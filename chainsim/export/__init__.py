@@ -1,1 +1,1 @@
-"""The ledger of a run for other programs: databases, tables, journals, reports to authorities."""
+"""Exports a run's ledger: databases, tables, double-entry books and reports to authorities."""

@@ -81,7 +81,7 @@ def opened(path: Path, *damage: type[Exception]) -> Iterator[sqlite3.Connection]
             _check_intact(connection, path)
             yield connection
     except errors as error:
-        raise Unreadable(f"{path} is no chain of a run: {error}") from None
+        raise Unreadable(f"{path} is not a run's chain database: {error}") from None
 
 
 def _check_intact(connection: sqlite3.Connection, path: Path) -> None:

@@ -61,7 +61,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
 
 def decimals(currency: str, genesis: Genesis) -> int:
-    """The decimals of a currency's minor unit; the first rules give every currency two."""
+    """The decimal places of a currency; under rules version 1, every currency has two."""
     return places_of(currency, dict(genesis.decimals)) if genesis.rules.currency_decimals else 2
 
 

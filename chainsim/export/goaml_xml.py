@@ -106,7 +106,7 @@ def _account(element: Element, report: Report) -> None:
 
 
 def _signatory(element: Element, report: Report) -> None:
-    """Adds the person who signs for an account, with all fields that a firm's client requires."""
+    """Adds an account's signatory, with all fields that goAML requires for a firm's own client."""
     client, codes = report.client, report.settings.codes
     unknown_day = _date_time(UNKNOWN_DAY)
     _add(element, gender=codes.gender)
@@ -131,7 +131,7 @@ def _person(element: Element, name: str) -> None:
 
 
 def _name(text: str) -> str:
-    """A name in the characters that the schema allows: accents go, other signs become spaces."""
+    """Fits a name to goAML's character set: strips accents and turns other symbols into spaces."""
     plain = "".join(c for c in unicodedata.normalize("NFKD", text) if not unicodedata.combining(c))
     return re.sub(r"[^a-zA-Z0-9.'-]+", " ", plain).strip()[:100] or UNKNOWN
 

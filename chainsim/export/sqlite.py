@@ -160,7 +160,7 @@ def _write_block(connection: sqlite3.Connection, block: Block) -> None:
 
 
 def _receipts(block: Block) -> tuple[Receipt, ...]:
-    """Request receipts, then system receipts: the order of the receipts root."""
+    """A block's request receipts, then its system receipts, as in its receipts' Merkle tree."""
     return block.receipts + block.system_receipts
 
 

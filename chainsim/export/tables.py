@@ -37,10 +37,10 @@ def tables(connection: sqlite3.Connection) -> Iterator[tuple[str, tuple[str, ...
 
 
 def write_tables(chain: Path, folder: Path) -> list[Path]:
-    """One file per table, with a header. Raises ``Unreadable`` and ``OSError``.
+    """Writes one CSV file per table, with a header. Raises ``Unreadable`` and ``OSError``.
 
-    Excel needs a byte-order mark to read UTF-8, and some programs take one for a part of the first
-    column's name. So only tables with characters beyond ASCII get it.
+    Excel needs a byte-order mark to read UTF-8, but some programs treat it as part of the first
+    column's name. So only files with non-ASCII characters get the mark.
     """
     written = []
     with opened(chain) as connection:

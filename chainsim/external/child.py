@@ -1,4 +1,4 @@
-"""One child process that answers each line with one line, and never outlives chainsim.
+"""A child process that answers each line with one line, and never outlives chainsim.
 
 The child runs in the process group of a watchdog: a shell that waits on a pipe from chainsim, and
 kills the whole group when the pipe closes. That also happens when chainsim is killed.
@@ -46,13 +46,13 @@ class ChildFailure(Exception):
 
 
 def shown(line: bytes) -> str:
-    """The start of a line, safe to print."""
+    """The beginning of a child's output line, escaped so that it is safe to print."""
     more = f"… ({len(line):,} bytes)" if len(line) > SHOWN_BYTES else ""
     return harmless(line[:SHOWN_BYTES].decode(errors="replace")) + more
 
 
 class Child:
-    """A running command that has answered its hello. Raises ``ChildFailure`` and ``Refused``."""
+    """A protocol's child process after its handshake. Raises ``ChildFailure`` and ``Refused``."""
 
     def __init__(self, command: str) -> None:
         self.command: Final = command
@@ -132,8 +132,8 @@ class Child:
         raise ChildFailure(kind, "\n  ".join((head, *lines))) from None
 
     def take_stderr(self) -> str:
-        """The end of the standard error since the last call. What the child wrote before its last
-        answer is in the pipe by now, whichever of the two pipes was read first."""
+        """Return the child's standard error since the last call, cut to its end if long. It
+        includes everything that the child wrote before its last answer."""
         self._read_stderr()
         count, self._untaken = self._untaken, 0
         text = self._stderr[-count:].decode(errors="replace") if count else ""
@@ -197,7 +197,7 @@ def _timeout_s() -> float:
     with suppress(ValueError):
         if float(text) > 0:
             return float(text)
-    raise Refused(f'{TIMEOUT_VARIABLE}: wanted a positive number of seconds, got "{text}"')
+    raise Refused(f'{TIMEOUT_VARIABLE}: expected a positive number of seconds, got "{text}"')
 
 
 def _start(command: str) -> tuple[subprocess.Popen[bytes], subprocess.Popen[bytes]]:

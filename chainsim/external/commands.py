@@ -1,7 +1,7 @@
-"""The commands that this process may start, and their idle children.
+"""Tracks which external protocol commands may be started, and pools their idle processes.
 
-Only the caller allows a command, on the command line or in Python. A command in a scenario file or
-run folder is a record of what ran, and is never started for that reason.
+Only the caller can allow a command, on the command line or in Python. A command in a scenario file
+or run folder merely records what ran; it is never started without that permission.
 """
 
 from __future__ import annotations
@@ -32,14 +32,14 @@ _lock: Final = Lock()
 
 
 def allow(*commands: str) -> None:
-    """Allow stored scenarios that name these commands to run, in this process and its workers."""
+    """Allow these external protocol commands to run, in this process and its workers."""
     _allowed.update(commands)
 
 
 @contextmanager
 def temporary_permissions() -> Iterator[None]:
-    """Withdraws the commands that are allowed inside the block when it ends, and ends their idle
-    children. Of overlapping blocks in several threads, the last one to end does this."""
+    """On exit, revokes the commands that were allowed inside the block and ends their idle
+    processes. If blocks overlap in several threads, the last one to exit does this."""
     with _lock:
         _blocks.append(_blocks[0] if _blocks else frozenset(_allowed))
     try:
@@ -97,14 +97,14 @@ def require_internal(protocol: str, feature: str) -> None:
 
 
 def flag(protocol: str) -> str:
-    """The option, after a space, that a printed command needs; empty for internal protocols."""
+    """The `` --exec COMMAND`` to append to a suggested command; empty for built-in protocols."""
     command = command_of(protocol)
     return "" if command is None else f" --exec {shlex.quote(command)}"
 
 
 def setting(command: str) -> str:
     """Allow and start ``command``; return the ``PATH=VALUE`` override that makes it a scenario's
-    protocol. Raises ``Refused`` unless it answers the hello."""
+    protocol. Raises ``Refused`` if the handshake fails."""
     if not command.isprintable():
         raise Refused(f"the command {command!r} has control characters")
     allow(command)
@@ -117,7 +117,7 @@ def setting(command: str) -> str:
 
 
 def resolved(overrides: Iterable[str]) -> list[str]:
-    """Apply ``setting`` to each of the user's overrides that names an external protocol."""
+    """Allow and start each external protocol in ``overrides``, and add what it declares."""
     done = []
     for override in overrides:
         path, _, value = (part.strip() for part in override.partition("="))
@@ -131,20 +131,20 @@ def resolved(overrides: Iterable[str]) -> list[str]:
 
 
 def resolved_name(protocol: str) -> str:
-    """Allow and start an external protocol's command, and return the name with its declaration.
-    Other names are returned unchanged. Raises ``Refused`` like ``setting``."""
+    """Allow and start an external protocol; return its name, extended with what it declares in the
+    handshake. Built-in names are returned unchanged. Raises ``Refused``."""
     command = command_of(protocol)
     return protocol if command is None else str(json.loads(setting(command).partition("=")[2]))
 
 
 def declared_name(child: Child) -> str:
-    """The protocol name that records a child's hello."""
+    """A protocol name that encodes the child's command and what it declared in its handshake."""
     hello = child.greeting
     return name_of(child.command, hello.fault_model, hello.links, hello.progress_us)
 
 
 def acquire(protocol: str, *, fresh: bool = False) -> Child:
-    """A child without any instance, for one run; ``fresh`` starts a new process in any case."""
+    """Take an idle child process for one run, or start one; ``fresh`` always starts a new one."""
     require_allowed(protocol)
     command = command_of(protocol)
     assert command is not None
@@ -159,14 +159,14 @@ def acquire(protocol: str, *, fresh: bool = False) -> Child:
 
 
 def release(child: Child) -> None:
-    """Keep a child for the next run if it can forget this one; otherwise end it."""
+    """Keep a child process for the next run if it supports ``reset``; otherwise end it."""
     reusable = child.is_ready and "reset" in child.greeting.features and child.command in _allowed
     if not reusable or _idle.setdefault(child.command, child) is not child:
         child.close()
 
 
 def _reset(child: Child) -> bool:
-    """Prepare an idle child for a run, or end it: its earlier run must not fail the next."""
+    """Reset an idle child process for a new run; end it if the reset fails."""
     with suppress(ChildFailure):
         if child.is_idle() and (
             child.is_fresh

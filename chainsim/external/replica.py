@@ -105,7 +105,7 @@ class ExternalReplica:
         return effects[:end]
 
     def on_process_end(self, now_us: int) -> None:
-        """Let the child free the instance after a crash."""
+        """Tell the child process that this node has crashed, so that it can free its state."""
         if self._instance:
             self._session.ask(wire.Stop(self._instance, now_us))
 
@@ -188,7 +188,7 @@ class ExternalReplica:
         return effects
 
     def _fail(self, kind: str, what: str) -> Effects:
-        """Fail the run. A Byzantine validator only falls silent, as its state may be arbitrary."""
+        """Fail the run for a protocol error; if the validator is Byzantine, only silence it."""
         if self._env.id not in self._session.hostile:
             self._session.child.fail(kind, f"at node {self._env.id} {harmless(what)}")
         self.halted = harmless(what)
@@ -244,7 +244,7 @@ class ExternalReplica:
         return [effect, do.Compute(signatures=1)] if self._signs else [effect]
 
     def _claim(self, claim: wire.Claim) -> Effects:
-        """Like a packet, a claim waits for no write: the child itself waits for ``synced``."""
+        """Validate a node's claim and emit it at once; the child itself awaits its disk writes."""
         rule, scope = cast(Rule, claim.rule), cast(Scope, claim.scope)
         problem = f"its value has more than {wire.MAX_CLAIM_BYTES:,} bytes. Claim a hash of it"
         if len(claim.value) <= wire.MAX_CLAIM_BYTES:

@@ -1,4 +1,4 @@
-"""The state that all node instances of one run share: the child, the tokens and the transcript."""
+"""The state that an external protocol's nodes share in one run: process, tokens and transcript."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Session:
     def __init__(
         self, protocol: str, seed: int, note: Callable[[NodeId, int, View, str], list[Effect]]
     ) -> None:
-        """``note`` records a note, given its node, local time, term and text."""
+        """The callback ``note`` traces a log line, given its node, local time, term and text."""
         commands.require_allowed(protocol)
         self._protocol: Final = protocol
         self._seed: Final = seed
@@ -80,20 +80,20 @@ class Session:
         return self._boots.total(), int.from_bytes(digest[:4], "big")
 
     def token_of(self, batch: Batch) -> str:
-        """Register a batch, and return the token that stands for it."""
+        """Register a batch of requests, and return the token by which the protocol refers to it."""
         token = token_of(batch.digest)
         self.batches[token] = batch
         self.sizes[token] = sum(request.wire_size for request in batch.requests)
         return token
 
     def packet_type(self, kind: str | None) -> type[Packet]:
-        """The class of the packets whose ``send`` names this kind."""
+        """The ``Packet`` subclass for the protocol's messages of this ``kind``."""
         if kind not in self._kinds and len(self._kinds) < MAX_KINDS:
             self._kinds[kind] = packet_type((kind or "").strip())
         return self._kinds.get(kind, Packet)
 
     def missing_fields(self, packet: Packet) -> str:
-        """The mutable fields that a packet's data lacks; only its kind's first one is examined."""
+        """Name the fields that a packet declares mutable but lacks; checks one packet per kind."""
         if packet.KIND in self._examined:
             return ""
         self._examined.add(packet.KIND)
@@ -116,9 +116,9 @@ class Session:
         return effects
 
     def check_determinism(self, *, has_failed: bool, must_return: bool) -> str:
-        """Give a new process the same events. Returns a warning if only its notes differ, and
-        raises ``ChildFailure`` if more does. With ``must_return`` that is a warning too, so that
-        it hides no violation.
+        """Replay the run's events in a new process, and raise ``ChildFailure`` if it answers
+        differently. Return a warning instead if only notes differ, or with ``must_return``, so that
+        the error hides no violation.
 
         Every failed run is checked, because its author will want to replay it.
         """
@@ -152,7 +152,7 @@ class Session:
         return warning
 
     def close(self) -> None:
-        """Hand the child back for the next run."""
+        """Return the child process to the pool, for the next run."""
         self._child = None
         if self._release is not None:
             self._release()
@@ -163,7 +163,7 @@ def _without_notes(child: Child, answer: bytes) -> list[wire.Effect]:
 
 
 def _difference(first: bytes, second: bytes) -> tuple[str, str]:
-    """Two answers, from shortly before their first difference."""
+    """Excerpts of two answers, starting shortly before their first difference."""
     same = next(
         (n for n, pair in enumerate(zip(first, second, strict=False)) if len({*pair}) > 1), 0
     )

@@ -1,4 +1,4 @@
-"""The lines of the external protocol: one event in, one list of effects out."""
+"""The JSON lines that an external protocol exchanges: one event in, one list of effects out."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
 """Names the resource or the setting that limits a run's throughput.
 
 A saturated CPU or link also fills blocks and request windows, and full blocks also fill request
-windows. The candidates are therefore examined in that order. The exception is a resource that a
-quorum can do without, while full request windows wait for the block interval.
+windows. The candidates are therefore examined in that order. As an exception, a busy resource is
+ignored if a quorum doesn't need it and requests are waiting for the block interval.
 """
 
 from __future__ import annotations
@@ -86,8 +86,8 @@ def _is_bypassed(measured: Utilisation, setting: Bottleneck | None, limit_ppm: i
 
 
 def _needed(measured: Utilisation, *, every_proposer: bool = True) -> Iterator[Use]:
-    """The resources that requests wait for: those of honest clients and of proposers, and those of
-    other validators as far as a quorum can't do without them."""
+    """Yields the CPUs and links that requests depend on: those of honest clients and proposers, and
+    those of the least busy validators that make up a quorum."""
     simulation = measured.simulation
     committee = simulation.world.committee() or simulation.genesis.committee
     clients = simulation.honest_clients()
@@ -168,7 +168,7 @@ def _request_window(measured: Utilisation) -> Bottleneck | None:
 
 
 def _setting(measured: Utilisation, settings: list[str], text: str, node: str = "") -> Bottleneck:
-    """A bottleneck that blames ``settings``, and also fsync if that dominates the latency."""
+    """Builds a bottleneck that names ``settings``, plus ``disk.fsync`` if it dominates latency."""
     simulation = measured.simulation
     committee = simulation.world.committee() or simulation.genesis.committee
     disks = sorted((simulation.world.settings.machine(it).disk.fsync, it) for it in committee.ids)
@@ -207,7 +207,7 @@ def _prices(scenario: Scenario, use: Use, work: str) -> Iterator[str]:
 
 
 def _own_path(scenario: Scenario, node: NodeId, name: str) -> str:
-    """The path of a node's own value for the setting ``name``; empty if it has none."""
+    """The path of a node's override of the setting ``name``; empty if the node has none."""
     return next((path for path, id_, it in own_values(scenario) if (id_, it) == (node, name)), "")
 
 

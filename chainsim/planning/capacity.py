@@ -64,7 +64,7 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def bottleneck(self) -> Bottleneck:
-        """The bottleneck just above the capacity, unless a fault dominates that run."""
+        """The bottleneck of the trial just above the capacity, unless a fault dominates it."""
         failed = self.failed
         trial = failed if failed and failed.past_faults else self.passed or failed
         assert trial is not None
@@ -98,7 +98,7 @@ class CapacitySearch:
                 return found
 
     def so_far(self, search: Search, seed: int) -> Capacity:
-        """The bounds of an unfinished search: its lowest failure, and the best value below that."""
+        """The bounds of an unfinished search: the lowest failing value, and the best below it."""
         trials = self._sorted(search)
         passed = list(takewhile(lambda trial: not trial.failure, trials))
         failed = [trial for trial in trials if trial.failure]
@@ -111,7 +111,7 @@ class CapacitySearch:
         )
 
     def steps(self, search: Search) -> Steps[Capacity]:
-        """Bisect the range for a value that passes a long run and lies below all that failed."""
+        """Bisects for the highest value that passes a long run; yields each run that it needs."""
         low, high = search.answer
         best = edge = result = low
         if (yield from self._passes(low)):
@@ -134,8 +134,9 @@ class CapacitySearch:
         )
 
     def _confirmed(self, search: Search, low: str) -> Steps[tuple[str, str, str]]:
-        """Return (highest value that passes a long run, value at which the network saturates, value
-        to report, with a safety margin). All are ``low`` if even that fails."""
+        """Confirms a capacity in long runs. Returns the highest passing value, the saturation
+        point, and the value to report, with a safety margin. All three are ``low`` if ``low``
+        fails."""
         while True:
             for value in chain(search.descend(low), search.open()):
                 search.record(value, (yield from self._passes(value, confirm=True)))
@@ -153,7 +154,7 @@ class CapacitySearch:
             search.reopen(safer)
 
     def _excess(self, trial: Trial) -> Steps[Decimal]:
-        """The fraction of a trial's request rate that goes unserved; 0 if no rate is searched."""
+        """The unserved fraction of a trial's request rate; 0 if the setting isn't a rate."""
         row = trial.row
         load = steady_load(self._load(row.point), self._path)
         if load is None or not load.varied_per_hour:
@@ -205,9 +206,9 @@ class CapacitySearch:
 
 
 def _is_overloaded(load: SteadyLoad, shorter: Row, longer: Row) -> bool:
-    """Whether the backlog grows in both runs, and about as fast in the longer one. That rules out
-    a warm-up, a transient and noise, none of which scales with the run. Below the long run, the
-    load must also outlast the faults and be long against the latency."""
+    """Whether the backlog grows in both runs, and about as fast in the longer one, which rules out
+    warm-up, transients and noise. Unless the longer run has the full confirmation length, its load
+    must also outlast the faults and be much longer than a request's latency."""
     if shorter.backlog is None or longer.backlog is None or longer.load_us is None:
         return False
     slows = 4 * longer.backlog.growth_per_hour < 3 * shorter.backlog.growth_per_hour

@@ -1,4 +1,4 @@
-"""Measured operating costs, and how they scale to the days and years of a horizon."""
+"""Measured operating costs, and their extrapolation to days and years."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ class Idle(msgspec.Struct, frozen=True, kw_only=True):
     archive_bytes: int = 0
 
     def deduct(self, length_us: int, amount: int, idle: int) -> int:
-        """Subtracts from ``amount`` the ``idle`` use, scaled from the idle run to ``length_us``."""
+        """Subtracts ``length_us`` of idle use from ``amount``; ``idle`` is the idle run's total."""
         return max(0, amount - idle * length_us // max(1, self.virtual_time_us))
 
 
 class YearCosts(msgspec.Struct, frozen=True, kw_only=True):
-    """The transactions and traffic of one year of the horizon, and the disk space at its end."""
+    """The transactions and traffic of one projected year, and the disk space at its end."""
 
     year: int
     business_days: int
@@ -92,8 +92,8 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     years: tuple[YearCosts, ...] = ()
 
     def scaled(self, period: Period, amount: int, idle: int = 0) -> int:
-        """Scales ``amount`` from the measured time to the market hours of ``period``, and adds
-        ``idle`` scaled from the idle run to the other hours. Only the sum is rounded."""
+        """Extrapolates to ``period``: ``amount`` (measured under load) over its market hours, plus
+        ``idle`` (measured without load) over its other hours."""
         return round(
             Fraction(amount * period.market_us, max(1, self.virtual_time_us))
             + Fraction(idle * period.idle_us, max(1, self.idle.virtual_time_us))
@@ -113,7 +113,7 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
         return self._with_idle_work(partial(self.scaled, period))
 
     def without_idle(self, closed_us: int) -> Costs:
-        """The costs of the measured time less ``closed_us``, in which the network was idle."""
+        """These costs without the share of ``closed_us``, a time in which the network was idle."""
         less = partial(self.idle.deduct, closed_us)
         return replace(
             self,
@@ -137,7 +137,7 @@ def projected(
     costs: Costs, now: State, growth: State, stored: int, disk: Callable[[State, State], DiskUse]
 ) -> Costs:
     """Adds the projected traffic and disk use of each year to ``costs``. During the measurement,
-    the state grew by ``growth`` to ``now``, and an archive by ``stored`` bytes."""
+    the ledger state grew by ``growth`` to the size ``now``, and the archive by ``stored`` bytes."""
     horizon, years, states = costs.horizon, [], []
     for number, year in enumerate(horizon.years, 1):
         alone, so_far = horizon.period([year]), horizon.period(horizon.years[:number])

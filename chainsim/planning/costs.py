@@ -1,8 +1,8 @@
 """Operating costs of a network: traffic between cities, disk, signatures and CPU.
 
-Costs are measured in a run and scaled from its duration to the market hours of a horizon. A second
-run, without load, stands for all other hours. Both use Ed25519, because fast signatures are
-shorter. With opening hours, the idle cost of the first run's other hours is deducted from it.
+Costs are measured in a run and extrapolated to the market hours of the projected years. A second
+run, without load, stands for all other hours. Both use Ed25519, because the simulator's fast
+signatures are shorter. If the first run includes closed hours, their idle cost is deducted.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ def measure(scenario: Scenario, horizon: Horizon = ALWAYS_OPEN) -> Costs:
 
 
 def measure_trades(trades: Trades, horizon: Horizon = ALWAYS_OPEN) -> Costs:
-    """The resource use of a steady stream of trades, without its start and end."""
+    """Measures the resource use of a steady stream of trades, excluding warm-up and wind-down."""
     load = steady_load(trades.scenario)
     assert load is not None
     idle = _idle(trades.scenario, horizon)
@@ -73,7 +73,7 @@ def _until_stop(load: SteadyLoad, since_us: int, horizon: Horizon, idle: Idle) -
 
 
 def _idle(scenario: Scenario, horizon: Horizon) -> Idle:
-    """Measures the network without workload and faults, after its start."""
+    """Measures the network's resource use without workload and faults, excluding start-up."""
     if not (horizon.whole.idle_us or scenario.calendar.hours):
         return Idle()
     settings = scenario.consensus
@@ -184,7 +184,7 @@ class _Sample:
         return largest if largest[0].size else (self._before, largest[1])
 
     def _block_file(self) -> list[object]:
-        """The period's blocks, and the snapshots that the longest block file has for them."""
+        """The measured blocks, plus the snapshots at their heights in the largest block file."""
         host = max(self.simulation.world.validators, key=lambda host: host.disk.size("blocks"))
         formats = durable.formats(self.simulation.context.protocol)
         stored = durable.find(host.disk.image(), host.id, formats).blocks

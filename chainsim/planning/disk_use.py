@@ -1,8 +1,8 @@
 """Estimates the disk space of a validator, which prunes its block file (``nodes.store_file``).
 
-The file holds a base of recent blocks and one full snapshot, then the blocks and snapshot deltas
-that were appended since. It is compacted once it has as many appended items as the base has, so the
-appended part grows with the state. It is largest during a compaction, beside the new base.
+The file holds a base (recent blocks and one full snapshot), then the blocks and snapshot deltas
+appended since. It is compacted once it has as many appended items as the base has, so the appended
+part grows with the state. Disk use peaks during compaction, when the old and new files coexist.
 """
 
 from __future__ import annotations

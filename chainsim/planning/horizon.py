@@ -1,4 +1,4 @@
-"""The years that ``costs`` prices, and their hours with and without load."""
+"""The years over which ``costs`` projects (the horizon), and their hours with and without load."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ class Period(NamedTuple):
 
 
 class Year(msgspec.Struct, frozen=True):
-    """Twelve months of a horizon."""
+    """Twelve months of a cost projection."""
 
     days: int = YEAR_DAYS
     business_days: int = YEAR_DAYS
 
 
 class Horizon(msgspec.Struct, frozen=True):
-    """Years in which the load runs for ``market_us`` of each business day."""
+    """The years of a cost projection; the load runs for ``market_us`` of each business day."""
 
     market_us: int = DAY_US
     years: tuple[Year, ...] = (Year(),)
@@ -64,8 +64,8 @@ ALWAYS_OPEN: Final = Horizon()
 def horizon_of(
     scenario: Scenario, years: int | None, market_hours: object, business_days: int | None
 ) -> Horizon:
-    """The horizon from the scenario's first business day on; without any of the three options and
-    without opening hours, 365 days of constant load. Raises ``Refused``."""
+    """The years to project costs over, from the scenario's first business day. By default, and
+    without opening hours, that is 365 days of constant load. Raises ``Refused``."""
     hours = hours_of(scenario)
     if years is None and market_hours is None and business_days is None and hours is None:
         return ALWAYS_OPEN
@@ -78,7 +78,7 @@ def horizon_of(
     spec = merged(scenario)
     first, closed = first_business_day(scenario, spec), frozenset(holidays(spec.calendar))
     if first.year + (years or 1) > date.max.year:
-        raise Refused(f"years: the horizon ends after {date.max.year}")
+        raise Refused(f"years: the projection can't extend beyond {date.max.year}")
     starts = [add_months(first, 12 * n) for n in range((years or 1) + 1)]
     spans = [[a + timedelta(n) for n in range((b - a).days)] for a, b in pairwise(starts)]
     counted = tuple(

@@ -25,8 +25,8 @@ def median(values: Iterable[int | None]) -> int | None:
 
 
 def median_figure(name: str, runs: Iterable[Row]) -> Measured | None:
-    """The median of a figure over the runs that have it. It is a lower bound if it would rise with
-    the values that are lower bounds themselves."""
+    """The median of a figure over the runs that have it. It is marked as a lower bound if it
+    depends on a run whose figure is only a lower bound."""
     known = [figure for run in runs if (figure := run.figure(name))]
     value = median(it.value for it in known)
     if value is None:

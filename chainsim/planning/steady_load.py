@@ -65,7 +65,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def second_half(self) -> tuple[int, int]:
-        """The period in which the load's bottleneck is measured."""
+        """The second half of the load's duration, in which its bottleneck is measured."""
         return self.start_us + self.length_us // 2, self.stop_us
 
     @property
@@ -114,9 +114,9 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
         return max(self.length_us, -(-allowed_us // 1_000_000) * 1_000_000)
 
     def lasting(self, length_us: int) -> SteadyLoad:
-        """The same load for ``length_us``, in a scenario that is longer by as much. Expected
-        receipts, balances and metrics are dropped, because they describe the original. So are the
-        opening hours."""
+        """A copy of the load that lasts ``length_us``, with its scenario lengthened to match. It
+        drops the opening hours, and the expected receipts, balances and metrics, which describe the
+        original."""
         scenario, stop_us = self.scenario, self.start_us + length_us
         if stop_us == self.stop_us:
             return self
@@ -133,8 +133,8 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     def backlog(self, requests: Requests) -> Backlog:
         """Compares the lowest backlog in the load's last quarter with that in its second quarter.
 
-        The lowest value ignores the sawtooth of blocks, and faults whose backlog has drained. One
-        run can't tell growth from a change of level, as after a failover: that takes a longer one.
+        Using the minimum ignores the sawtooth of blocks, and faults whose backlog has drained. Only
+        a longer run can tell steady growth from a single step, as after a failover.
         """
         changes: Counter[int] = Counter()
         for row in requests.rows:
@@ -155,8 +155,8 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
-    """The constant-rate workloads that overlap the one that setting ``path`` belongs to, or else
-    the one that stops last; None if no workload has a rate."""
+    """Groups the constant-rate workloads that overlap the workload of setting ``path`` (by default,
+    the workload that stops last). None if no workload has a rate."""
     hours, loads = hours_of(scenario), enumerate(scenario.workload)
     steady = {i: _first_period(w, hours) for i, w in loads if isinstance(w, Steady)}
     if not steady:
@@ -177,7 +177,7 @@ def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
 
 
 def _first_period(workload: Steady, hours: OpeningHours | None) -> Steady:
-    """A copy of the workload that stops at the end of its first opening hours."""
+    """A copy of the workload that stops when the market first closes."""
     start_us, stop_us = workload.periods(hours)[0]
     return replace(workload, start=start_us, stop=stop_us, within_hours=None)
 

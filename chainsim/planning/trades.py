@@ -62,7 +62,7 @@ class Trades:
 
 
 def _dvp(genesis: Genesis) -> Dvp:
-    """A default DvP workload, in the series that the most dealers and licensed exchanges hold."""
+    """A default DvP workload, in the bond series with the most dealers and exchanges as holders."""
     held = {(balance.account, balance.asset) for balance in genesis.balances}
     traders = [
         party.id

@@ -37,7 +37,7 @@ def is_withdrawn(record: MessageMoved) -> bool:
 
 
 class Meter:
-    """Sums CPU work and traffic from ``since_us`` on, in a simulation that uses its recorder."""
+    """Sums a simulation's CPU work and traffic from ``since_us`` on, from its trace records."""
 
     def __init__(self, scenario: Scenario, since_us: int = 0) -> None:
         self._since_us: Final = since_us

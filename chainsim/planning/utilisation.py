@@ -73,7 +73,7 @@ class Utilisation:
 
     @property
     def length_us(self) -> int:
-        """The part of the period that the run has covered."""
+        """The duration of the measurement period that the run has covered so far."""
         now_us = min(self.simulation.world.now_us, self.simulation.scenario.duration)
         return max(1, min(self.until_us, now_us) - self.since_us)
 
@@ -146,7 +146,7 @@ class Utilisation:
             self._on_sent(record, -1)
 
     def _on_received(self, record: MessageMoved) -> None:
-        """Adds the part of the message's reception that is within the period to its downlink."""
+        """Adds a message's receive time within the measured period to the receiver's downlink."""
         bandwidth = self.simulation.world.network.hosts[record.node].machine.network.downlink
         if bandwidth and record.node != record.peer:
             start_ns = 1000 * record.at_us - 8 * self._wire_bytes(record.size) * BIT_NS // bandwidth
@@ -155,7 +155,7 @@ class Utilisation:
                 self._downlink_ns[record.node][record.type] += busy_ns
 
     def _on_sent(self, record: MessageMoved, sign: int = 1) -> None:
-        """Adds the message's transmission to its links; a ``sign`` of -1 takes it back."""
+        """Adds a message's send time to its links' usage; a ``sign`` of -1 subtracts it."""
         hosts = self.simulation.world.network.hosts
         rules = hosts[record.node].rules.get(hosts[record.peer].instance, ())
         narrowest = min((rule.bandwidth_bps for rule in rules if rule.bandwidth_bps), default=0)
@@ -174,7 +174,7 @@ class Utilisation:
     def _transmit(
         self, record: MessageMoved, peer: NodeId, start_ns: int, bandwidth: int, sign: int
     ) -> int:
-        """Accounts for the part of a transmission within the period, and returns its end."""
+        """Counts a transmission's time within the measurement period; returns when it ends."""
         end_ns = start_ns + 8 * self._wire_bytes(record.size) * BIT_NS // bandwidth
         busy_ns = min(end_ns, 1000 * self.until_us) - max(start_ns, 1000 * self.since_us)
         if busy_ns > 0:

@@ -118,7 +118,7 @@ class Limit(msgspec.Struct, frozen=True):
 
     @property
     def is_cumulative(self) -> bool:
-        """Whether the bound is on a total, which a longer run would exceed by its length alone."""
+        """Whether the limit bounds a running total, which any run exceeds if it is long enough."""
         is_count = METRICS[self.metric].unit == "count"
         return self.bound > 0 and (is_count or self.metric == "virtual_time")
 
@@ -143,7 +143,7 @@ def parse_limit(text: str) -> Limit:
 
 
 def require_small_grid(sizes: Iterable[int]) -> None:
-    """Raise ``Refused`` if the product of ``sizes`` is more runs than one table can hold."""
+    """Raise ``Refused`` if the product of ``sizes`` exceeds the maximum number of runs."""
     if (count := prod(sizes)) > MAX_GRID:
         raise Refused(f"--vary needs {count:,} runs, over the limit of {MAX_GRID:,}: vary less")
 
@@ -243,8 +243,8 @@ class Search:
             yield self._text(middle)
 
     def descend(self, lowest: str) -> Iterator[str]:
-        """Yields the best value so far for a stricter test, then lower ones in doubling steps down
-        to ``lowest``, until one is recorded as holding. ``open`` can then continue."""
+        """Yields values to retest more strictly: the best so far, then lower ones in doubling steps
+        down to ``lowest``, until one passes. ``open`` can then continue the bisection."""
         floor, step, self._runs = self.number(lowest), TOLERANCE, 0
         while True:
             value = self._low
@@ -256,7 +256,7 @@ class Search:
                 step *= 2
 
     def reopen(self, value: str) -> None:
-        """Makes ``descend`` start from ``value``, which failed although a higher value held."""
+        """Makes ``descend`` start from ``value``, which failed although a higher value passed."""
         self._low = self._high = self.number(value)
 
     def below(self, value: str, share: Decimal = TOLERANCE) -> str:

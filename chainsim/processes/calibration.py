@@ -107,7 +107,7 @@ def _with_costs(scenario: Scenario, costs: Costs, percent: int) -> Scenario:
 
 
 class _Bench:
-    """Times signing, verifying, executing, syncing and sending the transfers of ``quick``."""
+    """Times signing, verification, execution, fsync and sending, with the scenario ``quick``."""
 
     def __init__(self, folder: Path) -> None:
         self._setup: Final = Setup(load("quick"), Recorder())

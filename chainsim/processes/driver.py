@@ -65,7 +65,7 @@ class Role(NamedTuple):
 
     @property
     def calls(self) -> tuple[NodeId, ...]:
-        """The ledger nodes that this node dials. Of two ledger nodes, the later one dials."""
+        """The ledger nodes that this node dials: those listed before it, or all for a client."""
         ledger_nodes, id_ = self.spec.directory, self.node.id
         return ledger_nodes[: ledger_nodes.index(id_)] if id_ in ledger_nodes else ledger_nodes
 
@@ -81,8 +81,8 @@ class Driver:
         now_us: Callable[[], int],
         timers: Timers | None = None,
     ) -> None:
-        """``folder`` is its disk, which is read at once. ``now_us`` is the monotonic time since the
-        network began. Raises ``Amnesia`` and ``OSError``."""
+        """``folder`` holds the node's data files, which are read at once. ``now_us`` is the
+        monotonic time since the network began. Raises ``Amnesia`` and ``OSError``."""
         self.role: Final = role
         self.node: Final = role.node
         self.id: Final = role.node.id
@@ -174,7 +174,7 @@ class Driver:
         self.deliver(sender, message, size)
 
     def deliver(self, sender: NodeId, message: Message, size: int) -> None:
-        """Queues a message of ``size`` bytes for the node; senders take turns."""
+        """Queues a message of ``size`` bytes for the node; senders are served round-robin."""
         class_ = CLIENTS if type(message) in OF_CLIENTS else CONSENSUS
         place = self._senders.setdefault(sender, len(self._senders))
         if not self._ingress.push(class_, place, (Receive, size, (sender, message))):
@@ -243,7 +243,7 @@ class Driver:
             self._send(effect)
 
     def _claim(self, claim: Claim) -> None:
-        """Hook for subclasses whose claims are checked. A deployment's traces may have gaps."""
+        """Hook for subclasses that trace claims. Deployments don't, as traces may have gaps."""
 
     def _send(self, effect: Send | Broadcast) -> None:
         message, party = effect.message, self._party
@@ -262,7 +262,7 @@ class Driver:
                 self.traffic.drop(message.TYPE, "unknown")
 
     def _may_get(self, peer: NodeId, message: Message) -> bool:
-        """Hook for subclasses that keep messages from some admitted peers."""
+        """Whether ``peer`` may receive ``message``; subclasses override this to restrict peers."""
         return True
 
     async def publish(self) -> None:
@@ -334,7 +334,7 @@ class Driver:
     # Trace records
 
     def _emit_when_durable(self, item: Effect | TimerKey) -> None:
-        """Records an effect or timer once earlier writes are durable, so no crash can undo it."""
+        """Traces an effect or timer only once earlier writes are durable and so survive a crash."""
         if not self._host.withhold(item):
             self._emit(item)
 

@@ -244,7 +244,7 @@ class Endpoint:
         raise trio.TooSlowError
 
     async def _greet(self, peer: Peer, stream: trio.abc.Stream, *, calls: bool) -> None:
-        """Exchanges proofs of newer committees, then each side's admission decision."""
+        """The handshake: exchanges proofs of newer committees, then admission decisions."""
         heard: Greeting | None = None
         for speaks in (calls, not calls) * 2:
             if speaks:
@@ -321,7 +321,7 @@ class Endpoint:
 
 
 def _cause(error: Exception) -> str:
-    """The reason for which this node closed a connection; empty if the connection broke."""
+    """The reason why this node closed a connection; empty if the connection broke by itself."""
     if isinstance(error, PeerRejected):
         return "stranger"
     if isinstance(error, InvalidFrame):

@@ -70,7 +70,7 @@ class Flush:
         return any(each == area and not offset for each, _, offset in self._parts)
 
     def write(self) -> None:
-        """Hands the bytes to the operating system, which may still lose them."""
+        """Writes the data without an fsync, so that a power cut may still lose it."""
         for area, data, offset in self._parts:
             if offset:
                 _write(self._folder / area, data, offset, 0)
@@ -117,7 +117,7 @@ class Files(Disk):
 
     def open(self) -> Found:
         """Recovers the files at boot: truncates damaged tails and syncs the rest. If the result is
-        ``forgotten``, the key must not sign again. Raises ``OSError``."""
+        ``forgotten`` (votes were lost), the key must not sign again. Raises ``OSError``."""
         image = self.image()
         if OUTDATED in image:
             return Found({}, image[OUTDATED].decode(errors="replace"))

@@ -33,7 +33,7 @@ MAX_EPOCHS: Final = 16
 
 
 class Announcement(msgspec.Struct, frozen=True):
-    """The address of a validator that no peer list has, signed with each of its keys."""
+    """The address of a validator that joined after the deployment, signed with each of its keys."""
 
     id: NodeId
     address: Annotated[str, msgspec.Meta(max_length=300)]
@@ -66,7 +66,7 @@ class Greeting(msgspec.Struct, frozen=True):
 
 
 class OtherNetwork(PeerRejected):
-    """A peer runs another chain. Its claim to be the successor is unproven."""
+    """A peer runs another chain; it may claim, without proof, that its chain is the successor."""
 
     def __init__(self, peer: NodeId, *, is_successor: bool) -> None:
         super().__init__(f"{peer} belongs to another network: its genesis differs")
@@ -108,7 +108,7 @@ class Gate:
 
     @property
     def committee(self) -> Committee:
-        """The newest validator set that is proven to this node."""
+        """The newest validator set for which this node has a proof."""
         if self._node.committee.epoch > self._committee.epoch:
             while self._learn(self._ends(self._proven.newest.epoch)):
                 pass  # learns the last keys of former members
@@ -141,7 +141,7 @@ class Gate:
         return self._clients.get(party) or client_id(party, nodes)
 
     def announce(self, address: str, signers: Sequence[Signer]) -> None:
-        """Adds this node's address to its greetings."""
+        """Adds this node's signed address to its handshake messages."""
         own = Announcement(self._node.id, address, self._clock_us())
         signed = {s.public_key.hex(): s.sign(own.digest(self._chain)) for s in signers[-MAX_KEYS:]}
         self.announced[own.id] = msgspec.structs.replace(own, signatures=signed)
@@ -155,7 +155,7 @@ class Gate:
         return Greeting(self._chain, self._clock_us(), epoch, ends, admits, notes, addresses)
 
     def refusal(self, heard: Greeting) -> Greeting:
-        """The reply to a peer of another network. It doesn't reveal this chain's id."""
+        """The handshake reply that rejects a peer of another network, hiding this chain's id."""
         follows = heard.chain == self._predecessor
         return Greeting(b"", 0, 0, (), admits=False, is_successor=follows)
 

@@ -1,7 +1,7 @@
-"""The trace of one process: an append-only file of frames that can be read while it grows.
+"""A process's trace file: append-only frames, which can be read while the file grows.
 
 Entries reach the operating system before the messages that they describe are sent. After a SIGKILL,
-the journal therefore covers everything that another node may have received.
+the file therefore covers everything that another node may have received.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ _encode: Final = msgspec.msgpack.Encoder().encode
 
 
 class Traffic(msgspec.Struct):
-    """Counts messages by type; those dropped also by cause."""
+    """Counts messages by type, and dropped messages also by cause."""
 
     sent: dict[str, int] = {}
     delivered: dict[str, int] = {}
@@ -105,25 +105,25 @@ class Snapshot(msgspec.Struct, frozen=True, tag="reading"):
 
 
 class Access(msgspec.Struct, frozen=True, tag="access"):
-    """Journal entry before a deployed node boots: its public keys, and its observers' keys."""
+    """Trace entry before a deployed node boots: its public keys, and its observers' keys."""
 
     keys: tuple[bytes, ...]
     observers: dict[NodeId, bytes]
 
 
 class Connected(msgspec.Struct, frozen=True, tag="connected"):
-    """Journal entry: the process has established all its outbound connections."""
+    """Trace entry: the process has established all its outbound connections."""
 
 
 class Synced(msgspec.Struct, frozen=True, tag="synced"):
-    """Journal entry: the durable length of each of a node's files."""
+    """Trace entry: the durable length of each of a node's files."""
 
     node: NodeId
     marks: dict[str, Mark]
 
 
 class DiskFaultTriggered(msgspec.Struct, frozen=True, tag="struck"):
-    """Journal entry: a disk fault has triggered, and the process is about to kill itself."""
+    """Trace entry: a disk fault has triggered, and the process is about to kill itself."""
 
     node: NodeId
     boundary: str
@@ -131,7 +131,7 @@ class DiskFaultTriggered(msgspec.Struct, frozen=True, tag="struck"):
 
 
 class FaultEffects(msgspec.Struct, frozen=True, tag="effects"):
-    """Journal entry: a fault's effects in this process since its last entry (``nodes.touched``)."""
+    """Trace entry: a fault's effects in this process since its last entry (``nodes.touched``)."""
 
     window: tuple[int, int]
     counts: dict[str, int]
@@ -190,7 +190,7 @@ def _pack(record: Record) -> _Packed:
 
 
 class Reader:
-    """Reads a journal, which may still grow. An incomplete last entry is left for later."""
+    """Reads a trace file that may still grow; an incomplete last entry is read by a later call."""
 
     def __init__(self, path: Path, protocol: Declaration) -> None:
         self._path: Final = path

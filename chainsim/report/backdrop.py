@@ -16,8 +16,8 @@ COLUMNS: Final = ("text", "left", "right", "top", "bottom")
 
 
 def lanes_of(observed: Observed) -> dict[str, int]:
-    """The y coordinate of each node's lane. Validators come first, with double spacing; the second
-    copy of one lies directly below it."""
+    """The y coordinate of each node's lane. Validators come first, with double spacing; a
+    validator's twin (a second process with its key) lies directly below it."""
     count = len(observed.validators)
     lanes: dict[str, int] = {}
     for number, node in enumerate(observed.nodes):
@@ -83,7 +83,7 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) 
 
 
 def hatch_faults(drawn: Any, observed: Observed, top: float, **options: Any) -> list[Box]:
-    """Hatches the faults behind a chart, from 0 to ``top``; returns them, named in plain words."""
+    """Hatches each fault's period behind a chart, up to y = ``top``; returns the named faults."""
     names, end_us = observed.names, observed.summary.virtual_time_us
     boxes = style.longest(
         [

@@ -1,7 +1,7 @@
-"""Explains the outcome of a run by who failed, and by how many validators the network needs.
+"""Explains a run's outcome: which nodes failed, and how many validators the network needs.
 
-It reads typed facts: faults, stopped processes, leaders and resources. Where they don't explain an
-outage, it says only what was observed.
+The explanation uses recorded faults, stopped processes, leaders and resource use. If these don't
+explain an outage, it states only what was observed.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def cause(observed: Observed) -> str:
 
 
 class Causes:
-    """Finds the causes of a broken rule, of the longest outage, of slow service and of waits."""
+    """Finds the causes of a run's violation, longest outage, slow service and long waits."""
 
     def __init__(self, observed: Observed) -> None:
         self._observed: Final = observed
@@ -54,7 +54,7 @@ class Causes:
         yield from self._own_reasons()
 
     def _own_reasons(self) -> Iterator[str]:
-        """Explains failed obligations whose cause is not an outage."""
+        """Explains the payment obligations that failed for a reason other than an outage."""
         worst, planned = self._summary.obligations.worst, {it.type for it, _ in self._observed.plan}
         for kind in dict.fromkeys(it.kind for it in worst if it.outcome == "unpaid"):
             if planned and kind in PAID_BY and PAID_BY[kind] not in planned:
@@ -126,8 +126,8 @@ class Causes:
             yield f"enough validators were running, but nothing was completed{self._during(origin)}"
 
     def _shortage(self, at_us: int, *, is_halted: bool = False) -> str:
-        """Compares the validators that can't take part with the quorum. It is empty if there are
-        none, or if their number contradicts ``is_halted``."""
+        """Describes how many validators are unavailable, relative to the quorum. Empty if all are
+        available, or if their number contradicts ``is_halted``."""
         members, unable = self._members(at_us), self._unable(at_us)
         needed = quorum_size(len(members), self._observed.protocol.fault_model)
         if not unable or is_halted != (len(members) - len(unable) < needed):
@@ -142,7 +142,7 @@ class Causes:
         return f"{share} {'were' if len(unable) > 1 else 'was'} {how}, {need}"
 
     def _slow_return(self, outage: Outage) -> Iterator[str]:
-        """Explains the time after the quorum's return, if it is a tenth of the outage or more."""
+        """Explains why an outage went on after a quorum was back, if for 10 % or more of it."""
         back_us = max(it.until_us for it in outage.periods if it.state == "no-quorum")
         after_us = outage.until_us - back_us
         if 10 * after_us >= outage.length_us:
@@ -208,8 +208,8 @@ class Causes:
         return {node.id: found[node.id] for node in members if node.id in found}
 
     def _split_off(self, fault: FaultLine, members: list[NodeLine]) -> set[str]:
-        """The validators that a partition separates from its largest side; of two sides that are
-        both too small, a whole city counts as the one that is cut off."""
+        """The validators that a partition separates from its largest side. If no side has a quorum,
+        a side that is exactly one city counts as the separated one."""
         named = {it for group in fault.groups for it in group}
         if not named or set(fault.targets) - named or any("random:" in it for it in named):
             return set()  # it has a bridge, or its sides are not recorded
@@ -225,7 +225,7 @@ class Causes:
 
 
 def _city_of(ids: set[str], members: list[NodeLine]) -> str:
-    """The city whose validators are exactly ``ids``; empty if there is none, or only one city."""
+    """The city whose validators are exactly ``ids``; empty if none is, or all share one city."""
     cities = {node.city for node in members if node.id in ids}
     is_whole = ids == {node.id for node in members if node.city in cities}
     return cities.pop() if len(cities) == 1 and is_whole and len(ids) < len(members) else ""

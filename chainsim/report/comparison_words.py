@@ -42,8 +42,8 @@ def _safety(summary: RunSummary) -> str:
 
 
 def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
-    """A phrase for each run, on money and on each plain figure that all runs recorded, wherever
-    the runs differ. A violation of safety is named even if all runs have it."""
+    """For each aspect in which the runs differ (holdings, or a figure that all recorded), yields
+    one phrase per run. A violation of safety is mentioned even if all runs have it."""
     money = [holdings(it) if it.has_assets else _safety(it) for it in summaries]
     if len(set(money)) > 1 or any("safety" in outcome_of(it).violated for it in summaries):
         yield money

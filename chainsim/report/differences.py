@@ -212,8 +212,8 @@ def _flat(value: Any, path: str = "", keys: Sequence[str] = ()) -> Iterator[tupl
 
 
 def _labelled(items: Sequence[Any], keys: Sequence[str]) -> Iterator[tuple[str, Any]]:
-    """Labels each item of a list with its fields ``keys``, or else with its position. An item is
-    thus compared with its counterpart, wherever another run lists that."""
+    """Labels each item of a list with its fields ``keys``, or else with its position, so that items
+    of two runs are matched even if their order differs."""
     seen = Counter[str]()
     for position, item in enumerate(items):
         fields = item if isinstance(item, dict) else {}

@@ -80,8 +80,8 @@ class Impact:
         self.parties: Final = sorted(self._harms, key=self._gravity, reverse=True)
 
     def rows(self, limit: int, effects: list[Effect]) -> Iterator[tuple[str, list[Cell | None]]]:
-        """Yields the name and the cells of each party that has any of these effects. Those beyond
-        ``limit`` share the last row."""
+        """Yields (name, table cells) for each party that has any of ``effects``. The parties beyond
+        ``limit`` are summed in the last row."""
         parties = [it for it in self.parties if any(h.effect in effects for h in self._harms[it])]
         named = parties[:limit] if parties[limit + 1 :] else parties
         groups = [(self._observed.names.party(party), self._harms[party]) for party in named]
@@ -118,8 +118,8 @@ class Impact:
 
 
 def _changes(observed: Observed) -> Iterator[Harm]:
-    """The holdings that differ from the run without faults, with the kinds of their causes, and the
-    amounts that arrived later than there."""
+    """Yields each party's differences from the fault-free run: changed holdings, with their causes,
+    and amounts that arrived later."""
     changes = observed.summary.changes or Changes()
     for it in changes.costs:
         if it.difference:
@@ -132,8 +132,8 @@ def _changes(observed: Observed) -> Iterator[Harm]:
 
 
 def _obligations(observed: Observed, chain: Connection) -> Iterator[Harm]:
-    """The obligations that were not met as planned, by the owner of the account that is owed.
-    Amounts are after tax, which release 0.3.0 did not store."""
+    """Yields the unpaid, failed or late obligations, attributed to the creditor's owner. Amounts
+    are net of tax, if the database records it."""
     owed, spec = observed.summary.obligations, merged(observed.scenario)
     queries = {}
     if owed.worst:
@@ -167,8 +167,8 @@ def _missed_close(observed: Observed) -> Iterator[Harm]:
 
 
 def _requests(observed: Observed, chain: Connection) -> Iterator[Harm]:
-    """The requests that waited during an outage, or for longer than a healthy network takes.
-    Without a plan, only those that are in the chain have an amount."""
+    """Yields the requests that waited during an outage, or longer than in a healthy network.
+    Amounts come from the workload's plan, or else from the chain."""
     requests = observed.requests
     bodies = {digest: rest for digest, *rest in chain.execute(BODIES)}
     for row in requests.rows:

@@ -1,10 +1,10 @@
 """Selects the messages for the space-time diagram: all of a small run, a sample of a large one.
 
-Messages are grouped by kind. Whenever the budget is exceeded, one kind loses every other member:
-first STATUS, which is background, and then the largest kind. The messages that advance a slot form
-one kind and are sampled by slot, since single messages would show votes without their answers.
-Those that have no slot or repeat one on their link, such as heartbeats, form a kind for each type.
-Messages near a notable event (a view change, a fault that begins or ends) form kinds of their own.
+Messages are sampled in groups (``Kind``). Whenever the budget is exceeded, one group is halved:
+first STATUS, which is background, and then the largest group. Messages that advance a slot form one
+group, sampled by whole slots so that votes appear with their answers. Messages without a slot, and
+repeats such as heartbeats, form a group per type. Messages near a notable event (a view change, a
+fault that begins or ends) form groups of their own.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ class Flight(msgspec.Struct):
 
 
 class Kind(msgspec.Struct):
-    """Messages that are sampled together: those whose number is a multiple of ``every``."""
+    """A group of messages that is sampled together, by keeping every ``every``-th one."""
 
     every: int = 1
     count: int = 0
@@ -86,7 +86,7 @@ class MessageLog:
     """Collects the messages to draw from ``MessageMoved`` records."""
 
     def __init__(self, moments_us: Iterable[int] = (), budget: int = BUDGET) -> None:
-        """``moments_us`` are the notable events that are known in advance."""
+        """``moments_us`` are the times of notable events that are known in advance."""
         self.flights: dict[int, Flight] = {}
         """The kept messages by flight number, in sending order."""
         self.contents: list[dict[str, Any]] = []
@@ -126,11 +126,11 @@ class MessageLog:
         self._drop({n for n, flight in self.flights.items() if not 0 <= flight.ended_us < at_us})
 
     def moment(self, at_us: int) -> None:
-        """Marks a notable event, so that the messages just after it are favoured."""
+        """Marks a notable event, so that the sample keeps more of the messages just after it."""
         self._last_moment = at_us
 
     def on_handled(self, record: Handled) -> None:
-        """Moves the messages of a validator's second copy to a lane of their own."""
+        """Moves the messages of a validator's twin (a second process) to a lane of their own."""
         if not record.is_twin:
             return
         sends = (it for it in record.effects if isinstance(it, Send | Broadcast))
@@ -182,7 +182,7 @@ class MessageLog:
             self._drop((first or max(self._kinds.values(), key=lambda it: len(it.kept))).halve())
 
     def _drop(self, flights: set[int]) -> None:
-        """Discards flights, and the contents that no other flight has."""
+        """Removes messages from the sample, and frees contents that no kept message shares."""
         self.flights = {n: flight for n, flight in self.flights.items() if n not in flights}
         places: dict[int, int] = {}
         for flight in self.flights.values():

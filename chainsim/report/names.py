@@ -20,7 +20,7 @@ MAX_NAMED: Final = 3
 
 
 def first_few(words: Iterable[str]) -> list[str]:
-    """The first few distinct phrases, and then the number of the others."""
+    """Keeps the first few distinct phrases, and appends the number of the omitted ones."""
     found = list(dict.fromkeys(words))
     more = len(found) - MAX_NAMED
     return [*found[:MAX_NAMED], f"{more} more"] if more > 1 else found
@@ -50,7 +50,7 @@ class Names:
         }
 
     def party(self, id_: str) -> str:
-        """An institution by its full name, else by a unique role, else by its id."""
+        """An institution's full name, else its role if that is unique, else its id."""
         return self._names.get(id_, id_)
 
     def of(self, nodes: Iterable[str]) -> str:

@@ -33,7 +33,7 @@ ASSUMED: Final = {
 
 
 class Narrative(msgspec.Struct, frozen=True, kw_only=True):
-    """A report's opening: the outcome, the faults, the users' answers, money, and the setting."""
+    """The opening text of a report: outcome, faults, response times, money and setup."""
 
     happened: str
     tried: str
@@ -144,8 +144,8 @@ def _auctions(summary: RunSummary) -> Iterator[str]:
 
 
 def _broken(summary: RunSummary) -> list[str]:
-    """Describes the most severe failed check of each kind; the others usually follow from it.
-    After a fork, the money checks compare one branch with the other, so they add nothing."""
+    """Describes the most severe failed check of each kind; the others usually follow from it. Money
+    checks are omitted after a fork, because they then compare different branches."""
     failed = {check.name: check for check in summary.checks if not check.ok}
     if _has_forked(summary):
         failed = {name: check for name, check in failed.items() if check.kind != "money"}
@@ -190,7 +190,7 @@ def _expected(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
 
 
 def longest_wait(summary: RunSummary) -> str:
-    """States the longest wait. Up to release 0.3.0, only the slowest answer was recorded."""
+    """Describes the longest wait of a user, or for older summaries the slowest answer."""
     figures = summary.measured
     if "longest_wait" in figures:
         return f"the longest that a user waited was {figures['longest_wait']}"
@@ -225,7 +225,7 @@ def _answered(summary: RunSummary) -> Iterator[str]:
 
 
 def holdings(summary: RunSummary) -> str:
-    """Says in one clause whether money and securities are where they belong."""
+    """Says in one clause whether the holdings of money and securities are correct."""
     money = {it.name: it.ok for it in summary.checks if it.kind == "money" and it.judged}
     wrong = {name for name, ok in money.items() if not ok}
     if wrong - FORMAL and not _has_forked(summary):

@@ -92,7 +92,7 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def late_us(self) -> int:
-        """A request that has waited for longer was held up, even if there was no outage."""
+        """The wait above which a request counts as delayed: block interval plus time-out."""
         settings = parameters(self.scenario)
         return settings.block_interval_us + settings.request_timeout_us
 
@@ -235,7 +235,7 @@ def _listen(recorder: Recorder, observed: Observed) -> None:
 
 
 def _forward_progress(progress: Callable[[Progress], None], now: Progress) -> None:
-    """Calls ``progress``, raising ``Stopped`` so that Ctrl-C isn't taken for the run's end."""
+    """Calls ``progress``; turns Ctrl-C into ``Stopped``, so the replay doesn't seem complete."""
     try:
         progress(now)
     except Interrupted:

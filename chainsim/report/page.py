@@ -165,7 +165,7 @@ def page(observed: Observed) -> str:
 
 
 def _strip(service: Service) -> list[tuple[State | None, int]]:
-    """The availability bar of the report, as runs of (service state, width in cells)."""
+    """The report's availability bar, as segments of (service state, width in cells)."""
     states = service.worst_states(STRIP_CELLS, service.length_us)
     return [(state, len([*cells])) for state, cells in groupby(states)]
 
@@ -216,7 +216,7 @@ def asset(name: str) -> str:
 
 
 def embedded(value: Any) -> Markup:
-    """JSON for a script element: no "<" in it can end that element."""
+    """Encodes JSON for a ``<script>`` element, escaping "<" so that it can't close the element."""
     # Bokeh passes NumPy's scalars on, since they are subclasses of float.
     text = harmless(msgspec.json.encode(value, enc_hook=float).decode())
     return Markup(text.replace("<", "\\u003c"))

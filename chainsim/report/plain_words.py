@@ -79,7 +79,7 @@ IN_HOURS: Final = {
 
 
 def plain(summary: RunSummary, name: str) -> str:
-    """The plain-language words that follow a figure's value in the report."""
+    """The plain-language description of the figure ``name``, shown after its value."""
     return (IN_HOURS.get(name) if summary.service.hours else None) or METRICS[name].plain
 
 

@@ -21,7 +21,7 @@ MAX_MARKS: Final = 20_000
 
 
 def recording_of(trace: Path, replayed: Replayed, clock: Clock) -> Recording:
-    """Opens the saved trace of a run whose replay differed, noting why and from what time."""
+    """Opens the saved trace of a run whose replay diverged, with the reason and the time."""
     why = f"{replayed.by_another or CHANGED}; a replay diverges"
     difference = replayed.difference
     if difference is None:
@@ -68,7 +68,7 @@ class Recording:
                 workload.on_signed(record)
 
     def marks(self) -> dict[str, list[Signed]]:
-        """A sample of the trace's signing events by type, to draw if it has no message records."""
+        """A sample of the trace's signing events by type, drawn if it has no message records."""
         if self.traced:
             return {}
         every = -(-sum(map(len, self.signed.values())) // MAX_MARKS) or 1

@@ -1,8 +1,7 @@
 """The space-time diagram: a lane for each node, a line for each message from sender to receiver.
 
-The page's script (``page.js``) finds what it filters and what is clicked by the names given here:
-``messages/TYPE`` and ``lost/TYPE`` are the renderers of a type; ``signed/TYPE`` is the one of what
-was signed, where a recording has no messages.
+``page.js`` finds the Bokeh renderers by name: ``messages/TYPE`` draws delivered messages,
+``lost/TYPE`` lost ones, and ``signed/TYPE`` signatures if the recording has no messages.
 """
 
 from __future__ import annotations
@@ -158,7 +157,7 @@ def _signed(
     lanes: dict[str, int],
     types: tuple[tuple[str, int, int], ...],
 ) -> tuple[tuple[str, int, int], ...]:
-    """Draws a dot per signed message on its author's lane, and a line where the messages end."""
+    """Draws a dot per signed message on its author's lane, and a line where the replay diverged."""
     marks, strokes, say = recording.marks(), Strokes(protocol), protocol.say
     for kind in strokes.ordered(marks):
         records = [record for record in marks[kind] if record.node in lanes]

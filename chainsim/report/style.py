@@ -124,8 +124,8 @@ def plot(height: int, label: str, **options: Any) -> Any:
 
 
 def timed(height: int, label: str, summary: RunSummary, **options: Any) -> Any:
-    """A figure over the seconds of a run's virtual time. These skip closed days, so the axis is not
-    one of datetimes: ``page.js`` labels it with the run's dates."""
+    """An empty figure whose x axis is the run's virtual time in seconds. That time skips closed
+    days, so it is no datetime axis; ``page.js`` adds the dates as labels."""
     if "x_range" not in options:
         span_s = max(seconds(summary.virtual_time_us), 0.001)
         bounds = (-0.01 * span_s, 1.01 * span_s)
@@ -153,7 +153,7 @@ def time_unit(us: float) -> tuple[str, int]:
 
 
 def legend(drawn: Any) -> None:
-    """Puts the legend above the plot; a click on an entry hides what it names."""
+    """Puts the legend above the plot; clicking an entry hides its series."""
     found = drawn.legend
     found.location = "left"
     found.orientation = "horizontal"

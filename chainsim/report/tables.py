@@ -62,14 +62,14 @@ def figures(summary: RunSummary) -> list[Number]:
 
 
 def key_figures(summary: RunSummary) -> list[Number]:
-    """The figures of the first screen: the first few of ``KEY_FIGURES`` that are not zero."""
+    """The figures at the top of the report: the first few of ``KEY_FIGURES`` that aren't zero."""
     measured = summary.measured
     found = [it for name in KEY_FIGURES if (it := measured.get(name)) and it.value]
     return [_figure(plain(summary, it.name), it) for it in found[:MAX_KEY_FIGURES]]
 
 
 def market(summary: RunSummary) -> list[Number]:
-    """The market infrastructure figures without a label, each titled with its definition."""
+    """The market figures that have no display label, each titled with its definition."""
     return [
         _figure(it.metric.meaning.replace("`", ""), it)
         for it in summary.measured.values()
@@ -145,7 +145,7 @@ def moments(observed: Observed) -> tuple[list[dict[str, Any]], int]:
 
 
 def settlement(summary: RunSummary) -> dict[str, list[tuple[str, ...]]]:
-    """The rows on queues and on a replayed log, by caption, in the words of the terminal."""
+    """Table rows on payment queues and on a replayed payment log, keyed by table caption."""
     queues, log = summary.settlement.queues, summary.settlement.log
     decimals = summary.obligations.decimals
     return {

@@ -53,10 +53,10 @@ class Moment(msgspec.Struct, frozen=True):
 
 
 class Timeline:
-    """A trace subscriber with the heights and events of a run; ``history`` has all else."""
+    """Collects each validator's heights and the notable events from a run's trace."""
 
     def __init__(self, validators: tuple[str, ...], history: History) -> None:
-        """``validators`` includes later members."""
+        """``validators`` includes those that join during the run."""
         self.history: Final = history
         self.heights: dict[str, list[tuple[int, int]]] = {node: [(0, 0)] for node in validators}
         """Validator -> (time, height executed), in order."""

@@ -28,8 +28,8 @@ class Workload:
         costs_us: tuple[int, int, int],
         own_costs_us: Mapping[str, tuple[int, int, int]] | None = None,
     ) -> None:
-        """``span_us`` is the run's length. ``costs_us`` are the CPU costs of signing, verifying and
-        executing, by which busy time is apportioned; ``own_costs_us`` replaces them by node."""
+        """``span_us`` is the run's length. Busy time is split in proportion to ``costs_us``, the
+        CPU costs of signing, verifying and executing; ``own_costs_us`` overrides them per node."""
         self.bin_us: Final = max(1, -(-span_us // BINS))
         self.bins: Final = max(1, -(-span_us // self.bin_us))
         self._costs = costs_us

@@ -154,7 +154,7 @@ def _money(summary: RunSummary, gap: str) -> Iterator[str]:
 
 
 def _paid(owed: Obligations) -> str:
-    """The settled amounts by currency; empty unless the summary has them all."""
+    """Formats the total of the paid obligations by currency; empty if any amount is unknown."""
     totals = [total for total in owed.totals if total.outcome in ("on-time", "late")]
     if owed.totals_left_out or any(total.amount is None for total in totals):
         return ""
@@ -172,7 +172,7 @@ def _paid(owed: Obligations) -> str:
 
 
 def _overdue(owed: Obligations) -> dict[str, list[Text]]:
-    """The worst totals of each outcome that needs attention, by label."""
+    """Summary rows with the largest totals of unpaid, failed, late and still due obligations."""
     rows = {}
     for outcome in BREACHES:
         if count := owed.count(outcome):

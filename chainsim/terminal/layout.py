@@ -49,7 +49,7 @@ def section(title: str, body: RenderableType) -> RenderableType:
 
 
 def figure_rows(summary: RunSummary, gap: str) -> dict[str, str]:
-    """The figures that declare a row of the summary, as the text of each row."""
+    """Groups the summary's figures by display row; returns each row's text by its label."""
     rows: dict[str, list[str]] = {}
     for figure in summary.shown("row"):
         rows.setdefault(figure.metric.row, []).append(f"{figure.metric.short} {figure}")

@@ -1,4 +1,4 @@
-"""Describes the delays of a replayed log, for the full and the short summary."""
+"""Describes the payment delays in a replayed payment log, for the run summary."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from chainsim.text.quantities import long_duration, plural
 
 
 def delay_lines(log: LogDelays, limit: int) -> list[str]:
-    """The counts, then at most ``limit`` unsettled rows and ``limit`` of the longest delays."""
+    """Yields a payment log's counts, then up to ``limit`` unsettled and most delayed rows each."""
     head = f"{log.settled:,} of {plural(log.rows, 'row')} settled"
     if log.settled:
         head += f", {log.delayed:,} over a minute after the time in the log"

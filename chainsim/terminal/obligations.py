@@ -22,7 +22,7 @@ STYLES: Final = {"unpaid": "bold red", "failed": "red", "late": "yellow"}
 
 
 def obligations_view(owed: Obligations, clock: Clock, dot: str) -> RenderableType:
-    """The body of the summary's section on obligations."""
+    """Renders the summary's section on payment obligations: totals, then the worst cases."""
     return Group(*_parts(owed, clock, dot))
 
 

@@ -1,4 +1,4 @@
-"""Prints a scenario: participants, coalitions, timeline and expectations."""
+"""Prints a scenario: participants, coalitions, schedule and expectations."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ MAX_LISTED_PARTIES: Final = 50
 
 
 class ScenarioView:
-    """Renders a scenario's participants and timeline for ``chainsim show``."""
+    """Renders a scenario's participants and schedule for ``chainsim show``."""
 
     def __init__(self, scenario: Scenario, simulated_only: tuple[str, ...] = ()) -> None:
         self._scenario = scenario

@@ -57,7 +57,7 @@ def _groupings(members: Sequence[Validator]) -> list[str]:
 
 
 def _owners(owners: Sequence[str], needed: int) -> str:
-    """Lists validator owners, each with the further validators it needs to control ``needed``."""
+    """Lists validator owners, each with how many more validators it needs to reach ``needed``."""
     words = []
     for owner, count in Counter(filter(None, owners)).most_common(MAX_ALTERNATIVES):
         more = needed - count

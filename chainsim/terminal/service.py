@@ -1,4 +1,4 @@
-"""Renders the service timeline of a run: totals, the longest periods, and clients' downtime."""
+"""Renders a run's availability: totals, the longest disruptions, and clients' downtime."""
 
 from __future__ import annotations
 

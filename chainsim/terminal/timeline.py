@@ -40,7 +40,7 @@ class Load(msgspec.Struct, frozen=True):
 
 
 class Planned(msgspec.Struct, frozen=True):
-    """One fault on the timeline; ``windows`` is empty if an event triggers it."""
+    """One fault in the scenario's schedule; ``windows`` is empty if an event triggers it."""
 
     label: str
     windows: tuple[Window, ...]
@@ -63,7 +63,7 @@ def loads(scenario: Scenario) -> Iterator[Load]:
 
 
 def planned(scenario: Scenario) -> Iterator[Planned]:
-    """A timeline entry for each fault, in file order."""
+    """The schedule of each fault of a scenario, in file order."""
     for fault in scenario.faults:
         yield Planned(
             label=fault.kind,

@@ -1,4 +1,4 @@
-"""Draws a scenario's timeline: an axis, how dense each load is, and when each fault acts.
+"""Draws a scenario's schedule: a time axis, each workload's intensity, and each fault's times.
 
 Each line is a table row with a fixed-width chart column, so that notes wrap beside the chart.
 """
@@ -44,7 +44,7 @@ ASCII: Final = Glyphs(".", "o", "-+#", "#", "x", ">")
 
 
 def timeline(scenario: Scenario, width: int, *, plain: bool) -> RenderableType:
-    """Renders a scenario's timeline in at most ``width`` columns; in ASCII if ``plain``."""
+    """Charts a scenario's load and faults in at most ``width`` columns; in ASCII if ``plain``."""
     load, faults = tuple(loads(scenario)), tuple(planned(scenario))
     drawn = tuple(fault for fault in faults if not fault.trigger)
     set_off = tuple(fault for fault in faults if fault.trigger)

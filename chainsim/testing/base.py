@@ -1,4 +1,4 @@
-"""The network that ``cluster(n)`` creates: small, with short time-outs and a narrow window."""
+"""The default scenario of ``cluster(n)``: a small network with short time-outs."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def make_scenario(
     try:
         if isinstance(scenario, Scenario):
             if changes:
-                raise WrongUse("a Scenario is taken as it is: give settings to its loader")
+                raise WrongUse("settings can't change a loaded Scenario: pass them to load()")
             commands.require_allowed(scenario.consensus.protocol)
             return scenario
         return load(_text(n) if scenario is None else scenario, changes, seed, report=_warn)

@@ -153,8 +153,8 @@ _open: BlackBox | None = None
 
 
 def begin(test: str, uncaptured: Callable[[], AbstractContextManager[None]]) -> bool:
-    """Start logging ``test`` for recovery after a crash; True if this call opened the log file. The
-    watchdog inherits the standard error of ``uncaptured``. An ``OSError`` leaves logging off."""
+    """Start logging ``test`` for recovery after a crash; True if this call opened the log file.
+    ``uncaptured`` suspends pytest's capture while the watchdog starts. Ignores an ``OSError``."""
     global _open  # noqa: PLW0603 - a process has one, like its standard error
     opens = _open is None and test != ""
     if opens:

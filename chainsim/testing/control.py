@@ -241,7 +241,7 @@ class Cluster(Readings):
         world = self._simulation.world
         self._run(max(self._now_us, 0) + _us(within), stop=world.settled)
         if not world.settled():
-            raise self._not_reached("there was still work", within)
+            raise self._not_reached("the network didn't settle", within)
 
     def run(self) -> RunResult:
         """Runs to the end of the scenario, as the command line would."""
@@ -322,7 +322,7 @@ class Cluster(Readings):
         self._simulation = build(self._recording.whole(), recorder)
 
     def _rebuild(self) -> None:
-        """Rebuild the simulation after a change to its future, and replay it up to now."""
+        """Rebuild the simulation after its future faults have changed, and replay it up to now."""
         before, clients = self.digest, self._simulation.clients
         self._simulation.release_child()
         self._build()

@@ -57,8 +57,8 @@ def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
 
 
 def ended(fault: Fault, now_us: int) -> Fault | None:
-    """Return a copy of the fault that ends at ``now_us``; None if it is inactive, Byzantine, or
-    keeps its own timing."""
+    """Return a copy of the fault that ends at ``now_us``; None if it is inactive, Byzantine, or has
+    its own schedule."""
     begins_us = fault.begins_us()
     if fault.kind == "byzantine" or fault.ENDS_THEN or fault.every is not None:
         return None

@@ -1,11 +1,11 @@
-"""Generates complete scenarios whose correct verdict follows from their faults alone.
+"""Generates random scenarios for which the correct verdict is known from their faults alone.
 
-Every scenario is safe, because at most f validators are Byzantine. Only crashes, distance and
+Every scenario is safe, because at most f validators are Byzantine. Only crashes, high latency and
 Byzantine behaviour may be permanent. Either the remaining honest validators form a quorum, and the
 run must be live, or the crashes alone leave none. Faults of clients and observers change neither.
 
-Quantities are drawn independently and log-uniformly. Each scenario also draws a message budget,
-which caps the number of transfers and sets lower limits for the periodic timers.
+Quantities are chosen independently and log-uniformly. Each scenario also gets a random message
+budget, which caps the number of transfers and sets lower limits for the periodic timers.
 """
 
 from __future__ import annotations
@@ -67,7 +67,8 @@ def generate(seed: int, *, additions: bool = True, besu: bool = False) -> Scenar
 
 
 def _draw_for_besu(stream: Stream) -> Scenario:
-    """Draw until gossip is affordable, and restarts that forget votes stay within f."""
+    """Generate a QBFT scenario that is small enough for gossip, and in which at most f validators
+    are faulty even if restarts make them forget their votes."""
     while True:
         scenario = draw_scenario(stream, ("qbft",))
         forgetful = _having(scenario, Qbft(remember_round=False))
@@ -108,7 +109,7 @@ def is_overloaded(scenario: Scenario) -> bool:
 
 
 def draw_scenario(stream: Stream, protocols: tuple[str, ...] = PROTOCOLS) -> Scenario:
-    """Draw a scenario from ``stream``, without validating it."""
+    """Generate a scenario from the random ``stream``, without validating it."""
     protocol = stream.pick(protocols)
     budget = spread(stream, 4_000, 64_000)
     overload = stream.chance(100_000)
@@ -131,7 +132,7 @@ def draw_scenario(stream: Stream, protocols: tuple[str, ...] = PROTOCOLS) -> Sce
 
 
 def _with_qbft_rules(scenario: Scenario, budget: int, busy_us: int) -> Scenario:
-    """Give half of the QBFT scenarios other rules, from a stream that shifts no other draw."""
+    """Randomise the QBFT options of half of the scenarios, using a separate random stream."""
     stream = Stream(scenario.seed, "qbft-rules")
     if stream.chance(500_000):
         return scenario
@@ -170,8 +171,8 @@ def _with_qbft_rules(scenario: Scenario, budget: int, busy_us: int) -> Scenario:
 
 
 def with_transport(stream: Stream, scenario: Scenario) -> Scenario:
-    """Draw the transport from ``stream``. TCP's headers double the size of a vote, so the status
-    interval grows if STATUS could otherwise saturate a link."""
+    """Choose a random transport. TCP's headers double the size of a vote, so the status interval is
+    raised if STATUS messages could otherwise saturate a link."""
     network = msgspec.structs.replace(scenario.network, transport=stream.pick(TRANSPORTS))
     consensus = scenario.consensus
     if network.transport == "tcp":
@@ -182,7 +183,7 @@ def with_transport(stream: Stream, scenario: Scenario) -> Scenario:
 
 
 def _cluster(stream: Stream, overload: bool) -> Scenario:
-    """Draw validators, clients, network and hardware; ``overload`` makes the CPU or link slow."""
+    """Generate nodes, network and hardware; ``overload`` makes the CPU or link slow."""
     n = stream.pick(SIZES)
     cities = stream.sample(city_matrix(_MATRIX).cities, stream.between(1, 6))
     clients = [f"dealer-{index}" for index in range(spread(stream, 2, 24))]
@@ -241,7 +242,7 @@ def _latency(stream: Stream) -> str | schema.Latency:
 def _traffic(
     stream: Stream, cluster: Scenario, budget: int, overload: bool
 ) -> tuple[Transfers, ...]:
-    """Draw up to three bursts of transfers with idle gaps between them; rarely no traffic."""
+    """Generate up to three bursts of transfers with idle gaps between them; rarely none."""
     if not overload and stream.chance(15_000):
         return ()
     n = len(cluster.validators)
@@ -264,7 +265,7 @@ def _traffic(
 def _consensus(
     stream: Stream, scenario: Scenario, protocol: str, budget: int, busy_us: int
 ) -> schema.Consensus:
-    """Draw the protocol settings, with timers long enough to stay near ``budget`` messages."""
+    """Choose random protocol settings, with timers that limit messages to about ``budget``."""
     n, cpu, network = len(scenario.validators), scenario.cpu, scenario.network
     bursts = [burst for burst in scenario.workload if isinstance(burst, Transfers)]
     transfers = sum(map(_count, bursts))

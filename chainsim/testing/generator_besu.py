@@ -1,4 +1,4 @@
-"""Puts a generated scenario under the preset ``besu``, with every one of its rules."""
+"""Applies the QBFT preset ``besu`` to a generated scenario."""
 
 from __future__ import annotations
 
@@ -26,8 +26,9 @@ consensus.protocol = "besu"
 
 
 def with_besu(stream: Stream, scenario: Scenario) -> Scenario:
-    """Set the preset's rules, and half of the time another limit on building. The period grows
-    until its blocks fit the budget, saturate no node, and hold a transaction on every machine."""
+    """Apply the preset ``besu``, in half of the cases with a random ``max_build_percent``. The
+    block interval is raised until the run stays within its message budget, no node is saturated,
+    and every machine can execute a transaction per block."""
     rules, settings = load_text(PRESET).consensus.qbft, scenario.consensus
     assert rules is not None
     if stream.chance(500_000):

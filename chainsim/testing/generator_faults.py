@@ -1,4 +1,4 @@
-"""Draws the faults of a generated scenario; ``generator`` states what they guarantee."""
+"""Generates a scenario's random faults; the module ``generator`` states their guarantees."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _BEHAVIOURS: Final = (
 
 
 def spread(stream: Stream, low: int, high: int) -> int:
-    """Draw an integer from ``low`` to ``high``, with each doubling about equally likely."""
+    """A random integer from ``low`` to ``high``, distributed about log-uniformly."""
     floor = low << stream.below(max(1, ((high - 1) // low).bit_length()))
     return stream.between(floor, min(high, 2 * floor))
 
@@ -45,7 +45,7 @@ def end_us(fault: Fault) -> int:
 
 
 class FaultDraws:
-    """Draws one fault schedule for a cluster and its bursts of traffic."""
+    """Generates one random fault schedule for a cluster and its bursts of traffic."""
 
     def __init__(
         self, stream: Stream, cluster: Scenario, protocol: str, bursts: tuple[Transfers, ...]
@@ -57,7 +57,7 @@ class FaultDraws:
         self._bursts = bursts
 
     def schedule(self, long_us: int) -> tuple[Fault, ...]:
-        """Draw all faults; about one schedule in ten has one that lasts beyond ``long_us``."""
+        """Generate all faults; in about one schedule in ten, a fault lasts beyond ``long_us``."""
         stream, n = self._stream, len(self._ids)
         model = self._protocol.fault_model
         f, spare = max_byzantine(n, model), n - quorum_size(n, model)
@@ -88,7 +88,7 @@ class FaultDraws:
         return tuple(faults)
 
     def _moment_us(self) -> int:
-        """Draw a start time before, during or after a burst of traffic."""
+        """Choose a random start time before, during or after a burst of traffic."""
         stream = self._stream
         offset_us = spread(stream, MS, 30 * SECOND)
         if not self._bursts:
@@ -108,7 +108,7 @@ class FaultDraws:
         return _fault(self._stream.pick(("skew", "jump")), node=node, by=by, **self._window())
 
     def _byzantine(self, node: str) -> list[Fault]:
-        """Draw faults that count against f: misbehaviour, data loss or an unbounded clock error."""
+        """Generate faults that make ``node`` Byzantine: misbehaviour, data loss or clock errors."""
         stream, window = self._stream, self._window()
         if not stream.chance(250_000):
             able = possible(_BEHAVIOURS, self._protocol)
@@ -126,7 +126,7 @@ class FaultDraws:
                 return _with_crash(_fault(kind, node=node, **window))
 
     def _temporary(self, kind: str, length_us: int) -> list[Fault]:
-        """Draw a benign fault that ends; it may hit any number of validators, or a client."""
+        """Generate a temporary, non-Byzantine fault of any number of validators, or of a client."""
         stream, n = self._stream, len(self._ids)
         fields: dict[str, Any]
         fields = self._link(kind, length_us) if kind in _LINK_KINDS else {"nodes": self._some(n)}
@@ -147,7 +147,7 @@ class FaultDraws:
         return [_fault(kind, at=self._moment_us(), **fields)]
 
     def _link(self, kind: str, length_us: int) -> dict[str, Any]:
-        """Draw the fields of a network fault, except its timing."""
+        """Choose random fields for a network fault, except its timing."""
         stream = self._stream
         some = self._some(len(self._ids) - 1)
         if kind == "partition":

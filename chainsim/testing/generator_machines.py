@@ -1,4 +1,4 @@
-"""Adds cores, downlinks, values per validator, client settings and block bytes to a scenario."""
+"""Adds random hardware, client settings and block size limits to a generated scenario."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ MIN_KBIT: Final = 32
 
 
 def with_machines(stream: Stream, scenario: Scenario) -> Scenario:
-    """Draw some of these settings for half of the scenarios. Nothing else changes, except that the
-    status interval grows to suit the slowest machine."""
+    """Give half of the scenarios random hardware, client settings and block size limits. The status
+    interval is raised to suit the slowest machine."""
     if stream.chance(500_000):
         return scenario
     scenario = replace(
@@ -58,13 +58,13 @@ def _maybe(stream: Stream, draw: Callable[[], T]) -> T | None:
 
 
 def _link(stream: Stream, scenario: Scenario) -> int:
-    """A bandwidth on either side of the network's."""
+    """A random bandwidth below or above the network's default, in bits per second."""
     kbit = scenario.network.bandwidth // 1000
     return 1000 * spread(stream, max(MIN_KBIT, kbit // MAX_SLOWDOWN), 2 * kbit)
 
 
 def _validator(stream: Stream, scenario: Scenario, validator: Validator) -> Validator:
-    """Rarely, give a validator hardware of its own, which is mostly slower."""
+    """With a small probability, give a validator its own hardware, usually slower."""
     if not stream.chance(250_000):
         return validator
 

@@ -35,7 +35,7 @@ MAX_MESSAGES: Final = 16_000
 
 
 def with_participants(stream: Stream, scenario: Scenario) -> Scenario:
-    """Draw each addition independently; a third of the scenarios get none."""
+    """Randomly add a market, observers, client faults and reconfiguration, or none of them."""
     for chance, add in (
         (150_000, _market),
         (300_000, _observers),
@@ -49,13 +49,13 @@ def with_participants(stream: Stream, scenario: Scenario) -> Scenario:
 
 
 def _busy_us(scenario: Scenario) -> int:
-    """The end of the traffic and of the timed faults, for which the timers were chosen."""
+    """The time at which the scenario's traffic and timed faults have all ended."""
     stops = (getattr(it, "stop", 0) for it in scenario.workload)
     return min(scenario.duration - 1, max([SECOND, *stops, *map(end_us, scenario.faults)]))
 
 
 def _moment_us(stream: Stream, scenario: Scenario) -> int:
-    """Draw a time at which requests are likely to be open, or else any busy time."""
+    """Choose a random time, preferably one at which requests are pending."""
     spans = [(it.start, it.stop) for it in scenario.workload if isinstance(it, Transfers | Market)]
     start, stop = stream.pick([*spans, *spans, (1, _busy_us(scenario))])
     return min(_busy_us(scenario), stream.between(start, stop) + spread(stream, 10, SECOND))
@@ -100,7 +100,7 @@ def _market(stream: Stream, scenario: Scenario) -> Scenario:
 
 
 def _outage(stream: Stream, scenario: Scenario, node: str, kinds: tuple[str, ...]) -> Fault:
-    """Draw a fault of a node without a vote; one crash or isolation in four is permanent."""
+    """Generate a fault of an observer or client; one crash or isolation in four is permanent."""
     kind = stream.pick(kinds)
     fields: dict[str, Any] = {"node": node, "at": _moment_us(stream, scenario)}
     if kind not in ("crash", "isolate") or stream.chance(750_000):
@@ -133,7 +133,7 @@ def _client_faults(stream: Stream, scenario: Scenario) -> Scenario:
 
 
 def _attack(stream: Stream, scenario: Scenario) -> Scenario:
-    """Add a client that attacks in 2 to 64 steps."""
+    """Add a malicious client whose attack has 2 to 64 steps."""
     length_us = spread(stream, 10 * MS, _busy_us(scenario))
     interval_us = max(FASTEST_US, length_us // spread(stream, 2, 64))
     fields: dict[str, Any] = {"node": INTRUDER, "rate": 10 * max(1, HOUR // interval_us // 10)}

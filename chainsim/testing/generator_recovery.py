@@ -1,7 +1,7 @@
 """Adds a permanently distant validator to a scenario, or a recovery under steady load.
 
-Neither changes the correct verdict. The load is one that every machine can carry, and the timers
-grow where they would be too short for the distance, or for one piece of the state.
+Neither changes the correct verdict. Every machine can carry the load, and timers are lengthened if
+they would be too short for the latency, or for sending one piece of a state transfer.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ LOAD_INTERVALS: Final = 20
 
 
 def with_recovery(stream: Stream, scenario: Scenario) -> Scenario:
-    """Draw each addition independently. A cap on rounds is live only without them."""
+    """Randomly add a distant validator and a recovery under load, unless time-outs are capped."""
     if len(scenario.validators) < 4 or conduct(scenario).max_timeout_us:
         return scenario
     faulty = Usage(scenario).faulty
@@ -54,8 +54,8 @@ def _distant(stream: Stream, scenario: Scenario, node: str) -> Scenario:
 
 
 def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
-    """Add many accounts and, after all else, a steady load during which ``node`` is away for more
-    than a window of blocks."""
+    """Add many accounts and, after all other events, a steady load during which ``node`` is down or
+    isolated for so many blocks that it needs a state transfer."""
     n, consensus = len(scenario.validators), scenario.consensus
     copies = n if conduct(scenario).relays else 1
     blocks = MAX_MESSAGES // (3 * n * n * copies)
@@ -102,7 +102,7 @@ def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
 
 
 def _costs_us(scenario: Scenario, transfers: int, copies: int) -> tuple[int, int]:
-    """The time that the slowest machine spends on a block, and its link on a piece of a state."""
+    """The slowest machine's times to process a block and to send one piece of a state transfer."""
     world, n = world_settings(scenario), len(scenario.validators)
     machines = [world, *map(world.machine, world.nodes)]
     bps = min(bps for it in machines for bps in (it.network.bandwidth, it.network.downlink) if bps)

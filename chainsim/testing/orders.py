@@ -64,7 +64,7 @@ class Labels:
             self.check(client)
             raise WrongUse(f'"{client}" has no cash to send; give its transaction as an Order')
         if not mine or not others:
-            raise WrongUse("words are sent as cash, and this genesis has too little: give Orders")
+            raise WrongUse("the genesis has too little cash to send strings: submit Order objects")
         self._count += 1
         amount = Money(ASSET, self._count)
         body = Transfer(source=mine[0].id, target=others[0].id, amount=amount)

@@ -1,4 +1,4 @@
-"""Time-series panels: finality and throughput sparklines, and the fault timeline."""
+"""Time-series panels: finality and throughput sparklines, and the schedule of faults."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ MANY_OPEN: Final = 50
 
 
 def finality(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws sparklines of the run so far, each with its peak: finality by due time, in which an
-    open request counts with its wait so far, and the rate of results."""
+    """Draws sparklines of finality (p50, p99) and throughput so far, each with its peak. A pending
+    request counts with the time that it has waited."""
     requests, count = scene.reading.requests, max(10, width - 28)
     step_us = (requests.end_us // (count * SECOND_US) + 1) * SECOND_US
     waits: list[list[int]] = [[] for _ in range(count)]

@@ -94,7 +94,7 @@ def verdict_rows(scene: Scene, width: int) -> list[Row]:
 
 
 def _figures(scene: Scene, width: int) -> list[Row]:
-    """Lays out the rows of figures, except the service row, side by side as far as they fit."""
+    """Lays out the header's groups of figures, except availability, side by side where they fit."""
     read_us, space = scene.reading.requests.end_us, width - LABEL - 2
     is_old = read_us < scene.now_us and scene.mode != "OVER"
     lead = f"at {scene.info.clock.time(read_us)}: " if is_old else ""
@@ -345,7 +345,7 @@ def _is_closed(service: Service, state: State, from_us: int, until_us: int) -> b
 
 
 def _faults(scene: Scene, node: NodeProbe | None) -> dict[str, str]:
-    """Maps each fault that affects a validator to its consequence in a primary, worst first."""
+    """Maps each fault of a validator to its effect if that validator leads, worst first."""
     if node is None or not node.up:  # a party can be a committee member without running a node
         return {"DOWN": NO_PROPOSALS}
     late = "its proposals come late"

@@ -19,7 +19,7 @@ Effect = dict[str, Any]
 
 
 class Disk:
-    """The files of one instance, and the effects that wait for their durability."""
+    """One node instance's in-memory files, and the effects that wait until they are durable."""
 
     def __init__(self, records: Iterable[list[Any]], power_loss: bool) -> None:
         self.files: Final[dict[str, bytearray]] = {}
@@ -38,7 +38,7 @@ class Disk:
         self._needs_sync |= operation == "rename" or not self._power_loss
 
     def emit(self, effect: Effect) -> None:
-        """Queue an effect behind the changes so far. The library's file calls are synchronous."""
+        """Queue an effect until all earlier file changes are durable, as the library assumes."""
         self._sync()
         (self._waiting[-1] if self._waiting else self._ready).append(effect)
 
@@ -96,10 +96,10 @@ class File(io.BytesIO):
         self.flush()
 
     def __del__(self) -> None:
-        """Lose the buffer: the time of garbage collection must not reach the disk."""
+        """Discard the buffer, so that the timing of garbage collection can't affect the disk."""
 
     def fileno(self) -> Any:
-        """The file itself, as the argument for ``Mapping``."""
+        """Return the file itself instead of a descriptor, for the ``mmap`` stand-in."""
         return self
 
 

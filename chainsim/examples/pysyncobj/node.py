@@ -25,14 +25,14 @@ SENDS_PER_HEARTBEAT: Final = 100
 
 
 class Peer(Node):
-    """A node whose place in the library's sets is the same in every process."""
+    """A PySyncObj node with a stable hash, so that sets have the same order in every process."""
 
     def __hash__(self) -> int:
         return zlib.crc32(self.id.encode())
 
 
 class TokenLog(SyncObj):
-    """The replicated object."""
+    """The state that PySyncObj replicates: the list of decided tokens."""
 
     def __init__(self, boot: dict[str, Any], conf: SyncObjConf, transport: Transport) -> None:
         others = [peer for peer in boot["peers"] if peer != boot["id"]]
@@ -45,7 +45,7 @@ class TokenLog(SyncObj):
 
 
 class Instance(Transport):
-    """One start of a node: the transport and the operating system of a ``TokenLog``."""
+    """A node from boot to crash: it provides a ``TokenLog`` with transport, clock and files."""
 
     def __init__(self, boot: dict[str, Any], compact_after: int, power_loss: bool) -> None:
         super().__init__(None, None, None)
@@ -89,7 +89,7 @@ class Instance(Transport):
         ]
 
     def install(self) -> None:
-        """Give the library this instance's clock, randomness and files, and take its log."""
+        """Patch the library to use this instance's clock, randomness, files and logging."""
         for module, names in self._names:
             vars(module).update(names)
         NOTES.disk = self._disk
@@ -124,7 +124,7 @@ class Instance(Transport):
         return [*self._disk.take_effects(), {"type": "timer", "name": "tick", "after_us": after_us}]
 
     def _report(self) -> None:
-        """Emit a new leader, and each position that a command or a snapshot has changed."""
+        """Emit effects for a new leader, and for each newly applied or changed log position."""
         known = self._log._getLeader()  # noqa: SLF001 (documented, despite its name)
         leader = (self._log.raftCurrentTerm, known and known.id)
         if leader != self._leader:
@@ -138,7 +138,7 @@ class Instance(Transport):
             self._decided = list(self._log.tokens)
 
     def _claim(self, key: str, value: object, rule: str) -> None:
-        """State a claim. Like a message, it waits for the disk."""
+        """Emit a claim for chainsim to check, once all earlier file changes are durable."""
         self._disk.emit({"type": "claim", "key": key, "value": value, "rule": rule})
 
     def send(self, node: Peer, message: dict[str, Any]) -> bool:

@@ -1,7 +1,7 @@
 """Derives from a deployment's traces which nodes refuse connections from which.
 
 A node whose key is not in force, or that is neither a validator nor an observer, reaches no other
-node. The checks get this as cut links, so that it owes no progress and counts for no quorum.
+node. The checks see its links as cut, so they expect no progress or vote from it.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class Admissions:
         self._cut: tuple[tuple[NodeId, NodeId], ...] = ()
 
     def after(self, record: Record) -> Hindered | None:
-        """The closed links after ``record``, if it changes them."""
+        """Processes ``record``; returns a record of the refused links if they have changed."""
         if isinstance(record, Executed) and record.block and record.block.system_receipts:
             self._epochs.learn(record.block)
         elif isinstance(record, NodeChanged) and record.node in self._histories:

@@ -2,8 +2,8 @@
 
     record = marker, CRC-32 of the rest, height, block hash, parent hash, length, block
 
-Records are in any order, because gaps are filled later, and the last one of a height counts. After
-damage, reading resumes at the next marker, so that only the damaged blocks are lost.
+Records are in any order, because gaps are filled later; the last record for a height is valid.
+After damage, reading resumes at the next marker, so that only the damaged blocks are lost.
 """
 
 from __future__ import annotations
@@ -42,8 +42,8 @@ class _Entry(NamedTuple):
 
 
 class Archive:
-    """The archive's index, as of construction. Only the process that has locked the folder may
-    write; others may read at any time. Raises ``OSError``."""
+    """A block archive, indexed once on construction. Only the process that has locked the folder
+    may write; others may read at any time. Raises ``OSError``."""
 
     def __init__(self, folder: Path, protocol: Declaration) -> None:
         self.path: Final = folder / ARCHIVE
@@ -99,7 +99,7 @@ class Archive:
             self.wanted[height] = block_hash
 
     def add(self, block: Block) -> None:
-        """Buffers a trusted block until the next ``sync``, unless the archive has it."""
+        """Buffers a verified block until the next ``sync``, unless the archive already has it."""
         header, known = block.header, self._entries.get(block.header.height)
         if known is None or known.block_hash != header.hash:
             data = encode(block)

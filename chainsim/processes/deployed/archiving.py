@@ -69,7 +69,7 @@ class ArchivingDriver(DeployedDriver):
         self.archive.sync()
 
     def entry_of(self, first: Referenced) -> tuple[bytes, dict[str, str]]:
-        """A result's transaction and its receipt's data; empty if the folder lacks the block."""
+        """Reads the transaction and receipt data that ``first`` points to; empty if not stored."""
         if first.chain == self.role.spec.genesis.hash:
             recent = self.validator.chain.between(first.height, first.height)
             block = recent[0] if recent else self.archive.get(first.height)
@@ -96,7 +96,7 @@ class ArchivingDriver(DeployedDriver):
             await super().take(sender, payload)
 
     def _may_get(self, peer: NodeId, message: Message) -> bool:
-        """Whether ``peer`` may receive ``message``; a mere party gets only replies and proofs."""
+        """Whether ``peer`` may receive ``message``; clients get only replies and proofs."""
         return type(message) in (Reply, StateProof) or self.gate.has_right(peer)
 
     def _write(self, write: Write) -> None:

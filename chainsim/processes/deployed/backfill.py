@@ -41,7 +41,7 @@ PAUSE_S: Final = 0.02
 
 
 class _Fetch(msgspec.Struct, tag="fetch"):
-    """Asks for the blocks from ``last`` down, from byte ``offset`` of their encoding."""
+    """A request for the blocks from height ``last`` down, resuming at byte ``offset``."""
 
     last: int
     offset: Annotated[int, msgspec.Meta(ge=0)]
@@ -98,7 +98,7 @@ class Backfill:
         return _Piece(request, data[request.offset : end], end >= len(data))
 
     async def run(self, peers: Callable[[], list[NodeId]]) -> None:
-        """Asks each of ``peers`` in turn for each gap, until cancelled."""
+        """Requests each gap in the archive from each of ``peers`` in turn, until cancelled."""
         wanted = self._archive.wanted
         while True:
             await trio.sleep(RETRY_S)
@@ -129,7 +129,7 @@ class Backfill:
         return []
 
     def _add(self, answer: list[bytes], last: int) -> int:
-        """Archives an answer's leading blocks that are missing and valid; returns how many."""
+        """Archives a peer's blocks up to the first invalid or known one; returns their number."""
         for count, data in enumerate(answer):
             block = decoded(data, self._archive.decoder)
             if block is None or self._archive.wanted.get(last - count) != block.header.hash:

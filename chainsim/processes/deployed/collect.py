@@ -1,7 +1,7 @@
 """``chainsim collect``: merges the traces of several machines, and runs the checks on them.
 
-Records are merged by their machines' clocks, which differ. Checks that compare times across
-machines get a separate order, in which causes move earlier and results later by the clock error.
+Records are merged by their machines' clocks, which differ. For checks that compare times across
+machines, causes are moved earlier and results later by the maximum clock error.
 """
 
 from __future__ import annotations
@@ -154,7 +154,7 @@ class Collection:
         return Played(scenario, judge, result)
 
     def _feed(self, judge: _Judge, admissions: Admissions) -> Iterator[Record]:
-        """Yields all nodes' records in order; ``judge`` gets all but the final shutdowns."""
+        """Yields the merged records, and passes all but each node's final shutdown to ``judge``."""
         for found in _merged(h.records() for h in (*self.validators, *self.clients)):
             record = replace(found, at_us=found.at_us - self._origin_us)
             is_last = _is_down(record) and found.at_us >= self._last_us[record.node]
@@ -202,7 +202,7 @@ class Collection:
 
 
 def _survey(histories: Sequence[History], folder: Folder) -> Survey:
-    """Builds a ``Survey`` of the traces, omitting nodes that acted before their traces begin."""
+    """Checks the traces for gaps and clock skew, leaving out nodes whose traces begin too late."""
     survey = Survey(folder.spec, histories)
     if not survey.late:
         return survey
@@ -210,8 +210,8 @@ def _survey(histories: Sequence[History], folder: Folder) -> Survey:
 
 
 def _lost_records(client: History, survey: Survey) -> bool:
-    """Whether truncated journals explain all of a client's missing requests and results. The
-    folder's own record of its requests, if any, rules out requests sent from elsewhere."""
+    """Whether truncated trace files explain all of a client's missing requests and results. False
+    if the client's folder has a request file that lacks one of the missing requests."""
     missing = survey.unrecorded_requests(client.node)
     if not client.breaks_off or not missing:
         return client.breaks_off and bool(client.lost_results)
@@ -226,9 +226,9 @@ def _stored_blocks(folder: Folder) -> list[Block]:
 def _restore(
     validators: Sequence[History], survey: Survey, recent: Mapping[NodeId, list[Block]]
 ) -> list[NodeId]:
-    """Completes journals that lost their ends from the archives, and names their validators. It
-    changes nothing if the traces can be judged as they are. ``recent`` are the blocks in each
-    validator's store, read before the journals."""
+    """Restores the ends of truncated traces from the block archives; returns the ids of the
+    repaired validators. Does nothing if the traces are complete enough for the checks. ``recent``
+    has the blocks in each validator's store, read before the traces."""
     with suppress(Unusable):
         survey.check()
         judged = [each for each in validators if each.node in survey.first_us]
@@ -270,7 +270,7 @@ def _folders(paths: Sequence[Path]) -> list[Folder]:
 
 
 def _merged(histories: Iterable[Iterator[Record]]) -> Iterator[Record]:
-    """Merges histories by time, delaying a record until the blocks that it needs were executed."""
+    """Merges the nodes' traces by time; a record waits until the blocks it needs are executed."""
     heads = {each: next(each) for each in histories}
     top, now_us = 0, min(head.at_us for head in heads.values())
     while heads:

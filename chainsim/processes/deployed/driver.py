@@ -1,4 +1,4 @@
-"""Runs a node from its deployment folder, with a new journal for each start."""
+"""Runs a node from its deployment folder, with a new trace file for each start."""
 
 from __future__ import annotations
 

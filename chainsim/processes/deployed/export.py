@@ -26,7 +26,7 @@ def write_database(stored: StoredChain, path: Path) -> None:
 
 
 def _balances_across_gaps(stored: StoredChain) -> dict[BalanceKey, int]:
-    """The opening balances plus the effect of the missing blocks, derived from the stored state."""
+    """Genesis balances plus the effect of the missing blocks, derived from the stored ledger."""
     ledger = stored.ledger()
     if ledger.height < stored.gaps[-1][-1]:
         raise Unusable(f"{gap_message(stored)}. Its balances are unknown until then")
@@ -40,7 +40,7 @@ def _balances_across_gaps(stored: StoredChain) -> dict[BalanceKey, int]:
 
 
 def gap_message(stored: StoredChain) -> str:
-    """Names the missing blocks and the remedy."""
+    """An error message that lists the blocks missing from a stored chain, and the remedy."""
     spans = (f"{gap[0]} to {gap[-1]}" if len(gap) > 1 else str(gap[0]) for gap in stored.gaps)
     return (
         f"{stored.folder.path} has a gap: of {stored.height} blocks, it lacks {', '.join(spans)}. "

@@ -117,7 +117,7 @@ class Folder:
     """A loaded deployment folder; keys are read on demand. Invalid files raise ``Unusable``."""
 
     def __init__(self, path: Path, joined: Iterable[NodeId] = ()) -> None:
-        """``joined`` names later validators that the folder may not have heard of."""
+        """``joined`` names validators that joined later, which the folder's files may lack."""
         self.path: Final = path
         self.quoted: Final = shlex.quote(str(path))
         if not is_folder(path):
@@ -165,7 +165,7 @@ class Folder:
         }
 
     def read_members(self) -> Members:
-        """The newest validator set and addresses that a process of this folder has learnt."""
+        """Reads the newest known validator set and its addresses from ``members.toml``."""
         if not (self.path / MEMBERS).exists():
             return self._first_members
         members = self._toml(MEMBERS, Members)
@@ -199,7 +199,7 @@ class Folder:
         return signers
 
     def next_signer(self) -> Signer | None:
-        """The party's key for a KEY_ROTATE that has not succeeded yet."""
+        """The party's new key, if a KEY_ROTATE to it is still pending."""
         return self.signers(NEXT_KEY)[-1] if (self.path / NEXT_KEY).exists() else None
 
     def journals(self, node: NodeId) -> list[Path]:
@@ -208,7 +208,7 @@ class Folder:
 
     @property
     def retirement(self) -> Path:
-        """The file whose presence marks this folder's chain as retired."""
+        """The path of the marker file which says that a successor network replaced this chain."""
         return self.path / f"retired-{self.spec.genesis.hash.hex()[:16]}.txt"
 
     def _refuse_if_retired(self) -> None:
@@ -220,8 +220,8 @@ class Folder:
 
     @contextmanager
     def locked(self, node: NodeId) -> Iterator[Path]:
-        """Locks a node's data, and yields the path of a new journal. Two processes on one disk
-        could sign conflicting messages."""
+        """Locks a node's data, and yields the path of a new trace file. The lock keeps two
+        processes from sharing one disk, which could make them sign conflicting messages."""
         self._refuse_if_retired()
         with (self.path / f".{node}.lock").open("a+b", buffering=0) as lock:
             try:

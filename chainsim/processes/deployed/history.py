@@ -1,4 +1,4 @@
-"""Reads one node's journals, across restarts, as a single sequence of records."""
+"""Reads one node's trace files, across restarts, as a single sequence of records."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ NOT_RECORDED: Final = "not-recorded"
 
 
 class History:
-    """Reads one node's trace from its journal files, ignoring anything appended after construction.
-    The summary attributes are valid once ``records`` is exhausted."""
+    """Reads one node's trace files, ignoring anything appended after construction. The summary
+    attributes are valid once ``records`` is exhausted."""
 
     def __init__(self, folder: Folder, node: NodeId) -> None:
         self.folder: Final = folder
@@ -61,18 +61,18 @@ class History:
         self._stored_height = 0
 
     def restore(self, blocks: Mapping[int, Block], stored_height: int) -> None:
-        """Makes ``records`` fill in the executions that a power cut took from the journals' ends.
-        ``stored_height`` is the height of the node's disk. Call it after one pass."""
+        """Supplies ``blocks``, from which ``records`` rebuilds executions lost in a power cut.
+        ``stored_height`` is the height on the node's disk. Iterate ``records`` once before this."""
         self._lost, self._stored_height = blocks, stored_height
 
     @property
     def breaks_off(self) -> bool:
-        """Whether a journal ends without a shutdown, as after a kill or a power cut."""
+        """Whether a trace file ends without a shutdown, as after a kill or a power cut."""
         return self._clean != self._all_journals
 
     def close_executed(self, executed: Container[int]) -> None:
-        """Makes ``records`` close the ``executed`` requests that lack a result, unless the last
-        journal shows the client still waiting at its shutdown. Call it after one pass."""
+        """Makes ``records`` end the ``executed`` requests whose results the trace lacks, unless the
+        client was still waiting at its last shutdown. Iterate ``records`` once before this."""
         self.lost_results = {
             number: path
             for number, path in self._unanswered.items()
@@ -84,8 +84,8 @@ class History:
         return any(n not in executed and it in self._clean for n, it in self._unanswered.items())
 
     def records(self) -> Iterator[Record]:
-        """Yields records in time order, with ``down`` after each journal. Requests that a client
-        resent after a restart appear once. Raises ``Unusable``."""
+        """Yields records in time order, with a ``down`` record after each trace file. Requests that
+        a client resent after a restart appear once. Raises ``Unusable``."""
         self.last_us, self.traffic = -(1 << 62), Traffic()
         sent_us: dict[int, int | None] = {}
         self.height, paths = 0, list(self.journals)
@@ -115,7 +115,7 @@ class History:
                     yield replace(record, latency_us=record.at_us - since_us)
 
     def _follows_break(self, path: Path) -> bool:
-        """Whether the journal before ``path`` ends without a shutdown."""
+        """Whether the trace file before ``path`` ends without a shutdown."""
         before = path.with_stem(f"{int(path.stem) - 1:0{len(path.stem)}}")
         return before in self._all_journals and before not in self._clean
 
@@ -134,8 +134,8 @@ class History:
             yield RECORDS[BlockExecuted](self.last_us, self.node, BlockExecuted(block))
 
     def _journal_records(self, path: Path, following: Path | None) -> Iterator[Record]:
-        """Yields one journal's records. Times follow forward jumps of the wall clock, which may
-        mean that the machine slept, and never go back."""
+        """Yields one trace file's records. Their times never decrease, but follow forward jumps of
+        the wall clock, which may mean that the machine slept."""
         ahead_us, traffic, is_up = 0, Traffic(), False
         before, is_first = self.height, self.last_us < -(1 << 61)
         self.snapshot, self.access, self.height = None, None, 0

@@ -1,8 +1,8 @@
-"""A party's durable record of the transactions that it submitted, and of their results.
+"""A party's durable record of the transactions that it submitted (intents), and their results.
 
-A call is synced before the client connects, and a request's number before the request leaves. So
-an intent without a number was never sent. The file also binds references to their first
-transaction, which is the only such record while a chain runs under version 1 of the rules.
+Intents are synced before the client connects, and a request's number before the request is sent. So
+an intent without a number was never sent. The file also maps each reference (an idempotency key) to
+its first transaction, which the ledger doesn't do under version 1 of its rules.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class Result(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     @property
     def is_left_out(self) -> bool:
-        """Whether the request was sent, but has no effect on the successor of its chain."""
+        """Whether the request was sent to a retired chain and has no effect on its successor."""
         return self.code is None and self.detail.startswith(LEFT_OUT)
 
     @property
@@ -67,7 +67,7 @@ class Result(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     @property
     def is_queued(self) -> bool:
-        """Whether a payment was accepted into the queue, which doesn't say that it was paid."""
+        """Whether a payment was accepted into the queue; it may still be unpaid."""
         return self.ok and self.type == "PAYMENT_QUEUE"
 
 
@@ -100,7 +100,8 @@ _DECODER: Final[msgspec.json.Decoder[_Call | _Update]] = msgspec.json.Decoder(_C
 
 
 class Intents:
-    """Reads and extends the file, under the folder's lock. Raises ``Unusable`` and ``OSError``."""
+    """A party's file of submitted transactions and their results. The caller must hold the folder's
+    lock. Raises ``Unusable`` and ``OSError``."""
 
     def __init__(self, folder: Path) -> None:
         self._path: Final = folder / INTENTS
@@ -124,10 +125,10 @@ class Intents:
     def plan(
         self, orders: Sequence[Order], first: Intent, pending: Collection[int]
     ) -> tuple[list[Intent], set[int]]:
-        """Records a call; returns the intents to send, and the tickets that were sent before.
+        """Records a submission; returns the intents to send, and the tickets of those already sent.
 
-        New intents get the chain of ``first``, and tickets from its own on. ``pending`` are the
-        request numbers that the client still retransmits.
+        New intents get the chain of ``first``, and consecutive tickets from ``first.ticket``.
+        ``pending`` are the request numbers that the client still retransmits.
         """
         call, fresh = list[Intent](), list[Intent]()
         known, settled = set[int](), dict[int, Result]()
@@ -168,12 +169,12 @@ class Intents:
         return fresh, known
 
     def _is_in_doubt(self, intent: Intent, first: Intent, pending: Collection[int]) -> bool:
-        """Whether the ledger must be asked for an intent's outcome, as after a change of chain."""
+        """Whether only the ledger can tell a sent transaction's outcome, as after a recovery."""
         result = self.result(intent)
         return intent.chain != first.chain or (result.code is None and result.number not in pending)
 
     def begin(self, intents: list[Intent]) -> None:
-        """Records a call durably."""
+        """Durably records the transactions of one submission."""
         if not self._path.exists():
             replace_file(self._path, b"")
         self._append(_Call(intents))
@@ -184,7 +185,7 @@ class Intents:
         self._append(_Update(ticket, result))
 
     def void_lost(self, last: Predecessor) -> None:
-        """Withdraws the results from blocks after ``last``, which frees their references."""
+        """Voids the results from blocks after ``last``, so that their references can be reused."""
         for ticket, it in list(self.results.items()):
             if it.chain == last.chain.hex() and (it.height or 0) > last.height:
                 detail = f"{LEFT_OUT}: it got {it.code} in block {it.height}, which is LOST"
@@ -213,7 +214,7 @@ class Intents:
         return [intent for intent in waiting if intent.chain == chain]
 
     def acknowledged(self, chain: str) -> int:
-        """The highest block of ``chain`` from which this folder has a result."""
+        """The highest block of ``chain`` in which this party has a recorded result."""
         return max((it.height or 0 for it in self.results.values() if it.chain == chain), default=0)
 
     def _append(self, entry: _Call | _Update) -> None:

@@ -27,7 +27,7 @@ def generate(path: Path) -> bytes:
 
 
 def rotation_body(folder: Folder) -> str:
-    """The body of a KEY_ROTATE to the party's next key, which is generated unless it exists."""
+    """A KEY_ROTATE body for the party's next key; generates that key if it doesn't exist."""
     signer = folder.next_signer()
     key = generate(folder.path / NEXT_KEY) if signer is None else signer.public_key
     return f'new_public_key = "{key.hex()}"'
@@ -49,9 +49,9 @@ def adopt_next(folder: Folder) -> None:
 
 
 def renew(folder: Folder) -> tuple[bytes, bool]:
-    """Adds a validator key; returns (public key, whether the disk was lost). After a loss, formats
-    a new disk and retires the old keys, which must not sign again (rule 25). Raises ``Unusable``
-    and ``OSError``."""
+    """Adds a validator key; returns (public key, whether the disk was lost). If it was lost,
+    formats a new disk and retires the old keys, which must not sign again (PBFT rule 25). Raises
+    ``Unusable`` and ``OSError``."""
     key, file = Ed25519PrivateKey.generate(), folder.path / NODE_KEY
     with folder.locked(folder.id) as journal:
         disk = folder.path / DATA / folder.id

@@ -42,7 +42,7 @@ def members_toml(members: Members) -> bytes:
 
 
 class MemberTracker:
-    """Stores what a node's gate learns in ``members.toml``, and dials the addresses."""
+    """Saves the validator set and addresses that a node learns, and connects to new members."""
 
     def __init__(self, folder: Folder, driver: Driver, nursery: trio.Nursery) -> None:
         self._folder: Final = folder

@@ -24,7 +24,7 @@ OPENMETRICS: Final = "application/openmetrics-text; version=1.0.0; charset=utf-8
 
 
 class Monitored(ArchivingDriver):
-    """A validator's driver, with the further state that health and metrics report."""
+    """The interface that ``/health`` and ``/metrics`` need from a validator's driver."""
 
     differing: dict[NodeId, list[str]]
     """By peer: the names of the settings that differ from this validator's."""

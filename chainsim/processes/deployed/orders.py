@@ -39,7 +39,7 @@ _TIMES: Final = 'a time from now like "+20s", or one with its zone like "2026-01
 
 
 class Order(NamedTuple):
-    """A transaction as its sender asked for it."""
+    """A transaction as the operator entered it, before it is signed."""
 
     operation: bytes
     """The encoded transaction, without the reference."""

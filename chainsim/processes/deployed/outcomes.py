@@ -1,8 +1,8 @@
-"""Turns the ledger's answers into results, and recognises a call that repeats a reference.
+"""Turns the ledger's answers into results, and detects a reused reference (idempotency key).
 
-The ledger compares exact contents, but a time such as ``"+600s"`` is later in every call. If the
-folder has lost its record of the first call, the client therefore reads the reference's transaction
-from the validators, and compares all other fields itself.
+The ledger compares exact contents, but a relative time such as ``"+600s"`` differs in each
+submission. If the folder has lost its record of the first submission, the client therefore fetches
+that transaction from the validators, and compares all other fields itself.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from nodes.ledger.transactions import Transaction, decode
 
 
 def to_sign(intent: Intent) -> bytes:
-    """The transaction, with its reference if the ledger keeps references."""
+    """The transaction to sign; it includes its reference if the ledger stores references."""
     transaction = decode(intent.operation)
     if transaction is None or not (intent.reference and intent.on_ledger):
         return intent.operation
@@ -29,7 +29,7 @@ def to_sign(intent: Intent) -> bytes:
 
 
 def final_result(intent: Intent, number: int, outcome: Outcome) -> Result:
-    """The result of an executed request; for a repeated reference, that of the first request."""
+    """The result of an executed request; if its reference was used before, the first result."""
     sent = decode(to_sign(intent))
     if sent and (first := references.repeated(sent, outcome.code, outcome.detail)):
         return replace(result_from(first), repeated=True)
@@ -44,7 +44,7 @@ def result_from(first: Referenced) -> Result:
 
 
 def needs_lookup(intent: Intent, result: Result) -> bool:
-    """Whether only the ledger's record of the reference can complete ``result``."""
+    """Whether ``result`` is incomplete until the intent's reference is looked up on the ledger."""
     is_unexplained = is_conflict(result) and result.number is not None and result.first is None
     return bool(intent.reference and intent.on_ledger) and (
         is_unexplained or result.detail == FORGOTTEN
@@ -52,7 +52,7 @@ def needs_lookup(intent: Intent, result: Result) -> bool:
 
 
 def looked_up(intent: Intent, own: Result, first: Referenced, paid: Transaction | None) -> Result:
-    """Completes the result of ``intent`` from the ledger's record of its reference."""
+    """The result of a submission that reuses a reference: the ``first`` result, or a conflict."""
     sent, earlier = decode(intent.operation), named(result_from(first), paid)
     assert sent is not None, "a call with a reference has encoded its transaction"
     if paid is not None and paid.type == sent.type:

@@ -1,8 +1,8 @@
 """Detects a vote log that is older than what its key has signed, as after restoring a backup.
 
-A validator logs each vote before sending it. So a vote with its signature that lies beyond all that
-it has logged or sent proves that the log is outdated, or that the key runs twice. Peers show such
-votes in their greetings, and in the certificates with which they help it to catch up.
+A validator logs each vote before sending it. So if a vote with its signature is later than all that
+it has logged or sent, its log is outdated, or another process uses its key. Peers send such votes
+in their handshakes, and in the certificates with which they help it to catch up.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ Signed = Vote | Checkpoint
 
 
 class OwnVotes:
-    """Tracks how far a validator knows that it has voted, and each peer's latest vote."""
+    """Tracks a validator's own latest known vote, and the latest vote of each peer."""
 
     def __init__(self, role: Role, log: tuple[object, ...]) -> None:
         self._role: Final = role
@@ -43,13 +43,13 @@ class OwnVotes:
         return self.evidence(sender, _votes_in(message))
 
     def latest_of(self, peer: NodeId, blocks: Iterable[Block]) -> Signed | None:
-        """The peer's latest vote that was received since the start, or is in ``blocks``."""
+        """The latest vote of ``peer`` in received messages or in the certificates of ``blocks``."""
         votes: list[Signed] = [v for b in blocks for v in b.certificate.votes if v.sender == peer]
         votes += [self._latest[peer]] if peer in self._latest else []
         return max(votes, key=_position, default=None)
 
     def evidence(self, holder: NodeId, votes: Iterable[Signed]) -> str:
-        """Describes the first of ``votes`` that this validator signed and forgot; else empty."""
+        """Describes the first of ``votes`` that this validator signed but its log lacks, if any."""
         role = self._role
         for vote in votes:
             is_own = vote.sender == role.node.id and vote.chain == role.spec.genesis.hash

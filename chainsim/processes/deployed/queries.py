@@ -1,9 +1,9 @@
 """Reads balances and receipts over a party's connections, without a transaction.
 
 A validator signs its answer together with the question, which holds a fresh nonce. The party
-accepts an answer that f+1 validators give for one height. While blocks keep coming their tips
-differ, so the party asks again for the heights that it heard of, and validators work back to them
-from the blocks that they retain.
+accepts an answer that f+1 validators give for one height. Their heights differ while blocks keep
+coming, so the party asks again for the heights in their answers, and each validator reconstructs
+that earlier state from its retained blocks.
 
 These frames never reach a replica. They start with a byte that MessagePack doesn't use.
 """
@@ -60,7 +60,7 @@ class Holding(msgspec.Struct, frozen=True):
 
 
 class Answer(msgspec.Struct, frozen=True):
-    """The ledger's state after block ``height``."""
+    """A validator's answer to a query, as of block ``height``."""
 
     height: int
     holdings: tuple[Holding, ...] | None = None
@@ -122,7 +122,7 @@ def _answer(node: Validator, party: str, question: Question) -> Answer | None:
 
 
 def _holdings(node: Validator, party: str, id_: str, height: int) -> tuple[Holding, ...] | None:
-    """An account's balances at ``height``, for its owner, its custodian, and validators' owners."""
+    """An account's balances at ``height``; None unless ``party`` owns it, keeps it or validates."""
     account = node.ledger.get(ACCOUNT, id_)
     if account is None or not (
         party in (account.owner, account.custodian) or party in node.committee
@@ -146,7 +146,7 @@ def _holdings(node: Validator, party: str, id_: str, height: int) -> tuple[Holdi
 
 
 def _receipt(node: Validator, party: str, subject: str, height: int) -> Referenced | None:
-    """The party's own result, by reference, or by number while its block is retained."""
+    """Finds a party's receipt by reference, or by request number if its block is still stored."""
     chain = node.ledger.genesis.hash
     first = node.ledger.get(REFERENCE, party, subject)
     if first is not None:
@@ -171,7 +171,7 @@ _NOT_ITS_OWN: Final = ("E_SIG", "E_CHAIN", "E_NONCE")
 
 
 class Inquiry:
-    """One question of a party, and the verified answers so far."""
+    """A party's query to the validators, and their verified answers so far."""
 
     def __init__(
         self, driver: Driver, kind: Literal["balance", "receipt"], subject: str, floor: int
@@ -187,7 +187,7 @@ class Inquiry:
         self._payments: Final[dict[NodeId, PaymentState | None]] = {}
 
     def take(self, sender: NodeId, payload: bytes) -> None:
-        """Counts an answer that a member of the committee signed for this very question."""
+        """Counts an answer if a committee member signed it for this query."""
         driver, it = self._driver, decoded(payload[1:], _ANSWERS)
         committee = driver.gate.committee
         if it is None or sender not in committee:
@@ -211,7 +211,7 @@ class Inquiry:
             self._answers[sender] = {at: each for at, each in answers.items() if at in kept}
 
     async def run(self) -> Answer:
-        """Asks until enough validators agree."""
+        """Repeats the query until enough validators give the same answer."""
         endpoint, patience_s = self._driver.endpoint, 0.1
         await until(lambda: endpoint.connected)
         grace_ends_s = trio.current_time() + GRACE_S
@@ -239,12 +239,12 @@ class Inquiry:
             patience_s = min(2 * patience_s, 2.0)
 
     def transaction(self, first: Referenced) -> Transaction | None:
-        """The transaction behind an agreed receipt, if a validator has supplied it."""
+        """The transaction that matches the receipt ``first``; None if no validator has sent it."""
         sent = filter(None, map(decode, self._operations.values()))
         return next((it for it in sent if references.content_of(it) == first.content), None)
 
     def payment(self, answer: Answer) -> PaymentState | None:
-        """The payment behind an agreed receipt, if enough of its signers report the same state."""
+        """The state of the queued payment in ``answer``; None unless enough validators agree."""
         needed = self._driver.role.spec.clients.replies_needed(self._driver.gate.committee)
         signers = (id_ for id_, own in self._answers.items() if answer in own.values())
         votes = Counter(filter(None, map(self._payments.get, signers)))

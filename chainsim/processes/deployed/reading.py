@@ -1,4 +1,4 @@
-"""A party's questions to its network, for the command line and the Python API."""
+"""Queries a deployed network for balances and receipts, for the command line and Python API."""
 
 from __future__ import annotations
 

@@ -56,7 +56,7 @@ def role_of(folder: Folder) -> Role:
 
 
 class _Notes(msgspec.Struct):
-    """Extra data in a handshake between validators; its presence announces a block archive."""
+    """Extra handshake data between validators; sending it shows that one has a block archive."""
 
     settings: dict[str, str]
     vote: bytes
@@ -107,7 +107,7 @@ class Service(monitoring.Monitored):
             log.info("stopped", signal=signal.Signals(number).name, height=node.ledger.height)
 
     def stop(self) -> None:
-        """On a full disk, drops the last writes as a kill does; no message depends on them."""
+        """Stops the validator. On a full disk, it drops unsynced writes, as a kill would."""
         try:
             super().stop()
         except OSError as error:
@@ -161,7 +161,7 @@ class Service(monitoring.Monitored):
         super()._received(sender, message, size)
 
     def _on_evidence(self, evidence: str) -> None:
-        """Stops the validator for good, also across restarts, if its vote log is outdated."""
+        """Stops the validator permanently, given ``evidence`` that its vote log is outdated."""
         if evidence and not self.outdated:
             self.outdated = evidence
             self._outgoing.clear()

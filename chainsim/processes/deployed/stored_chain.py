@@ -27,8 +27,8 @@ from nodes.store_file import REWRITE_AFTER, SnapshotRecord, StoreFile
 
 
 class StoredChain:
-    """The blocks of a folder's archive and block store and, where those have gaps, its journals.
-    Raises ``Unusable`` and ``OSError``."""
+    """The blocks in a validator's folder: from its archive and block store or, where those have
+    gaps, from its trace files. Raises ``Unusable`` and ``OSError``."""
 
     def __init__(self, folder: Folder) -> None:
         self.folder: Final = folder
@@ -102,8 +102,8 @@ def committees(spec: ChainSpec, states: Iterable[CheckpointState]) -> dict[int, 
 
 
 def is_valid(block: Block, committee: Committee, spec: ChainSpec) -> bool:
-    """Whether ``committee`` decided the block's batch, and the header covers its receipts. Votes
-    don't sign the header, which only the hash chain or execution can prove."""
+    """Whether ``committee`` certified the block's batch, and the header matches its receipts. Votes
+    don't sign the header, so only the hash chain or execution can authenticate it."""
     header, certificate = block.header, block.certificate
     receipts = [each.digest for each in (*block.receipts, *block.system_receipts)]
     authentic = partial(signed_by_member, spec.genesis.hash, committee, spec.verifier.verify)
@@ -118,7 +118,7 @@ def is_valid(block: Block, committee: Committee, spec: ChainSpec) -> bool:
 
 
 def journal_blocks(folder: Folder) -> Iterator[Block]:
-    """Yields the blocks of a validator's journals, each up to its first damage."""
+    """Yields the blocks in a validator's trace files, reading each file up to any damage."""
     for path in folder.journals(folder.id):
         with suppress(InvalidFrame):
             for entry in Reader(path, folder.spec.declared).more():

@@ -1,4 +1,4 @@
-"""``chainsim submit``: runs a party's client for some transactions, or for one question."""
+"""``chainsim submit``: runs a party's client to send transactions or to make one query."""
 
 from __future__ import annotations
 
@@ -58,8 +58,9 @@ def submit(
     signals: bool = True,
     on_result: Callable[[OperatorClient, Intent], None] | None = None,
 ) -> OperatorClient:
-    """Sends ``operation``; None: waits for the last call. Returns when all is final, the time is
-    up, the disk fails, or at Ctrl-C. Raises ``Unusable`` or ``OSError`` if nothing was sent."""
+    """Sends ``operation``, or if it is None, waits for the previous submission. Returns once all
+    results are final, on a time-out, a disk error or Ctrl-C. Raises ``Unusable`` or ``OSError`` if
+    nothing was sent."""
     names = tuple(dict.fromkeys(other.id for other in cosigners))
     for order in [Order(operation)] if isinstance(operation, bytes) else operation or ():
         check_new_validator(folder, order.operation, cosigners)
@@ -97,10 +98,10 @@ def client_of(folder: Folder, cosigners: Sequence[Folder]) -> Role:
 
 
 class OperatorClient(DeployedDriver):
-    """A client that sends nothing new while a request of another call is open.
+    """The client of ``chainsim submit``; it sends nothing while an earlier submission is pending.
 
-    It takes request numbers from the clock. If it counted, a copy of its folder would use a number
-    again, and validators would answer with the result of the earlier transaction.
+    Request numbers come from the clock. With a counter, a copy of the folder would reuse a number,
+    and validators would answer with the result of the earlier transaction.
     """
 
     def __init__(self, folder: Folder, role: Role, journal: Journal) -> None:
@@ -138,7 +139,7 @@ class OperatorClient(DeployedDriver):
             files.format()
 
     def boot(self, at_us: int) -> None:
-        """Boots the client, and adopts a last request that an earlier release only traced."""
+        """Boots the client; takes its last request from the trace if the intents file lacks it."""
         super().boot(at_us)
         last = History(self.folder, self.id).last_request()
         if isinstance(last, records.Submitted | records.Final | records.Refused):
@@ -151,14 +152,14 @@ class OperatorClient(DeployedDriver):
 
     @property
     def is_retired(self) -> bool:
-        """Whether f+1 validators say that they run the successor of this folder's chain."""
+        """Whether f+1 validators report that a successor network has replaced this chain."""
         errors = self.endpoint.admissions.values()
         claims = sum(isinstance(it, OtherNetwork) and it.is_successor for it in errors)
         return claims >= self.role.spec.clients.replies_needed(self.gate.committee)
 
     @property
     def obstacle(self) -> str:
-        """The reason why this call couldn't use the network; empty if a validator admitted it."""
+        """The reason why the client couldn't use the network; empty if a validator admitted it."""
         answers = self.endpoint.admissions
         if None in answers.values() and not self.is_retired:
             return ""
@@ -179,11 +180,11 @@ class OperatorClient(DeployedDriver):
 
     @property
     def results(self) -> list[Result]:
-        """The outcome of each transaction of this call, in order."""
+        """The outcome of each transaction of this submission, in order."""
         return [self.result_of(intent) for intent in self.call]
 
     def result_of(self, intent: Intent) -> Result:
-        """An intent's outcome so far, which names its transaction."""
+        """The current result of ``intent``, with the transaction's type and fields filled in."""
         result = self.intents.result(intent)
         if result.chain == self.chain and self.is_retired:  # its block may be lost
             result = Result(number=result.number, detail=RETIRED)
@@ -197,8 +198,8 @@ class OperatorClient(DeployedDriver):
         return outcomes.named(result, decode(intent.operation))
 
     async def serve(self, operation: Orders, cosigners: tuple[str, ...], timeout_us: int) -> None:
-        """Submits transactions, and waits until none has had a result for ``timeout_us``. Signs
-        nothing until a validator is reached."""
+        """Submits transactions and waits for their results, at most ``timeout_us`` for each next
+        one. Signs nothing until a validator is reached."""
         orders = [Order(operation)] if isinstance(operation, bytes) else operation
 
         async def work() -> None:
@@ -234,7 +235,7 @@ class OperatorClient(DeployedDriver):
         await self._run(work, timeout_us)
 
     async def _look_up_payment(self, intent: Intent) -> None:
-        """Asks whether a queued payment was paid, which its result doesn't say."""
+        """Asks the validators whether a queued payment has been paid; its receipt doesn't say."""
         result = self.result_of(intent)
         result = result.first or result
         if result.is_queued and result.number not in self.payments:
@@ -243,10 +244,10 @@ class OperatorClient(DeployedDriver):
                 await self._inquire("receipt", subject or str(result.number))
 
     async def _under_current_rules(self, fresh: list[Intent]) -> list[Intent]:
-        """Puts references into the transactions if a chain of rules version 1 was upgraded.
+        """Adds references to the transactions if the chain was upgraded from rules version 1.
 
-        One claim may be false, and to ignore a true one could pay twice. So after any claim it
-        waits until f+1 validators make it, or a quorum does not.
+        A single validator's report of an upgrade may be false, but ignoring a true one could pay
+        twice. So after any such report, this waits until f+1 confirm it or a quorum denies it.
         """
         if all(it.on_ledger or not it.reference for it in fresh):
             return fresh
@@ -267,7 +268,7 @@ class OperatorClient(DeployedDriver):
         return list(changed.values())
 
     async def _look_up(self, intent: Intent) -> None:
-        """Completes a result from the ledger's record of its reference."""
+        """Looks up the intent's reference on the ledger, to complete the intent's result."""
         answer = await self._inquire("receipt", intent.reference)
         if (first := answer.receipt) is not None:
             with trio.move_on_after(CONTACT_S):  # the first to agree may lack its block
@@ -283,14 +284,14 @@ class OperatorClient(DeployedDriver):
         return answer
 
     def transaction_of(self, first: Referenced) -> Transaction | None:
-        """The transaction of the last receipt asked for, if a validator has supplied it."""
+        """The transaction that matches the receipt ``first``; None if no validator has sent it."""
         return self._inquiry.transaction(first) if self._inquiry else None
 
     async def ask(
         self, kind: Literal["balance", "receipt"], subject: str, timeout_us: int
     ) -> Answer | None:
-        """Asks the validators; None if too few agree in time. The answer reflects every result
-        that this folder has received."""
+        """Queries the validators; None if too few agree in time. The answer is never older than a
+        result that this party has already received."""
         answers: list[Answer] = []
 
         async def work() -> None:
@@ -300,8 +301,8 @@ class OperatorClient(DeployedDriver):
         return answers[0] if answers else None
 
     def abandon(self) -> None:
-        """Stops sending the open requests. They may have taken effect; they can't any more once a
-        later one has, whose number moves the window past them (rule 30)."""
+        """Stops resending the pending requests. They may still take effect, but only until a later
+        request does, whose number moves the request window past them (PBFT rule 30)."""
         self.boot(self.now_us())
         self._plan(None)
         for intent in self.intents.open(self.chain):
@@ -354,7 +355,7 @@ class OperatorClient(DeployedDriver):
         waiting.cancel()
 
     def _plan(self, orders: Sequence[Order] | None) -> list[Intent]:
-        """Records the call, and returns the intents that have to be sent."""
+        """Records the submission, and returns the transactions that have to be sent."""
         fresh: list[Intent] = []
         if orders is not None:
             self.is_new = True
@@ -372,7 +373,7 @@ class OperatorClient(DeployedDriver):
         return Intent(ticket, self.chain, b"", on_ledger=on_ledger)
 
     def _adopt(self, number: int, operation: bytes) -> None:
-        """Records a request that was signed without an intent."""
+        """Adds a request that is missing from the party's file of submitted transactions."""
         intent = replace(self._next_intent(), operation=operation, on_ledger=False)
         self.intents.begin([intent])
         self.intents.update(intent.ticket, Result(number=number))
@@ -384,13 +385,13 @@ class OperatorClient(DeployedDriver):
             self._inquiry.take(sender, payload)
 
     async def publish(self) -> None:
-        """Syncs the numbers of new requests before they leave."""
+        """Makes the numbers of new requests durable, and then sends the requests."""
         if self._outgoing:
             self.intents.sync()
         await super().publish()
 
     async def _sync(self, flush: Flush) -> None:
-        """Syncs results before the client's log forgets their requests."""
+        """Makes results durable before their requests are removed from the client's log."""
         self.intents.sync()
         await super()._sync(flush)
 

@@ -1,7 +1,7 @@
-"""Checks that the traces of several machines are complete and consistent enough to be judged.
+"""Checks that the traces of several machines are complete and consistent enough for the checks.
 
-A copy that is older than the others, or a wrong clock, looks like a lost block or an invented
-request. That must never become a verdict on the network.
+An outdated copy of a trace, or a wrong clock, looks like a lost block or an invented request. It
+must never be reported as a violation.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _Moment = tuple[int, NodeId]
 
 
 class Survey:
-    """Finds gaps and clock skew in node histories. Raises ``Unusable`` for a damaged journal."""
+    """Finds gaps and clock skew in the nodes' traces. Raises ``Unusable`` for a damaged file."""
 
     def __init__(self, spec: ChainSpec, histories: Sequence[History]) -> None:
         self._spec: Final = spec
@@ -74,19 +74,19 @@ class Survey:
         return {n for n in self.requests[client] if ("sent", client, n) not in self._causes}
 
     def check(self) -> None:
-        """Raises ``Unusable`` if blocks are missing."""
+        """Raises ``Unusable`` if the traces lack a block of the chain."""
         self._check_blocks()
         self._check_results()
 
     def lost_votes(self, history: History) -> bool:
-        """Whether a validator restarted with blocks for which its trace lacks even its votes. A
-        killed process leaves no such trace, because it records each vote before sending it."""
+        """Whether a validator's trace lacks votes that it sent for blocks on its disk. A kill alone
+        can't cause this, because each vote is traced before it is sent."""
         keys = (("voted", history.node, h) for each in history.unrecorded.values() for h in each)
         return any(key in self._effects and key not in self._causes for key in keys)
 
     def ends_early(self, stored: Mapping[NodeId, Sequence[Block]]) -> bool:
-        """Whether a validator's disk has a block that no trace shows, and its own trace lacks a
-        vote for it that another validator has received."""
+        """Whether a validator's trace is truncated: a block on its disk is in no trace, and its own
+        trace lacks the vote for that block that another validator received from it."""
         heights = {id_: {each.header.height for each in blocks} for id_, blocks in stored.items()}
         return any(
             ("voted", vote.sender, vote.sequence) not in self._causes

@@ -85,7 +85,7 @@ class Faults(NamedTuple):
 
 
 class Read(NamedTuple):
-    """Command: write a ``Snapshot`` to the journal; if ``last``, stop the nodes first."""
+    """Command: write a ``Snapshot`` to the trace file; if ``last``, stop the nodes first."""
 
     last: bool
 

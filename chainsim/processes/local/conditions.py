@@ -1,6 +1,6 @@
 """Applies a scenario's latencies and faults to the nodes of one process.
 
-A simulated world runs only its links and timers, on the real clock. Each message from a socket
+The process runs the simulator's links and timers on the real clock. Each message from a socket
 passes through its simulated link before it reaches the node.
 """
 
@@ -94,7 +94,7 @@ class Conditions(World):
         )
 
     def touched(self) -> Iterator[FaultEffects]:
-        """Yields what each fault did here since the last call, such as messages dropped."""
+        """Yields each fault's effects since the last call, such as the messages it dropped."""
         for window in (*self._ended, *self._active):
             touched, reported = window.touched, self._reported.get(window.order, {})
             if touched.counts != reported or touched.chances or touched.covered or touched.why:

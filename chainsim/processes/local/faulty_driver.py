@@ -1,4 +1,4 @@
-"""A driver under the latencies and faults of a scenario."""
+"""A node driver that injects a scenario's latencies and faults."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class FaultyDriver(Driver):
         conditions: Conditions,
         scheduled: Callable[[], None],
     ) -> None:
-        """``scheduled`` is called when ``conditions`` has a new event."""
+        """``scheduled`` is called whenever a new event is scheduled in ``conditions``."""
         self._site: Final = conditions.sites[role.node.id]
         super().__init__(role, folder, journal, now_us, self._site.timers)
         self._conditions: Final = conditions

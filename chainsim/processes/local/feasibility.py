@@ -65,8 +65,8 @@ def simulated_only(scenario: Scenario) -> tuple[str, ...]:
 
 
 def ignored_hardware(scenario: Scenario, *, models_links: bool) -> str:
-    """A note that names the cores, downlinks and values of single nodes that real machines
-    replace; empty if the scenario has none. If ``models_links``, bandwidths still apply."""
+    """A note that lists the scenario's hardware settings that real nodes ignore; empty if none.
+    With ``models_links``, bandwidths still apply and are not listed."""
     paths = ["cpu.cores"] if scenario.cpu.cores else []
     paths += ["network.downlink"] if scenario.network.downlink else []
     paths += (path for path, _, _ in own_values(scenario))
@@ -84,7 +84,7 @@ def _unsupported_reason(fault: Fault) -> str:
 
 
 def _without_fault_expectations(expect: Expect, kept: tuple[Fault, ...]) -> Expect:
-    """Relaxes the scenario's expectations after faults were skipped; ``kept`` faults remain."""
+    """Drops the expectations that depend on skipped faults; the faults in ``kept`` still run."""
     safety, liveness = expect.safety, expect.liveness
     if safety == "violated":
         safety = "ignore" if any(fault.makes_hostile() for fault in kept) else "holds"

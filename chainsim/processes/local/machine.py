@@ -119,7 +119,7 @@ class Machine(Host):
         return self._offered + 1
 
     def submit(self, now_us: int, event_id: int, order: user.Order) -> None:
-        """Forwards a transaction to the child, unless that has got it in advance."""
+        """Sends a transaction to the child process, unless it was already sent at launch."""
         ticket = self._offered = self._offered + 1
         if ticket > self.planned:
             self.orders[ticket] = Order(now_us, self.id, ticket, *order)
@@ -128,7 +128,7 @@ class Machine(Host):
                 child.send(Orders((self.orders[ticket],)))
 
     def follow(self, record: Record) -> None:
-        """Updates pending requests and disk counters from a record of the child."""
+        """Updates pending requests and disk counters from a trace record of the child process."""
         match record:
             case Submitted():
                 del self.orders[next(iter(self.orders))]

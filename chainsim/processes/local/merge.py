@@ -28,8 +28,8 @@ class Merge:
         self._count = 0
 
     def add(self, record: Record) -> None:
-        """Buffers a trace record. One that arrives late, from a stopped process, is redated to the
-        time merged so far, which is safe because it has had no effect yet."""
+        """Buffers a trace record. A late one, from a suspended process, gets the time up to which
+        records are already merged; that is safe because no other process has seen its effects."""
         if record.at_us < self.until_us:
             record = msgspec.structs.replace(record, at_us=self.until_us)
         self._count += 1
@@ -40,11 +40,11 @@ class Merge:
         self.sources[source] = max(at_us, self.sources.get(source, 0))
 
     def remove(self, source: Hashable) -> None:
-        """Stops holding back merged records for the process ``source``."""
+        """Removes the process ``source``, so that the merge no longer waits for its records."""
         self.sources.pop(source, None)
 
     def ready(self, now_us: int) -> Iterator[Record]:
-        """Yields, in order, the records before ``now_us`` that no source can still precede."""
+        """Yields, in order, the records before ``now_us`` that no later arrival can precede."""
         self.until_us = max(self.until_us, min([now_us, *self.sources.values()]))
         while self._waiting and self._waiting[0][0] < self.until_us:
             yield heappop(self._waiting)[2]

@@ -38,8 +38,8 @@ Steps = Generator[None, None, T]
 
 @contextmanager
 def started(scenario: Scenario, recorder: Recorder) -> Iterator[RealRun]:
-    """Launches a network for a scenario that ``possible`` returned, and removes its processes,
-    sockets and files on exit. Raises ``ProcessFailed``."""
+    """Launches a scenario's processes, and removes them, their sockets and their files on exit. The
+    scenario must have passed ``possible``. Raises ``ProcessFailed``."""
     with tempfile.TemporaryDirectory(prefix="chainsim-", ignore_cleanup_errors=True) as folder:
         run = RealRun(scenario, recorder, Path(folder))
         try:

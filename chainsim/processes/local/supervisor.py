@@ -1,8 +1,8 @@
 """Starts, signals and reads the processes of a local network.
 
-Each group of nodes always has a process. After a kill the next one starts at once and waits, so
-that a boot doesn't include the start of Python. The listening sockets belong to the parent, so
-ports stay the same and no other program takes one.
+Each group of nodes always has a process. A killed one is replaced at once by an idle one, so that a
+node's boot time excludes Python's start-up. The listening sockets belong to the parent, so ports
+stay the same and no other program takes one.
 """
 
 from __future__ import annotations
@@ -38,10 +38,10 @@ threshold is at most half a protocol time-out: after a full one, peers may suspe
 
 
 class Supervisor:
-    """The processes of one run, and their records in order of time."""
+    """Manages the child processes of one run, and merges their trace records by time."""
 
     def __init__(self, scenario: Scenario, folder: Path, on_entry: Callable[[Entry], None]) -> None:
-        """``on_entry`` is called with each journal entry as soon as it is read."""
+        """``on_entry`` is called with each entry of a child's trace file as soon as it is read."""
         self._scenario: Final = scenario
         self._folder: Final = folder
         self._on_entry: Final = on_entry
@@ -102,7 +102,7 @@ class Supervisor:
         child.send(Start(self.origin_ns, again=self.now_us > 0))
 
     def kill(self, node: NodeId) -> None:
-        """Kills a node's process, reads the rest of its journal, and spawns an idle replacement."""
+        """Kills a node's process, reads the rest of its trace, and spawns an idle replacement."""
         child = self._dedicated_child(node)
         if child.opened:
             if child.process.poll() not in (None, -signal.SIGKILL):
@@ -134,7 +134,7 @@ class Supervisor:
         return child
 
     def poll(self) -> None:
-        """Reads new journal entries and checks that all children live. Raises ``ProcessFailed``."""
+        """Reads new trace entries, and raises ``ProcessFailed`` if a child has died or hangs."""
         before_us, self._polled_us = self._polled_us, self.now_us
         if self._polled_us - before_us >= PAUSE_THRESHOLD_US:  # the parent stalled
             self.stood_us = max(self.stood_us, self._polled_us - before_us)

@@ -62,7 +62,7 @@ class RealWorld(World):
         _recorder: Recorder,
         protocol: Declaration,
     ) -> None:
-        """Ignores the run's recorder, because all records must pass through the merge."""
+        """Ignores ``_recorder``: the children's records must be merged by time before recording."""
         super().__init__(settings, Recorder(), protocol)
         self.folder: Final = folder
         self.machines: Final[dict[NodeId, Machine]] = {}
@@ -79,8 +79,8 @@ class RealWorld(World):
         return machine
 
     def launch(self, setup: Setup) -> None:
-        """Starts the processes, which connect to each other. A client with only unordered steps
-        gets them in advance, so that its load never waits for the parent."""
+        """Starts the processes, which connect to each other. A client whose transactions depend on
+        no others gets them all in advance, so that it never waits for the parent process."""
         for machine in self.machines.values():
             machine.first = setup.genesis.committee
         ordered = {it.party for it, place in zip(setup.plan, setup.places, strict=True) if place}
@@ -124,7 +124,7 @@ class RealWorld(World):
         self._update_children()
 
     def poll(self) -> None:
-        """Reads the children's journals and applies due faults. Raises ``ProcessFailed``."""
+        """Reads the children's traces and applies due faults. Raises ``ProcessFailed``."""
         self.processes.poll()
         for child in self.processes.children:
             if child.struck is not None and self.processes.of(child.struck.node) is child:
@@ -192,7 +192,7 @@ class RealWorld(World):
                     self.network.transmission.struck(self.processes.now_us)
 
     def _strike(self, struck: DiskFaultTriggered) -> None:
-        """Applies the disk fault for which a child killed itself; it may crash other nodes, too."""
+        """Applies the disk fault that made a child kill itself; it may crash other nodes too."""
         machine, now_us = self.machines[struck.node], self.processes.now_us
         if struck.boundary == "full":
             self.faults.processes.fills(now_us, machine)

@@ -77,8 +77,9 @@ def read(path: Path, kind: type[T]) -> T:
 
 
 def recover(paths: Sequence[Path], out: Path) -> Definition:
-    """Writes the definition into ``out``, and retires the survivors. ``paths`` are their folders,
-    and the files of members with new keys. Raises ``Unusable`` and ``OSError``."""
+    """Defines the successor network in ``out``, and marks the old chain as retired. ``paths`` are
+    the surviving validators' folders, and the files of members with new keys. Raises ``Unusable``
+    and ``OSError``."""
     members = [read(path, Member) for path in paths if path.is_file()]
     folders = [Folder(path) for path in paths if not path.is_file()]
     if not folders:
@@ -200,7 +201,7 @@ def stopped(folder: Folder) -> Iterator[None]:
 
 
 def retire(folder: Folder, definition: Definition) -> None:
-    """Marks the folder's chain as retired, so that no process runs it from there again."""
+    """Marks the folder's chain as retired, so that its node refuses to run that chain again."""
     last = definition.genesis.predecessor
     assert last
     text = (

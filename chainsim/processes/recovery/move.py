@@ -1,7 +1,7 @@
 """``chainsim deploy --apply`` and ``--replace``: an institution's own steps in a recovery.
 
-The keys stay where they are. The predecessor's files go into a subfolder, and ``genesis.json`` is
-replaced last: until then the folder is retired, and an interrupted move can be repeated.
+The keys stay where they are, and the old chain's files go into a subfolder. ``genesis.json`` is
+replaced last: until then the folder can't run, and an interrupted move can be repeated.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ _HISTORY: Final = (DATA, TRACE, MEMBERS, "archive", "export", ".*.lock")
 
 
 def new_member(name: str, out: Path, place: str) -> Member:
-    """Creates ``out/name`` with new keys and their public file. Raises ``Unusable``."""
+    """Creates ``out/name`` with new keys and a file of their public halves. Raises ``Unusable``."""
     try:
         msgspec.convert(name, Name)
     except msgspec.ValidationError:
@@ -123,7 +123,7 @@ def _check_keys(definition: Definition, id_: str, party: list[bytes], node: list
 
 
 def _check_blocks(definition: Definition, folder: Folder) -> None:
-    """Refuses a definition that contradicts the folder's own blocks, or lacks some of them."""
+    """Rejects a successor definition that contradicts or omits blocks stored in ``folder``."""
     last = definition.genesis.predecessor
     assert last
     own = Salvage(folder.spec, {folder.id: image_of(folder)})
@@ -137,7 +137,7 @@ def _check_blocks(definition: Definition, folder: Folder) -> None:
 
 
 def install(definition: Definition, path: Path, id_: str, metrics: Address | None = None) -> None:
-    """Writes the successor's files beside the keys in ``path``."""
+    """Writes the successor network's files into the folder ``path``, keeping its keys."""
     peers = (
         f'[[peers]]\nid = "{name}"\nkey = "{peer.key.hex()}"\naddress = "{peer.address}"\n'
         for name, peer in definition.peers.items()

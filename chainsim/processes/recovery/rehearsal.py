@@ -1,4 +1,4 @@
-"""Recovers from a simulated run, by repeating it and reading the simulated disks."""
+"""Rehearses a recovery: repeats a simulated run, and builds a successor from its disks."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ from scenarios.schema import Scenario
 def rehearse(
     scenario: Scenario, run: Path, out: Path, hosts: Sequence[str], port: int
 ) -> Definition:
-    """Writes the successor's definition and all its folders. Validators that are down at the end of
-    the run count as destroyed. All keys are new, because a seed isn't secret."""
+    """Writes the definition and all folders of a simulated run's successor network. Validators that
+    are down at the end count as destroyed. All keys are new, because a seed isn't secret."""
     successor, recorded = deployable(scenario), recorded_of(run)
     if recorded is None or recorded.real:
         raise Unusable(

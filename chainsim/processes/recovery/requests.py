@@ -19,8 +19,8 @@ from scenarios.schema import client_id
 
 
 def settle(folder: Folder, definition: Definition, replies: StateTree) -> list[str]:
-    """Records and describes the outcome of each request that had no result, or whose block was
-    lost. A request that had no effect frees its reference."""
+    """After a recovery, records and describes the outcome of each request that had no result or
+    whose block was lost. The reference of a request without effect can be used again."""
     genesis, intents = definition.genesis, Intents(folder.path)
     assert genesis.predecessor
     chain = genesis.predecessor.chain.hex()
@@ -53,7 +53,7 @@ def settle(folder: Folder, definition: Definition, replies: StateTree) -> list[s
 
 
 def _adopt_last_request(folder: Folder, intents: Intents, chain: str) -> None:
-    """Takes the last request from the trace of a release that recorded no intents."""
+    """Takes the party's last request from its trace, if an older release kept no intents file."""
     if intents.by_ticket:
         return
     last = History(folder, client_id(folder.id, folder.spec.directory)).last_request()

@@ -37,7 +37,7 @@ class Transaction(msgspec.Struct, frozen=True):
 
 
 class Doubt(msgspec.Struct, frozen=True):
-    """A block that lost validators may have committed, and that the successor leaves out."""
+    """A block that the destroyed validators may have committed, but that was not recovered."""
 
     height: int
     prepared: bool
@@ -47,7 +47,7 @@ class Doubt(msgspec.Struct, frozen=True):
 
 
 class Salvage:
-    """The ledger after the last proven block. Raises ``Unusable`` if the survivors conflict."""
+    """The ledger recovered from surviving disks. Raises ``Unusable`` if the disks conflict."""
 
     def __init__(self, spec: ChainSpec, images: Mapping[NodeId, Mapping[str, bytes]]) -> None:
         """``images`` holds each surviving validator's files by name; they are not modified."""
@@ -75,13 +75,13 @@ class Salvage:
 
     @property
     def members(self) -> dict[NodeId, bytes]:
-        """The keys of the last validator set that the chain ordered, even if not yet in force."""
+        """The public keys of the chain's latest validator set, even if it is not yet in force."""
         now = self.ledger.configuration
         return {it.id: it.public_key for it in (now.scheduled or now).members}
 
     @property
     def predecessor(self) -> Predecessor:
-        """The salvaged block and state, for a successor's genesis."""
+        """The last recovered block and its state, for the genesis of the successor network."""
         return Predecessor(
             chain=self._spec.genesis.hash,
             height=self.chain.height,
@@ -183,7 +183,7 @@ class Salvage:
         self.chain.append(block)
 
     def in_doubt(self) -> tuple[Doubt, ...]:
-        """The blocks above the salvaged height that a survivor has prepared or accepted."""
+        """The unrecovered later blocks that a surviving validator had prepared or accepted."""
         batches: dict[tuple[int, Digest], Batch | None] = {}
         prepared: set[tuple[int, Digest]] = set()
         for record in (record for disk in self._disks.values() for record in disk.log):

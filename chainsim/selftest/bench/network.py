@@ -111,7 +111,7 @@ def decisions(
 
 
 def decisions_over_tcp(n: int, blocks: int) -> Work:
-    """Times the decisions of ``decisions`` with the TCP model."""
+    """Times consensus on one-transaction blocks, over the simulated TCP transport."""
     scenario = steady(n, blocks)
     return _timed_run(replace(scenario, network=replace(scenario.network, transport="tcp")))[1]
 
@@ -138,7 +138,7 @@ def shipped(name: str) -> Work:
 
 
 def written(text: str) -> Work:
-    """Times one run of the scenario file with this content."""
+    """Times one run of the scenario whose TOML source is ``text``."""
     result, work = _timed_run(loader.load_text(text, "benchmark"))
     return replace(work, unit="runs", count=1, detail=work.detail | {"height": result.height})
 

@@ -43,7 +43,7 @@ def exploring(seeds: int) -> Work:
 
 
 def exploring_etcd(seeds: int) -> Work:
-    """Times the sweep of ``exploring`` with etcd's raft, counting the adapter's processes too."""
+    """Times a sweep of ``explore-base`` with etcd's raft, including the adapter's processes."""
     if not ETCD_ADAPTER.exists():
         raise BenchmarkFailed(f"{ETCD_ADAPTER} is missing; make build/etcd-raft builds it")
     command = shlex.quote(str(ETCD_ADAPTER))

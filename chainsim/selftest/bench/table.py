@@ -33,7 +33,7 @@ def change(row: Row, before: Row) -> float:
 
 
 def differences(rows: tuple[Row, ...], before: Mapping[str, Row]) -> Iterator[str]:
-    """Yields a warning for each benchmark that ``before`` lacks, or that simulated another run."""
+    """Yields a warning for each row that ``before`` lacks, or whose run had another digest."""
     for row in rows:
         old = before.get(row.name)
         if old is None:

@@ -194,7 +194,7 @@ def test_worst_is_lowest_for_work_done_and_highest_for_waits() -> None:
         ("--attacker v1", "need --worst METRIC"),
         ("--worst time_down --attackers 2", "allows 1 attacker, not 2"),
         ("--worst time_down --sizes 7", "leave out --sizes"),
-        ("--worst time_down --kinds remove-validator", "can't draw remove-validator"),
+        ("--worst time_down --kinds remove-validator", "can't inject remove-validator"),
         ("--worst beside_throughput_ppm", "expect.beside"),
     ],
 )

@@ -43,7 +43,7 @@ class _Stored(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class RequestFile:
-    """A request as the owner of ``folder`` sees it. Methods raise ``Unusable`` and ``OSError``."""
+    """A request file, opened by the owner of ``folder``. Raises ``Unusable`` and ``OSError``."""
 
     def __init__(self, folder: Folder, path: Path, sender: str, transaction: Transaction) -> None:
         assert transaction.approvals, "a request file has a nonce and a deadline"
@@ -125,7 +125,7 @@ class RequestFile:
         return "".join(f"{label:<{width}}  {text}\n" for label, text in rows if text)
 
     def approval(self) -> Approval:
-        """The approval that the folder's party would give; refuses if it shouldn't give one."""
+        """Creates this party's co-signature; raises ``Unusable`` if the party must not sign."""
         folder, body = self.folder, self.transaction.body
         self._check_time()
         signer = folder.signers(PARTY_KEY)[-1]
@@ -147,7 +147,7 @@ class RequestFile:
         self._save()
 
     def operation(self) -> bytes:
-        """The transaction with its approvals; refuses unless it is ready to be sent."""
+        """The transaction with its co-signatures; raises ``Unusable`` if it isn't ready to send."""
         if self.sender != self.folder.id:
             raise Unusable(f"{self.path} must be sent from the folder of {printable(self.sender)}")
         self._check_time()

@@ -41,7 +41,7 @@ def block_time(folder: Folder, time_us: int) -> str:
 
 
 def printable(text: str) -> str:
-    """Escapes the characters with which another party's text could forge or hide a line."""
+    """Escapes control characters, so that another party's text can't forge or hide a line."""
     return text if text.isprintable() else repr(text)
 
 
@@ -74,7 +74,7 @@ def _rows(
 
 
 def _unit(folder: Folder, transaction: Transaction) -> str:
-    """The currency or series of a transaction's bare amounts. The ledger checks stated units."""
+    """The currency or series of those amounts in a transaction that state no unit."""
     body = transaction.body
     if isinstance(body, SeriesDefine):
         return body.id if body.metal else body.currency

@@ -1,7 +1,7 @@
 """Names the co-signatures that a transaction lacks, from ``roles.csv`` and a folder's files.
 
-A folder knows the genesis and the newest validator set. Where that leaves a doubt, such as the role
-of a party that was registered later, nothing is reported and the ledger decides.
+A folder has only the genesis and the newest validator set. If a requirement depends on more, such
+as the role of a party that was registered later, it is left to the ledger to check.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ def missing(
 
 
 def check_new_validator(folder: Folder, operation: bytes, cosigners: Sequence[Folder]) -> None:
-    """Raises ``Unusable`` if ``operation`` would add a validator that may have no node."""
+    """Raises ``Unusable`` if ``operation`` adds an unknown validator without its co-signature."""
     transaction = decode(operation)
     if transaction is None:
         return
@@ -39,7 +39,7 @@ def check_new_validator(folder: Folder, operation: bytes, cosigners: Sequence[Fo
 
 
 def check_node_key(signer: Folder, transaction: Transaction) -> None:
-    """Raises ``Unusable`` if the transaction gives the signer a voting key that it lacks."""
+    """Raises ``Unusable`` if the transaction names a voting key that the signer doesn't have."""
     body = transaction.body
     if not isinstance(body, ValidatorUpdate) or body.validator != signer.id or not body.public_key:
         return
@@ -53,7 +53,7 @@ def check_node_key(signer: Folder, transaction: Transaction) -> None:
 def _unconfirmed_validator(
     folder: Folder, transaction: Transaction, signed: Collection[str]
 ) -> str:
-    """Describes the missing signature of a validator to be added, unless it is a deployed node."""
+    """Describes the co-signature that a new validator still has to give; empty if none is due."""
     body = transaction.body
     if not isinstance(body, ValidatorUpdate) or body.change != "add":
         return ""
