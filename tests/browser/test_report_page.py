@@ -179,7 +179,7 @@ def test_on_a_phone_the_outcome_precedes_the_list_of_sections(visit: Visit) -> N
     assert visit.page.evaluate("document.documentElement.scrollWidth - innerWidth") <= 0
 
 
-def test_axes_and_the_message_panel_show_clock_times_past_closed_days(
+def test_axes_and_message_panel_show_calendar_times_that_skip_market_holidays(
     tab: Visit, tmp_path: Path
 ) -> None:
     from chainsim.report.page import page

@@ -40,7 +40,7 @@ def test_tables_list_every_type_with_its_fields(title: str, union: object) -> No
     }
 
 
-def test_conversation_on_the_page_decodes() -> None:
+def test_example_messages_in_the_external_protocol_page_decode() -> None:
     events = re.findall(r"^> (\{.*)$", PAGE, re.MULTILINE)
     greeting, *answers = re.findall(r"^< (.*)$", PAGE, re.MULTILINE)
     assert wire.GREETING.decode(greeting).version == wire.VERSION

@@ -147,7 +147,7 @@ def targets() -> set[str]:
     return set(re.findall(r"^([\w/-]+):", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE))
 
 
-def test_make_targets_run_the_commands_that_page_tests_substitute() -> None:
+def test_makefile_targets_run_the_commands_that_the_docs_tests_run_in_their_place() -> None:
     makefile = (ROOT / "Makefile").read_text("utf-8")
     for target, command in MAKE.items():
         recipe = makefile.split(f"\n{target.removeprefix('make ')}:", 1)[1].split("\n\n")[0]

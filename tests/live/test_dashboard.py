@@ -60,7 +60,7 @@ def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Pa
 
 @pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGTERM, *sized([], [signal.SIGINT, signal.SIGHUP])])
-def test_a_signal_restores_the_terminal_and_keeps_the_run(
+def test_a_signal_restores_the_terminal_and_saves_the_run_as_interrupted(
     tmp_path: Path, number: signal.Signals
 ) -> None:
     with start(tmp_path) as person:

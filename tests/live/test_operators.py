@@ -12,7 +12,9 @@ from tests.live.pilot.machine import Operators
 
 @pytest.mark.acceptance
 @pytest.mark.skipif(not hasattr(resource, "prlimit"), reason="needs Linux")
-def test_a_pilot_holds_through_one_of_each_procedure(tmp_path: Path) -> None:
+def test_real_deployment_survives_an_upgrade_crashes_a_full_disk_and_a_key_replacement(
+    tmp_path: Path,
+) -> None:
     operators = Operators(tmp_path, [])
     try:
         operators.deploy("pbft", rules=1)

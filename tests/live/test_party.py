@@ -15,7 +15,9 @@ BODY = {"source": "payer/cash", "target": "payee/cash", "amount": "1.00 PKR"}
 
 
 @pytest.mark.slow
-def test_a_file_sent_from_python_and_again_by_the_command_pays_once(tmp_path: Path) -> None:
+def test_payment_file_submitted_from_python_and_again_from_the_cli_pays_only_once(
+    tmp_path: Path,
+) -> None:
     lines = ({"reference": f"r{n}", "type": "TRANSFER", "body": BODY} for n in range(20))
     (file := tmp_path / "payments.jsonl").write_text("\n".join(map(json.dumps, lines)))
     with closing(Network(tmp_path)) as network:

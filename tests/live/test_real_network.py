@@ -241,7 +241,7 @@ def test_suspending_all_processes_is_reported_without_failing_a_check(begin) -> 
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
-def test_a_stopped_process_that_job_control_misses_ends_with_its_parent() -> None:
+def test_suspended_node_process_exits_when_its_parent_process_exits() -> None:
     """Job control misses a process that is in an fsync; a separate session has the same effect."""
     script = """
 import signal, subprocess, sys

@@ -15,7 +15,7 @@ from tests.live.pilot.payer import Payer
 
 
 @pytest.mark.slow
-def test_after_two_disks_are_destroyed_each_payment_is_there_once(tmp_path: Path) -> None:
+def test_recovery_after_losing_two_disks_keeps_each_payment_exactly_once(tmp_path: Path) -> None:
     with closing(Network(tmp_path)) as network:
         payer = Payer(network)
         payments = [payer.account.new("TRANSFER") for _ in range(4)]

@@ -40,13 +40,13 @@ def test_a_generated_scenario_round_trips(seed: int) -> None:
 
 
 @pytest.mark.parametrize("strategy", ["random", "swarm", "twins", "byzzfuzz", "pct"])
-def test_drawn_faults_round_trip(strategy: str) -> None:
+def test_randomly_generated_faults_round_trip_through_brief_toml(strategy: str) -> None:
     base = load("explore-base")
     for seed in range(8):
         assert_round_trip(validated(STRATEGIES[strategy].draw(base, FaultModel(), seed)))
 
 
-def test_the_script_of_a_market_round_trips() -> None:
+def test_market_workload_expanded_into_a_script_round_trips_through_brief_toml() -> None:
     assert_round_trip(spelt_out(load("explore-money")))
 
 
@@ -59,11 +59,11 @@ def test_the_script_of_a_market_round_trips() -> None:
         ["genesis.rules_version=1", 'genesis.currencies=["PKR", "EUR"]'],
     ],
 )
-def test_values_that_the_loader_would_derive_otherwise_round_trip(settings: list[str]) -> None:
+def test_explicit_values_that_differ_from_derived_defaults_round_trip(settings: list[str]) -> None:
     assert_round_trip(load_text(BARE, overrides=settings))
 
 
-def test_only_format_seed_rules_and_first_day_are_written_beyond_what_was_set() -> None:
+def test_brief_toml_adds_only_schema_seed_rules_version_and_start_date_to_the_input() -> None:
     scenario = load_text(BARE)
     assert tomllib.loads(brief_toml(scenario)) == tomllib.loads(BARE) | {
         "schema": 1,

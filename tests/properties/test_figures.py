@@ -26,7 +26,7 @@ QUICK = {
     "seed",
     slow_if(lambda seed: seed not in QUICK, sized(sorted({*range(1, 10), *QUICK}), range(46))),
 )
-def test_figures_of_a_generated_scenario_equal_the_recount(seed):
+def test_summary_figures_equal_an_independent_recount_for_generated_scenarios(seed):
     outcome = compare(seed)
     assert outcome.mismatches == []
     assert seed not in QUICK or QUICK[seed] in outcome.covered
@@ -40,7 +40,9 @@ def test_the_recount_imports_only_the_standard_library():
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
-def test_the_recount_finds_a_change_of_leader_without_the_summary(tmp_path, protocol):
+def test_independent_recount_detects_a_leader_change_without_reading_the_summary(
+    tmp_path, protocol
+):
     """The links are so slow and lossy that they could explain a gap of this length."""
     scenario = {
         "name": "slow-links",

@@ -8,7 +8,7 @@ from tests.properties.service import fault_free, littles_law, quorum_loss
 pytestmark = pytest.mark.slow
 
 
-def test_periods_without_a_quorum_are_those_that_follow_from_the_faults():
+def test_reported_periods_without_a_quorum_match_those_computed_from_the_faults():
     found = [quorum_loss(seed) for seed in range(12)]
     assert [measured for measured, _ in found] == [expected for _, expected in found]
     assert sum(bool(expected) for _, expected in found) >= 4

@@ -19,7 +19,9 @@ def realised(table: Auction) -> list[str]:
     return [row.figures["realised_pkr_m"].ours for row in table.rows]
 
 
-def test_a_late_auction_of_a_coupon_shows_its_rate_its_day_and_the_cash(tmp_path: Path) -> None:
+def test_auction_settled_late_shows_its_cut_off_rate_both_dates_and_the_cash_paid(
+    tmp_path: Path,
+) -> None:
     bids = bid("bank-a", 10 * M, "rate = 6.4") + bid("bank-b", 20 * M, "rate = 6.5")
     series = NEW + ', terms = { coupon_type = "fixed", bids = "coupon" }'
     summary = run_recorded(story(auction(bids, 22, 15 * M), series=series), tmp_path, "off")
@@ -37,7 +39,7 @@ def test_a_late_auction_of_a_coupon_shows_its_rate_its_day_and_the_cash(tmp_path
     ],
     ids=["own prices", "one price", "a bidder without the cash"],
 )
-def test_a_bid_realises_what_it_pays(
+def test_auction_table_shows_the_cash_that_each_bid_paid(
     pricing: str, second: int, wanted: list[str], tmp_path: Path
 ) -> None:
     bids = bid("bank-a", 2 * M, "price = 99") + bid("bank-b", second * M, "price = 98")
@@ -56,7 +58,9 @@ def test_the_closing_line_names_accepted_bids_that_rounding_leaves_unsold(tmp_pa
     assert "the auction of B left 4,000.00 USD of accepted bids unsold" in verdict(summary)
 
 
-def test_a_bid_at_a_simple_yield_realises_its_exact_price(tmp_path: Path) -> None:
+def test_auction_table_shows_the_exact_price_of_a_bid_quoted_as_a_simple_yield(
+    tmp_path: Path,
+) -> None:
     series = NEW.replace("2027-03", "2026-06") + ', terms = { bids = "yield", '
     series += 'yield_basis = "simple", day_count = "ACT/360" }'
     scenario = story(auction(bid("bank-a", 10 * M, "rate = 4"), 12, 10 * M), series=series)

@@ -89,7 +89,7 @@ def test_baseline_figures_equal_those_of_two_separate_runs() -> None:
 
 
 @pytest.mark.slow
-def test_a_harmless_fault_fails_an_expectation_of_slower_finality_than_the_baseline() -> None:
+def test_expecting_slower_finality_than_the_baseline_fails_if_the_fault_is_harmless() -> None:
     metric = '[[expect.metric]]\nname = "{}"\nop = "{}"\nvalue = {}\n'
     costs = metric.format("beside_finality_p99_ppm", ">=", 3_000_000)
     costs += metric.format("throughput", ">=", '"10/s"')

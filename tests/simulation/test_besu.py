@@ -58,7 +58,7 @@ def notes(result):
     return " ".join(note for check in result.checks for note in check.notes)
 
 
-def test_preset_takes_besu_names_and_resolves_to_plain_settings():
+def test_besu_preset_translates_besu_option_names_into_qbft_settings():
     loaded = scenario(
         "consensus.besu={blockperiodseconds=2, requesttimeoutseconds=4, emptyblockperiodseconds=60}"
     )
@@ -107,7 +107,7 @@ def test_full_blocks_wait_for_the_block_period():
 
 
 @pytest.mark.acceptance
-def test_a_block_holds_all_transfers_of_its_period():
+def test_one_block_contains_all_transfers_sent_during_its_block_period():
     result = run(
         "consensus.besu={blockperiodseconds=2, requesttimeoutseconds=10}",
         "consensus.block_max_txs=10000",
@@ -119,7 +119,7 @@ def test_a_block_holds_all_transfers_of_its_period():
     assert sizes == pytest.approx([1200, 2400, 2400, 1200], abs=10)
 
 
-def test_idle_chain_has_empty_blocks_and_takes_a_request_at_the_next_period():
+def test_idle_chain_makes_empty_blocks_and_includes_a_request_in_the_next_block_period():
     result = run(
         "consensus.besu={blockperiodseconds=2, emptyblockperiodseconds=10}",
         "workload[0].start=23s",
@@ -139,7 +139,7 @@ def test_validators_linked_only_through_a_hub_decide_past_checkpoints_with_gossi
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("timeout", "outage"), [(2, 2 + 4 + 8), *sized([], [(1, 1 + 2 + 4)])])
-def test_three_failed_neighbours_cost_three_doubling_timeouts(timeout, outage):
+def test_three_consecutive_failed_proposers_cost_three_doubling_timeouts(timeout, outage):
     result = run(
         "validators=10",
         'faults=[{kind="isolate", nodes=["v7","v8","v9"], at="5s", for="20s"}]',
@@ -152,7 +152,7 @@ def test_three_failed_neighbours_cost_three_doubling_timeouts(timeout, outage):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("faults", [BOTH_RETURN, ONE_RETURNS])
-def test_returning_validators_climb_to_the_first_round_longer_than_the_outage(faults):
+def test_outage_lasts_until_restarted_validators_reach_the_round_of_the_others(faults):
     # Round 9 is the first to last over 300 s, and rounds 0 to 8 take 511 s.
     outage = last_outage(run(f"faults=[{faults}]"))
     assert (outage.cause, outage.length_us) == (ROUNDS_APART, about(511))
@@ -171,7 +171,7 @@ def test_early_round_change_without_resending_waits_for_the_end_of_the_round():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("transport", [[], ["network.transport=tcp"]])
-def test_partition_without_a_quorum_lasts_until_the_next_round(transport):
+def test_outage_outlasts_a_healed_partition_until_the_next_round_begins(transport):
     settings = (
         "consensus.besu={blockperiodseconds=3, requesttimeoutseconds=6}",
         'faults=[{kind="partition", groups=[["v0","v1"],["v2","v3"]], at="4s", for="4m"}]',
@@ -185,25 +185,25 @@ def test_partition_without_a_quorum_lasts_until_the_next_round(transport):
 
 
 @pytest.mark.slow
-def test_restarting_all_validators_ends_the_wait_and_is_noted_as_unsafe():
+def test_restarting_all_validators_ends_a_stall_and_adds_a_note_that_it_was_unsafe():
     result = run(f"faults=[{ONE_RETURNS}, {RESTART}]")
     assert result.chain[5].batch.time_us == about(402)
     assert "safety was not guaranteed at height 6: v1, v2, v3" in notes(result)
 
 
-def test_one_forgetful_validator_is_within_f():
+def test_restart_of_one_validator_that_forgets_its_round_adds_no_safety_note():
     assert not notes(run('faults=[{kind="restart", node="v1", when={event="prepared"}}]'))
 
 
 @pytest.mark.slow
-def test_cap_bounds_the_round_of_a_dead_proposer_and_needs_the_early_round_change():
+def test_capped_round_timeout_ends_a_stall_only_together_with_early_round_change():
     capped = (f"faults=[{ONE_RETURNS}]", "consensus.besu.maxrequesttimeoutseconds=8")
     assert last_outage(run(*capped, EARLY, RESEND)).length_us < (3 + 8) * SECOND
     assert not run(*capped, "duration=6m", exit_code=4).chain[5:]
 
 
 @pytest.mark.slow
-def test_shipped_restart_forks_only_if_rounds_are_forgotten():
+def test_besu_restart_scenario_forks_only_if_validators_forget_their_round():
     def agrees(*settings):
         result = build(load("besu-restart-forks", ["consensus.signatures=fast", *settings])).run()
         return next(check.ok for check in result.checks if check.name == "agreement")
@@ -213,7 +213,7 @@ def test_shipped_restart_forks_only_if_rounds_are_forgotten():
 
 
 @pytest.mark.parametrize("kind", ["crash", "full", "power-loss"])
-def test_drawn_restarts_count_against_f_only_if_rounds_are_forgotten(kind):
+def test_restarts_count_against_the_fault_budget_only_if_validators_forget_their_round(kind):
     faults = f'faults=[{{kind="{kind}", nodes=["v1","v2"], at="1s", for="1s"}}]'
     assert Usage(scenario(faults)).safety_margin == -1
     assert Usage(scenario(faults, "consensus.qbft.remember_round=true")).safety_margin == 1

@@ -70,7 +70,9 @@ def test_default_build_limit_keeps_heavy_blocks_within_their_round():
         (2, 4, 250, 4 + 2 * (5 + 4.9) + 4.9, 2),  # B > 4, then 9.9 > 8, and 9.9 < 16
     ],
 )
-def test_block_that_outlasts_its_round_is_built_again(period, timeout, percent, seconds, changes):
+def test_block_that_takes_longer_to_build_than_the_round_timeout_is_built_again(
+    period, timeout, percent, seconds, changes
+):
     result = run(
         *HEAVY,
         "workload[0].start=0s",
@@ -82,14 +84,14 @@ def test_block_that_outlasts_its_round_is_built_again(period, timeout, percent, 
     assert result.exit_code == 0
 
 
-def test_import_within_the_period_does_not_delay_the_next_block():
+def test_block_import_shorter_than_the_block_period_does_not_delay_the_next_block():
     # B + 2 E = 1.5 s, and the next block is due 2 s after this one's time.
     result = run("cpu.execute=250ms", "workload[0].start=0.5s", "workload[0].stop=10s")
     assert per_block(result, 1, 5) == by_hand(2, 0)
 
 
 @pytest.mark.parametrize("by", ["-22s", "3s"])
-def test_validator_with_a_wrong_clock_misses_each_of_its_turns(by):
+def test_validator_with_a_wrong_clock_misses_each_of_its_turns_as_proposer(by):
     # Behind, it waits for the parent's time; ahead, its block is rejected. v3 proposes T later.
     result = run(skew(by), "workload[0].stop=12s")
     assert per_block(result, 1, 4) == by_hand((3 * 2 + 4) / 3, 1 / 3)
@@ -97,7 +99,7 @@ def test_validator_with_a_wrong_clock_misses_each_of_its_turns(by):
 
 
 @pytest.mark.slow
-def test_quorum_that_needs_a_slow_clock_decides_only_its_blocks():
+def test_if_the_quorum_needs_a_validator_with_a_slow_clock_only_its_blocks_are_decided():
     # v2 starts round 0 one period after its own block, and proposes again in round 3.
     result = run(skew("-3s", '{kind="crash", node="v3", at="11s"}'), "workload[0].stop=60s")
     assert {block.batch.proposer for block in result.chain[4:]} == {"v2"}
@@ -146,7 +148,9 @@ def test_bottleneck_names_the_build_limit_if_it_cuts_blocks_short():
 
 
 @pytest.mark.parametrize(("protocol", "warns"), [("besu", True), ("qbft", False)])
-def test_change_of_validators_is_flagged_in_the_closing_line_under_the_preset(protocol, warns):
+def test_closing_line_warns_that_validator_set_changes_are_timed_differently_from_besu(
+    protocol, warns
+):
     result = run(
         "validators=5",
         f'consensus={{protocol="{protocol}", signatures="fast", window=2, checkpoint_interval=1}}',

@@ -68,7 +68,7 @@ def test_overloaded_run_names_its_bottleneck(protocol, settings, expected) -> No
 
 
 @pytest.mark.slow
-def test_blocks_that_leaders_keep_small_name_the_time_out() -> None:
+def test_bottleneck_is_the_request_timeout_if_it_makes_leaders_propose_small_blocks() -> None:
     settings = ("consensus.protocol=qbft", "consensus.block_max_txs=200", "cpu.execute=3ms")
     settings += ("consensus.request_timeout=1s", "consensus.block_interval=100ms")
     row = measure(network((*settings, "network.latency.value=100ms", f"{RATE}=150/s")), ())
@@ -76,7 +76,7 @@ def test_blocks_that_leaders_keep_small_name_the_time_out() -> None:
 
 
 @pytest.mark.slow
-def test_full_blocks_and_a_slow_spare_validator_are_no_bottleneck() -> None:
+def test_full_blocks_and_one_slow_validator_outside_the_quorum_are_not_a_bottleneck() -> None:
     slow = 'faults=[{kind="slow",node="v3",at="0s",factor=500}]'
     row = measure(network((slow, f"{RATE}=40/s")), ())
     assert not row.is_growing
@@ -98,7 +98,7 @@ def test_backlog_of_random_arrivals_grows_only_above_the_capacity(rate: str, gro
         assert measure(network((*settings, f"seed={seed}")), ()).is_growing == grows
 
 
-def test_a_load_of_plain_requests_is_lengthened_and_keeps_its_arrivals() -> None:
+def test_lengthened_request_workload_keeps_its_random_arrivals() -> None:
     requests = 'workload=[{kind="requests",rate="50/s",stop="6s",arrivals="random"}]'
     load = steady_load(network((requests,)), RATE)
     assert load is not None
@@ -107,7 +107,7 @@ def test_a_load_of_plain_requests_is_lengthened_and_keeps_its_arrivals() -> None
 
 
 @pytest.mark.parametrize("at", ["0s", "500ms"])
-def test_requests_of_a_dead_client_are_no_backlog(at: str) -> None:
+def test_open_requests_of_a_crashed_client_do_not_count_as_a_growing_backlog(at: str) -> None:
     dead = f'faults=[{{kind="crash",node="dealer-a",at="{at}"}}]'
     row = measure(network((dead, f"{RATE}=30/s", "duration=10s")), ())
     assert row.metrics["transactions_open"] > 20
@@ -128,7 +128,9 @@ def test_long_run_extends_concurrent_loads_and_outlasts_the_faults() -> None:
 
 
 @pytest.mark.acceptance
-def test_backlog_that_settles_slowly_is_no_overload(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_backlog_that_stabilises_slowly_is_not_reported_as_overload(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """With large blocks at 84 % load, each block is longer than the last, for many seconds."""
     monkeypatch.setattr("chainsim.planning.steady_load.MIN_REQUESTS", 100)
     settings = ("cpu.execute=30ms", "consensus.block_max_txs=200", "consensus.protocol=qbft")
@@ -179,7 +181,7 @@ def modelled_search(low: str, high: str) -> Capacity:
 @pytest.mark.parametrize(
     "unlucky", [(98,), (98, 96), (98, 96, 95), (98, 92, 93), range(90, 99), (94, 96, 97, 98, 99)]
 )
-def test_result_passed_and_lies_below_every_failure_if_lower_rates_fail_by_chance(model, unlucky):
+def test_reported_capacity_is_below_every_failed_rate_even_if_some_fail_by_chance(model, unlucky):
     model(lambda rate, seconds: 3 if rate in unlucky and seconds >= 50 else max(0, rate - 100))
     found = modelled_search("50/s", "400/s")
     assert found.passed is not None
@@ -192,21 +194,23 @@ def test_result_passed_and_lies_below_every_failure_if_lower_rates_fail_by_chanc
     assert int(found.failed.value.removesuffix("/s")) in unlucky
 
 
-def test_search_has_no_result_if_the_low_end_fails_as_the_margin(model) -> None:
+def test_search_reports_no_capacity_if_the_lowest_rate_fails_in_the_long_run(model) -> None:
     model(lambda rate, seconds: 3 if rate == 98 and seconds >= 50 else max(0, rate - 100))
     found = modelled_search("98/s", "102/s")
     assert found.passed is None
     assert found.failed.value == "98/s"
 
 
-def test_result_lies_below_the_throughput_of_a_network_that_is_behind(model) -> None:
+def test_reported_capacity_is_below_the_throughput_measured_under_overload(model) -> None:
     """The network keeps up with 100/s, but carries only 95/s once it has a backlog."""
     model(lambda rate, seconds: rate - 95 if rate > 100 else 0)
     found = modelled_search("50/s", "400/s")
     assert (found.overloaded, found.passed.value) == ("95/s", "93/s")
 
 
-def test_lowered_result_states_the_growth_that_was_measured_and_no_maximum(model) -> None:
+def test_capacity_lowered_as_a_precaution_reports_backlog_growth_and_claims_no_maximum(
+    model,
+) -> None:
     """Rates up to 210/s pass. The growth above them is mostly a change of level, so the estimate
     that it leads to lies far below rates that the same table shows to be carried."""
     model(lambda rate, seconds: 30 if rate > 210 else 0)
@@ -238,7 +242,7 @@ def test_interrupted_search_gives_its_bounds_and_no_capacity(model, seeds, stop_
     assert (raised.value.so_far.holds_up_to, raised.value.so_far.exit_code) == (None, 130)
 
 
-def test_backlog_that_changes_its_level_once_is_no_overload(model) -> None:
+def test_backlog_that_rises_once_and_then_stays_constant_is_not_reported_as_overload(model) -> None:
     """After a failover, the backlog drains to below its new level and then returns to it."""
     model(lambda rate, seconds: -2 if seconds < 50 else 0.5 if seconds == 50 else 0)
     found = modelled_search("50/s", "90/s")

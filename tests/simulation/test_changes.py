@@ -17,7 +17,7 @@ def differences(changes):
     return {(it.party, it.asset): it.difference for it in changes.costs if it.difference}
 
 
-def test_outage_without_a_deadline_only_delays_money():
+def test_outage_only_delays_payments_that_have_no_deadline():
     result = run(script(pay("9h", "a", "b"), pay("10h", "b", "c")), outage("8h", "12h"))
     changes = result.beside.changes
     assert (changes.receipts, changes.balances) == ((), ())
@@ -26,7 +26,7 @@ def test_outage_without_a_deadline_only_delays_money():
 
 
 @pytest.mark.slow
-def test_coupon_of_an_expired_trade_goes_back_to_its_deadline():
+def test_coupon_lost_with_an_expired_trade_is_attributed_to_the_missed_deadline():
     workloads = f"{script(*trade('9h', '11h', '12h'))}, {COUPONS}"
     changes = run(workloads, outage("10h", "13h"), duration="60h").beside.changes
     late = Cause("deadline", "c", "DVP_MATCH")
@@ -45,7 +45,7 @@ def test_coupon_of_an_expired_trade_goes_back_to_its_deadline():
     assert {it.causes for it in changes.balances} == {(late,)}
 
 
-def test_payments_that_depend_on_a_lost_client_name_it():
+def test_payments_that_fail_because_a_client_was_lost_are_attributed_to_that_client():
     steps = script(pay("9h", "a", "b"), pay("10h", "b", "c"))
     changes = run(steps, down("a", "8h")).beside.changes
     absent = Cause("absent", "a", "TRANSFER")
@@ -56,21 +56,21 @@ def test_payments_that_depend_on_a_lost_client_name_it():
     assert differences(changes) == {("a", "EUR"): 10_000, ("c", "EUR"): -10_000}
 
 
-def test_unordered_payment_that_overtakes_its_funding_is_a_race():
+def test_payment_that_overtakes_its_funding_is_attributed_to_a_race():
     steps = script(pay("9h", "a", "b", more=", wait = false"), pay("10h", "b", "c"))
     changes = run(steps, down("a", "8h", "11h")).beside.changes
     assert receipts(changes) == [("TRANSFER", "OK", "E_FREE_BAL", Cause("race", "b", "TRANSFER"))]
     assert differences(changes) == {("b", "EUR"): 10_000, ("c", "EUR"): -10_000}
 
 
-def test_step_behind_an_outage_that_never_ends_is_unfinished():
+def test_payment_blocked_by_a_permanent_outage_is_reported_as_unfinished():
     changes = run(script(pay("9h", "a", "b")), outage("8h")).beside.changes
     assert receipts(changes) == [("TRANSFER", "OK", "", Cause("unfinished", "a", "TRANSFER"))]
     (balance,) = (it for it in changes.balances if it.party == "a")
     assert (balance.undisturbed, balance.disturbed) == (0, 10_000)
 
 
-def test_queued_payment_that_expires_for_lack_of_an_absent_partys_money_names_that_party():
+def test_queued_payment_that_expires_unfunded_is_attributed_to_the_absent_funder():
     queued = step("10h", "b", "PAYMENT_QUEUE", leg("b", "c", "100.00 EUR") + ', deadline = "11h"')
     changes = run(script(pay("9h", "a", "b"), queued), down("a", "8h", "15h")).beside.changes
     absent = Cause("absent", "a", "TRANSFER")
@@ -78,7 +78,7 @@ def test_queued_payment_that_expires_for_lack_of_an_absent_partys_money_names_th
 
 
 @pytest.mark.slow
-def test_trade_that_a_party_settles_without_faults_is_shown_as_settled():
+def test_trade_that_an_outage_lets_expire_is_listed_as_settled_in_the_fault_free_run():
     proposal, _ = trade("9h", "10h", "12h")
     steps = (step("10h", "c", "DVP_ACCEPT", 'id = "t"'), step("11h", "c", "DVP_SETTLE", 'id = "t"'))
     changes = run(script(proposal, *steps), outage("630m", "13h")).beside.changes
@@ -88,12 +88,12 @@ def test_trade_that_a_party_settles_without_faults_is_shown_as_settled():
     ]
 
 
-def test_step_that_waited_for_an_absent_seller_names_the_sellers_step():
+def test_trade_that_fails_while_the_seller_is_down_is_attributed_to_its_proposal():
     changes = run(script(*trade("9h", "10h", "12h")), down("a", "8h", "15h")).beside.changes
     assert {it.cause for it in changes.receipts} == {Cause("absent", "a", "DVP_PROPOSE")}
 
 
-def test_refusal_behind_a_payment_that_waited_for_an_absent_partys_money_names_that_party():
+def test_refusal_caused_indirectly_by_an_absent_party_is_attributed_to_that_party():
     queued = step("10h", "b", "PAYMENT_QUEUE", leg("b", "c", "100.00 EUR"))
     steps = script(pay("9h", "a", "b"), queued, pay("11h", "c", "a", "20100.00 EUR"))
     changes = run(steps, down("a", "8h", "15h")).beside.changes

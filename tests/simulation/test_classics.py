@@ -143,7 +143,9 @@ def test_rule_14_an_unreported_prepared_batch_is_replaced_by_a_null_batch(seed: 
         ),
     ],
 )
-def test_a_discarded_slot_must_be_filled_and_its_requests_kept(broken: object) -> None:
+def test_scenario_fails_if_a_discarded_slot_is_not_filled_or_its_requests_are_dropped(
+    broken: object,
+) -> None:
     assert _exit_code("lone-prepared-is-discarded", broken()) in (1, 4)  # type: ignore[operator]
 
 
@@ -177,7 +179,7 @@ def test_rule_16_a_validator_that_missed_two_view_changes_joins_the_current_view
 
 
 @pytest.mark.acceptance
-def test_missed_two_view_changes_fails_without_retransmission() -> None:
+def test_validator_that_missed_two_view_changes_needs_retransmission_to_recover() -> None:
     assert _exit_code("missed-two-view-changes", _mutant(20)) in (1, 4)
 
 

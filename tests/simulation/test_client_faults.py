@@ -86,7 +86,7 @@ def test_client_that_lost_its_disk_continues_with_unused_request_numbers(name: s
 @pytest.mark.parametrize(
     ("kind", "n"), [("crash", 4), ("pause", 4), ("isolate", 4), ("isolate", 1)]
 )
-def test_a_client_that_is_lost_for_good_is_named_and_violates_nothing(kind: str, n: int) -> None:
+def test_permanently_lost_client_is_noted_without_a_liveness_violation(kind: str, n: int) -> None:
     run = Run(fault(kind), n=n)
     assert run.result.exit_code == ExitCode.OK, run.why()
     (liveness,) = (it for it in run.result.checks if it.name == "liveness")

@@ -83,7 +83,7 @@ def test_a_bug_in_a_client_or_light_observer_is_reported(expected: str, monkeypa
     assert re.search(expected, findings(RESTART, watch_a_party))
 
 
-def test_a_replica_catches_up_over_more_epochs_than_one_proof_holds() -> None:
+def test_replica_catches_up_across_more_epochs_than_fit_into_one_proof() -> None:
     rotation = '[[faults]]\nkind = "rotate-key"\nnode = "v1"\nat = "{}ms"\n'
     late = '[[faults]]\nkind = "late-start"\nnode = "v3"\nat = "3900ms"\n'
     faults = "".join(map(rotation.format, (200, 1400, 2600))) + late
@@ -103,7 +103,7 @@ def test_a_gap_in_an_observers_proofs_is_reported_although_checkpoints_follow(mo
 
 
 @pytest.mark.slow
-def test_a_distant_observer_verifies_checkpoints_while_blocks_are_pruned_within_its_round() -> None:
+def test_distant_observer_verifies_balances_although_validators_prune_blocks_quickly() -> None:
     far = '[[faults]]\nkind = "link"\nat = "0s"\nto = "watcher"\nlatency = "200ms"\n'
     fast = 'workload[0].rate="20/s"', 'workload[0].stop="7s"', 'duration="9s"'
     limits = "consensus.limits.blocks_kept=1", "consensus.limits.trees_kept=4"

@@ -11,7 +11,7 @@ ROWS = {row.name: row for row in COUNTEREXAMPLES}
 REMEDY = "if the checks are right, make counterexamples finds another scenario"
 
 
-def test_every_saved_scenario_has_a_row() -> None:
+def test_every_counterexample_file_has_an_entry_in_the_table_of_counterexamples() -> None:
     assert sorted(path.stem for path in FOLDER.glob("*.toml")) == sorted(ROWS)
 
 

@@ -31,7 +31,7 @@ def test_ten_thousand_holders_are_paid_through_a_crash() -> None:
 
 
 @pytest.mark.acceptance
-def test_coupon_day_partition_pays_no_late_coupon_without_the_partition() -> None:
+def test_coupon_day_partition_scenario_has_no_late_coupon_if_its_faults_are_removed() -> None:
     scenario = replace(load("coupon-day-partition", [FAST]), faults=())
     failing = [name for name, *_ in failures(build(scenario).run())]
     assert failing == ["sometimes", "sometimes", "metric late_coupon_days"]

@@ -102,7 +102,7 @@ def test_crash_quorum_is_the_smallest_size_at_which_any_two_sets_overlap(n: int)
     assert weak_quorum_size(n, "crash") == 1  # the replies that a client waits for
 
 
-def test_validators_linked_only_to_a_leader_take_part_under_the_crash_model() -> None:
+def test_validators_connected_only_to_one_hub_count_as_live_only_under_the_crash_model() -> None:
     cut = [(a, b) for a in "bcde" for b in "bcde" if a != b]
     assert taking_part("abcde", cut, 3, "crash") == list("abcde")
     assert taking_part("abcde", cut, 3) == []
@@ -151,7 +151,7 @@ def test_protocol_that_never_replaces_its_leader_misses_its_declared_bound() -> 
 
 
 @pytest.mark.slow
-def test_correct_raft_that_a_half_connected_node_stalls_is_not_judged() -> None:
+def test_liveness_is_not_judged_if_a_raft_leader_can_send_but_not_receive() -> None:
     deaf = 'kind = "link"; to = "primary"; loss = 1.0; at = "2s"'
     liveness = check(build(scenario(deaf)).run(), "liveness")
     assert (liveness.ok, liveness.judged, liveness.applicable) == (True, False, True)
@@ -159,7 +159,7 @@ def test_correct_raft_that_a_half_connected_node_stalls_is_not_judged() -> None:
 
 
 @pytest.mark.slow
-def test_raft_whose_time_outs_are_too_short_for_its_network_fails_after_a_longer_bound() -> None:
+def test_raft_with_timeouts_too_short_for_its_network_fails_liveness_after_a_long_wait() -> None:
     liveness = check(build(scenario(latency="700ms")).run(), "liveness")
     assert liveness.findings[0].at_us > 25 * 2 * 4 * 700_000
 
@@ -187,7 +187,7 @@ def test_retransmissions_that_saturate_the_links_do_not_hide_a_stall() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bandwidth", ["100Mbit/s", "30kbit/s"])
-def test_a_flood_that_reaches_the_cap_on_messages_before_its_deadline_fails(
+def test_message_flood_that_reaches_the_message_limit_fails_liveness(
     bandwidth: str, monkeypatch
 ) -> None:
     monkeypatch.setattr("chainsim.runs.build.SETTLING_MESSAGES", 10_000)
@@ -196,7 +196,7 @@ def test_a_flood_that_reaches_the_cap_on_messages_before_its_deadline_fails(
     assert build(load_text(text, overrides=overrides)).run().exit_code == 4
 
 
-def test_yearly_downtime_of_three_raft_validators_needs_two_down_and_one_election() -> None:
+def test_yearly_downtime_of_three_raft_validators_counts_double_failures_and_elections() -> None:
     table = '\n[reliability.validator]\nmtbf = "99h"\nmttr = "1h"'
     loaded = load_text(SCENARIO.format(n=3, protocol=named("Raft"), latency="5ms") + table)
     assert loaded.reliability is not None
@@ -209,7 +209,9 @@ def test_yearly_downtime_of_three_raft_validators_needs_two_down_and_one_electio
 
 @pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["random", "swarm", "pct"])
-def test_draws_for_ordered_raft_stay_within_its_model(strategy: str) -> None:
+def test_faults_generated_for_raft_on_ordered_links_are_only_those_that_it_tolerates(
+    strategy: str,
+) -> None:
     scenarios = draws("OrderedRaft", strategy, 40)
     faults = [fault for it in scenarios for fault in it.faults]
     assert {3, 5} <= {len(it.validators) for it in scenarios}
@@ -226,7 +228,7 @@ def test_byzantine_strategies_are_refused_for_raft(strategy: str) -> None:
 
 
 @pytest.mark.slow
-def test_twins_of_an_opaque_protocol_act_and_break_nothing() -> None:
+def test_twins_attack_on_an_opaque_protocol_takes_effect_and_violates_no_check() -> None:
     outcomes = [run_scenario(it, memoise=True) for it in draws(OPAQUE_PBFT, "twins", 3)]
     assert any("fault:byzantine" in it.coverage for it in outcomes)
     assert not any(it.found for it in outcomes)
@@ -240,7 +242,9 @@ def test_sweep_of_correct_raft_judges_every_run_and_finds_nothing(protocol: str)
 
 
 @pytest.mark.parametrize("events", [("checkpoint",), ("block", "checkpoint")])
-def test_hidden_event_is_reported_as_not_applicable_and_not_as_met(events: tuple[str, ...]) -> None:
+def test_expected_event_that_the_protocol_does_not_expose_is_marked_not_applicable(
+    events: tuple[str, ...],
+) -> None:
     plain = scenario()
     result = build(replace(plain, expect=replace(plain.expect, sometimes=events))).run()
     rows = {row.wanted: row.asked for row in result.expectations if row.name == "sometimes"}

@@ -22,13 +22,15 @@ def status_of_v0(faults: str, protocol: str = "pbft") -> NodeStatus:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
-def test_validator_is_idle_only_if_nothing_blocks_it(protocol: str) -> None:
+def test_validator_is_reported_as_idle_only_if_it_waits_for_nothing(protocol: str) -> None:
     assert status_of_v0("", protocol).idle
     assert not status_of_v0(HALF_DOWN, protocol).idle
 
 
 @pytest.mark.slow
-def test_plain_text_of_a_protocol_is_quoted_as_a_wait(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_plain_text_from_waits_for_is_quoted_and_does_not_mark_the_validator_idle(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(Replica, "waits_for", lambda _: "nothing but a vote")
     status = status_of_v0("")
     assert (status.waits_for, status.idle) == ("nothing but a vote", False)

@@ -138,7 +138,7 @@ def test_a_repeated_fault_that_had_an_effect_once_leaves_the_closing_line_green(
     assert outcome_of(summary).tone == "good"
 
 
-def test_idle_faults_beyond_the_limit_of_reasons_are_only_counted() -> None:
+def test_summary_explains_the_commonest_ineffective_faults_and_only_counts_the_rest() -> None:
     lines = [FaultLine(kind="pause", nodes=(), from_us=0, nothing=reason) for reason in "abbcd"]
     assert list(without_effect(lines, 2)) == [
         "2 pause faults did nothing: b",

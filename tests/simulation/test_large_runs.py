@@ -31,7 +31,7 @@ def _listed(count: int, *tables: str) -> Scenario:
     return _loaded(parts.scenario(1, parts.dealers(count), plan, *tables, genesis="none"))
 
 
-def test_each_party_of_a_short_list_has_a_client() -> None:
+def test_every_party_gets_a_client_if_the_scenario_has_few_parties() -> None:
     assert len(build(_listed(FEW_PARTIES)).clients) == FEW_PARTIES
 
 
@@ -54,7 +54,7 @@ def test_cluster_submits_from_a_party_that_had_no_client() -> None:
 
 
 @pytest.mark.slow
-def test_loader_accepts_as_many_senders_as_a_world_holds_and_no_more() -> None:
+def test_loader_refuses_more_senders_than_the_simulator_has_room_for() -> None:
     assert MAX_NODES == INSTANCES - 1
     investors = MAX_NODES - 6  # four validators; the ministry and the central bank also send
     _loaded(rows.clients(investors))

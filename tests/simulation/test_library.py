@@ -50,7 +50,9 @@ QUICK = (
 
 
 @pytest.mark.parametrize(("name", "file"), RUN_ELSEWHERE.items())
-def test_a_scenario_that_is_left_out_here_is_named_by_its_file(name: str, file: str) -> None:
+def test_each_scenario_skipped_here_appears_in_the_test_file_said_to_cover_it(
+    name: str, file: str
+) -> None:
     assert name in (Path(__file__).parent / file).read_text("utf-8")
 
 

@@ -97,9 +97,7 @@ def test_liveness_is_not_judged_if_the_message_limit_ends_the_run_before_recover
 
 
 @pytest.mark.slow
-def test_a_sweep_saves_the_runs_without_a_liveness_verdict_and_ends_by_saying_so(
-    monkeypatch, tmp_path
-):
+def test_sweep_saves_and_reports_runs_that_have_no_liveness_verdict(monkeypatch, tmp_path):
     monkeypatch.setattr(build, "SETTLING_MESSAGES", 0)
     monkeypatch.setattr(build, "OVERTIME", 0)
     base = scenario_of(duration="21m", **OUTAGE)

@@ -11,7 +11,7 @@ AWAY = '\n[[faults]]\nkind = "isolate"\nnode = "rpc"\nat = "1200ms"\nfor = "2s"\
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "besu"])
-def test_observer_of_a_lone_validator_takes_its_blocks_and_state_without_an_alarm(
+def test_observer_of_a_single_validator_catches_up_by_state_transfer_and_checks_pass(
     protocol: str,
 ) -> None:
     run = Run(AWAY, n=1, settings=(f"consensus.protocol={protocol}", 'observers=[{id="rpc"}]'))

@@ -75,7 +75,9 @@ class Run:
     ("cores", "verify", "sign", "execute"),
     [(1, 900, 300, 50), (2, 900, 300, 50), (5, 2000, 0, 0), (8, 4000, 4000, 700)],
 )
-def test_cores_share_signatures_but_not_execution(cores, verify, sign, execute) -> None:
+def test_extra_cpu_cores_speed_up_signatures_but_not_execution(
+    cores, verify, sign, execute
+) -> None:
     cpu = f'{{cores={cores},verify="{verify}us",sign="{sign}us",execute="{execute}us"}}'
     alone = ('validators=[{id="v0"}]', f"validators[0].cpu={cpu}")
     run = Run(*BURST, *alone, "consensus.block_max_txs=199", 'consensus.block_interval="10s"')
@@ -91,7 +93,7 @@ def test_cores_do_not_speed_up_a_single_signature() -> None:
 
 
 @pytest.mark.slow
-def test_cores_that_are_half_used_are_half_busy_and_delay_no_request() -> None:
+def test_cpu_at_half_load_reports_50_percent_busy_and_delays_no_request() -> None:
     load = ('workload[0].rate="200/s"', 'consensus.block_interval="1us"', 'validators=[{id="v0"}]')
     run = Run(*load, 'validators[0].cpu={cores=4,verify="10ms"}', period=(SECOND, 2 * SECOND))
     (use,) = (it for it in run.utilisation.uses() if (it.node, it.resource) == ("v0", "cpu"))
@@ -151,7 +153,7 @@ def test_service_timeline_names_an_overloaded_downlink() -> None:
 
 
 @pytest.mark.parametrize("mbit", [1, 7])
-def test_own_uplink_of_the_primary_spaces_the_copies_of_its_proposal(mbit) -> None:
+def test_uplink_bandwidth_of_the_primary_sets_the_gap_between_copies_of_its_proposal(mbit) -> None:
     run = Run(f'validators[0].bandwidth="{mbit}Mbit"', "clients.payload_bytes=20000")
     copies = run.messages("delivered", "pre-prepare")
     assert copies[2].at_us - copies[0].at_us == pytest.approx(2 * 8 * copies[0].size / mbit, abs=2)
@@ -175,7 +177,7 @@ def test_slow_validators_delay_a_result_only_if_the_client_needs_them(slow) -> N
         ('bandwidth="200kbit"', ("validators[0].bandwidth",)),
     ],
 )
-def test_bottleneck_names_the_value_of_the_validator(setting, named) -> None:
+def test_bottleneck_names_the_per_validator_setting_that_causes_it(setting, named) -> None:
     run = Run('workload[0].rate="200/s"', f"validators[0].{setting}", period=(SECOND, 2 * SECOND))
     assert identify(run.utilisation).settings == named
 
@@ -184,7 +186,7 @@ def test_bottleneck_names_the_value_of_the_validator(setting, named) -> None:
 
 
 @pytest.mark.parametrize("size", [300, 60_000])
-def test_payload_counts_on_the_wire_and_on_disk_and_is_allocated_once(size) -> None:
+def test_request_payload_adds_to_message_and_disk_sizes_but_is_allocated_only_once(size) -> None:
     load = 'workload[0].rate="5/s"'
     plain = Run(load)
     run = Run(load, f"clients.payload_bytes={size}", f"clients.reply_payload_bytes={size + 7}")
@@ -200,7 +202,7 @@ def test_payload_counts_on_the_wire_and_on_disk_and_is_allocated_once(size) -> N
     assert decode(encode(first)).digest == first.digest
 
 
-def test_padding_is_signed_and_bounded() -> None:
+def test_request_padding_is_covered_by_the_signature_and_limited_in_size() -> None:
     request = Request(b"", 0, "a", 1, b"operation", b"key")
     variants = [request, *(replace(request, padding=it) for it in (b"", b"\0", b"\1"))]
     assert len({it.signing_bytes for it in variants}) == 4
@@ -229,7 +231,7 @@ def test_replies_outside_the_safe_and_live_range_are_refused(replies, message) -
 
 
 @pytest.mark.slow
-def test_client_that_hears_too_few_validators_is_cut_off_and_no_alarm() -> None:
+def test_client_that_reaches_too_few_validators_is_reported_as_cut_off() -> None:
     cuts = (f'{{kind="link",from="{v}",to="dealer-a",loss=1.0,at="0s",for="60s"}}' for v in VS[2:])
     case = (*SHORT, 'workload[0].rate="20/s"', f"faults=[{','.join(cuts)}]")
     assert Run(*case).latency_us < SECOND
@@ -245,7 +247,9 @@ def test_client_that_hears_too_few_validators_is_cut_off_and_no_alarm() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(("limit", "payload", "count"), [(14_000, 1000, 10), (1, 0, 1)])
-def test_block_that_reaches_its_bytes_is_full(protocol, limit, payload, count) -> None:
+def test_block_is_proposed_as_soon_as_it_reaches_the_byte_limit(
+    protocol, limit, payload, count
+) -> None:
     run = Run(
         *BURST,
         f'consensus.protocol="{protocol}"',
@@ -260,7 +264,7 @@ def test_block_that_reaches_its_bytes_is_full(protocol, limit, payload, count) -
 
 
 @pytest.mark.slow
-def test_block_max_bytes_lifts_the_default_limit_that_payloads_reach() -> None:
+def test_raising_block_max_bytes_fits_more_large_requests_into_a_block() -> None:
     large = (*BURST, "clients.payload_bytes=10000")
     assert max(map(len, Run(*large).blocks)) == 256 * 1024 // 10_120
     assert max(map(len, Run(*large, "consensus.block_max_bytes=4000000").blocks)) == 199
@@ -269,7 +273,7 @@ def test_block_max_bytes_lifts_the_default_limit_that_payloads_reach() -> None:
 # Files and real nodes
 
 
-def test_new_settings_appear_in_the_resolved_file_only_if_used() -> None:
+def test_hardware_and_client_settings_appear_in_the_resolved_toml_only_if_set() -> None:
     text = resolved_toml(load_text(BASE))
     assert not any(it in text for it in ("cores", "downlink", "clients", "block_max_bytes"))
     scenario = load_text(BASE, "machines", (SEVEN, "clients.replies=4", 'network.downlink="1Mbit"'))

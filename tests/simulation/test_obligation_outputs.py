@@ -75,7 +75,9 @@ WORDS = (
 )
 
 
-def test_json_and_csv_have_gross_tax_net_and_both_legs(summary: RunSummary, tmp_path: Path) -> None:
+def test_json_and_csv_list_gross_tax_and_net_amounts_and_both_legs_of_a_trade(
+    summary: RunSummary, tmp_path: Path
+) -> None:
     totals = summary.obligations.totals
     assert {it.kind: tuple(getattr(it, name) for name in COLUMNS) for it in totals} == ROWS
     write_tables(chain_of(summary), tmp_path)
@@ -103,7 +105,7 @@ def test_the_terminal_and_the_report_show_tax_and_both_legs(summary: RunSummary)
     assert paid in " ".join(console.export_text().split())
 
 
-def test_the_journal_balances_and_has_gross_tax_and_net(summary: RunSummary) -> None:
+def test_beancount_journal_balances_and_has_gross_tax_and_net_amounts(summary: RunSummary) -> None:
     scenario, chain = market(), read_chain(chain_of(summary))
     text = journal(chain, "story", scenario.calendar.start, ("USD", "EUR", "USDC"), {"USDC": 6})
     entries, errors, _ = loader.load_string(text)

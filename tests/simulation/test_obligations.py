@@ -72,7 +72,9 @@ def totals(result: RunResult) -> list[tuple[str, str, int, int | None]]:
     return [(it.kind, it.outcome, it.count, it.amount) for it in result.obligations.totals]
 
 
-def test_a_default_is_named_everywhere_though_nothing_was_declared(tmp_path: Path) -> None:
+def test_unpaid_coupon_appears_in_every_output_even_if_it_was_never_declared(
+    tmp_path: Path,
+) -> None:
     summary = from_json(to_json(run_recorded(scenario(), tmp_path, "off")).encode())
     for text in (verdict(summary), str(narrative(summary))):
         assert "coupon 4 of PIB-5Y-05MAR2024 (166,000,000.00 PKR, due 2021-03-05)" in text
@@ -109,7 +111,9 @@ def test_nothing_is_owed_before_the_payment_day() -> None:
 
 
 @pytest.mark.parametrize(("wanted", "ok"), [("paid", True), ("on-time", False)])
-def test_only_the_holders_of_a_late_page_are_late(wanted: str, ok: bool) -> None:
+def test_only_holders_paid_by_a_late_page_of_a_coupon_payment_count_as_paid_late(
+    wanted: str, ok: bool
+) -> None:
     result = build(scenario(f"expect.obligations={wanted}", more=SERVICED)).run()
     assert totals(result) == [
         ("coupon", "late", 5, 86 * MILLION),
@@ -237,7 +241,7 @@ UNIT_PRICE = 9_000_000  # on a coupon date, so without accrued interest
     ],
     ids=["settled", "settled late", "never closed", "cancelled", "cancelled while open"],
 )
-def test_an_oversubscribed_offer_owes_allotments_and_refunds(
+def test_oversubscribed_offer_creates_allotment_and_refund_obligations(
     steps: str, allotments: str | None, refunds: str, units_refunded: int
 ) -> None:
     funded = "genesis.accounts=[" + ",".join(FUNDED.format(n) for n in (1, 2)) + "]"

@@ -49,7 +49,7 @@ def test_an_undated_trade_is_due_on_the_day_of_its_acceptance(
     ]
 
 
-def test_a_lapsed_order_names_its_code_and_is_refunded() -> None:
+def test_lapsed_subscription_reports_its_error_code_and_is_refunded() -> None:
     freeze = step(8, "pvara", "FREEZE", 'account = "ann/a", order = "court 7"')
     result = build(story(COUPONS, offer(12), freeze)).run()
     assert [it.reason for it in result.obligations.worst] == ["lapsed: E_FROZEN"]
@@ -79,7 +79,7 @@ def fixed_after_allotment(*settings: str) -> Scenario:
 
 
 @pytest.mark.parametrize(("make", "buyer"), [(late_offer, "ann/a"), (late_auction, "bank-b/a")])
-def test_the_coupon_that_a_late_issue_pays_is_a_late_obligation(
+def test_coupon_owed_to_the_buyer_of_a_late_settled_issue_is_reported_as_late(
     make: Callable[[], Scenario], buyer: str
 ) -> None:
     result = build(make()).run()
@@ -102,7 +102,9 @@ def test_a_market_claim_that_is_paid_in_cash_is_an_obligation() -> None:
 
 
 @pytest.mark.parametrize(("version", "cents"), [(3, 100_262_500), (2, 100_412_500)])
-def test_an_allotment_shows_the_cash_that_moved(version: int, cents: int) -> None:
+def test_allotment_obligation_shows_the_cash_amount_that_was_actually_paid(
+    version: int, cents: int
+) -> None:
     """27 days of 360 at 3.5 %, or under earlier rules at the 5.5 % of the later fixing."""
     result = build(fixed_after_allotment(f"genesis.rules_version={version}")).run()
     assert (owed(result, "allotment"), result.ok) == ([("on-time", "mof/cash", cents)], True)
@@ -172,7 +174,7 @@ def cancelled_offer(*settings: str) -> Scenario:
     ],
 )
 @pytest.mark.parametrize("version", [3, 2])
-def test_only_this_check_detects_a_wrong_obligation_and_earlier_rules_get_a_note(
+def test_wrong_obligation_fails_only_the_obligations_check_and_only_from_rules_version_3(
     bug: Callable[[pytest.MonkeyPatch], None],
     make: Callable[[str], Scenario],
     words: str,
@@ -186,7 +188,9 @@ def test_only_this_check_detects_a_wrong_obligation_and_earlier_rules_get_a_note
     assert (result.ok, len(check(result).notes)) == (version == 2, version == 2)
 
 
-def test_the_check_runs_on_a_ledger_alone(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_obligations_check_also_works_in_a_run_without_consensus(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     assert run_on_ledger(late_offer()).found == ()
     unlisted_late_coupons(monkeypatch)
     assert [it.check for it in run_on_ledger(late_offer()).found] == ["obligations"]

@@ -87,7 +87,7 @@ def transfers(start, stop, rate="6/m", extra=""):
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
-def test_an_outage_past_the_close_counts_until_the_close_and_its_payments_miss_it(protocol):
+def test_outage_counts_as_downtime_only_until_closing_time_and_payments_miss_the_close(protocol):
     summary = run(
         transfers("26T09:00", "26T15:00"),
         outage=("26T10:30", "26T16:00"),
@@ -189,7 +189,7 @@ def test_the_close_is_the_cut_off_for_coupons_and_queued_payments(hours, late):
     assert {it.due_us for it in summary.obligations.worst} <= {390 * SECOND}
 
 
-def test_opening_hours_change_no_digest_and_a_stored_summary_keeps_them():
+def test_opening_hours_do_not_change_the_digest_and_are_stored_in_the_summary():
     scenario = market(transfers("26T09:00", "26T11:00"))
     always = replace(scenario.calendar, hours=None)
     with_hours, without = (
@@ -226,7 +226,7 @@ def test_random_arrivals_fill_the_opening_hours():
 
 
 @pytest.mark.parametrize(("extra", "count"), [("", 24), (", within_hours = true", 6)])
-def test_a_load_with_stated_times_pauses_only_if_it_says_so(extra, count):
+def test_workload_with_explicit_times_pauses_at_night_only_if_configured_to(extra, count):
     assert len(planned(transfers("26T12:00", "30T12:00", extra=extra))["TRANSFER"]) == count
 
 
@@ -236,13 +236,13 @@ def test_coupons_are_paid_after_the_opening_by_default(day):
     assert 9 < found["COUPON_DECLARE"][0] < found["COUPON_PAY"][0] < 11
 
 
-def test_wrong_hours_are_the_only_error():
+def test_invalid_opening_hours_give_one_error_and_no_follow_up_errors():
     with pytest.raises(ScenarioErrors) as caught:
         market('{ kind = "transfers", rate = "1/s" }', settings=['calendar.hours="15:00-09:00"'])
     assert [error.path for error in caught.value.errors] == ["calendar.hours"]
 
 
-def test_a_brief_copy_keeps_a_stated_time_that_equals_the_usual_default():
+def test_brief_toml_keeps_an_explicit_workload_time_that_equals_the_usual_default():
     scenario = market('{ kind = "transfers", rate = "1/s", start = "1s", stop = "9s" }')
     assert load_text(brief_toml(scenario)).workload == scenario.workload
 
@@ -256,7 +256,7 @@ def test_trades_without_times_settle_before_the_close():
         market(f'{{ {trades}, step = "20s" }}')
 
 
-def test_a_search_for_the_limit_lengthens_the_load_of_one_day_without_a_pause():
+def test_capacity_search_extends_the_workload_past_closing_time_without_a_pause():
     load = steady_load(market('{ kind = "transfers", rate = "1/s" }'))
     assert (load.start_us, load.stop_us) == (90 * SECOND, 150 * SECOND)
     [longer] = load.lasting(600 * SECOND).scenario.workload
@@ -277,7 +277,7 @@ def test_yearly_downtime_counts_the_opening_hours_of_business_days():
 
 
 @pytest.mark.slow
-def test_costs_scale_the_open_part_of_a_run_to_the_opening_hours():
+def test_daily_costs_scale_the_measured_load_to_the_length_of_the_opening_hours():
     scenario = market('{ kind = "transfers", rate = "20/m" }', settings=['duration="400s"'])
     costs = measure(scenario, horizon_of(scenario, None, None, None))
     assert costs.per_day(costs.final) == pytest.approx(6 * 60 * 20, rel=0.03)

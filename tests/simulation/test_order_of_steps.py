@@ -28,7 +28,7 @@ min_order = "2500 GOLD", start = "1h", close = "64h", settle_after = "9h" }"""
 
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
-def test_backlog_executes_in_the_order_of_the_plan(protocol):
+def test_steps_delayed_by_an_outage_execute_in_their_planned_order(protocol):
     steps = script(
         step("9h", "cb", "MINTER_AUTHORISE", 'party = "a", limit = "50000.00 EUR"'),
         step("10h", "a", "CASH_MINT", 'account = "b/main", amount = "100.00 EUR"'),
@@ -41,7 +41,7 @@ def test_backlog_executes_in_the_order_of_the_plan(protocol):
 
 
 @pytest.mark.slow
-def test_wait_of_a_held_step_counts_from_its_planned_time():
+def test_wait_of_a_delayed_step_is_measured_from_its_planned_time():
     result = run(CHAIN, outage("8h", "12h"))
     requests, held = result.measures.tables.requests, rows(result, "TRANSFER")[1]
     assert (held.due_us, held.offered_us // HOUR) == (10 * HOUR, 12)
@@ -51,7 +51,7 @@ def test_wait_of_a_held_step_counts_from_its_planned_time():
 
 
 @pytest.mark.slow
-def test_step_that_opts_out_is_sent_at_its_planned_time():
+def test_step_with_wait_false_is_sent_at_its_planned_time():
     steps = script(pay("9h", "a", "b"), pay("10h", "b", "c", more=", wait = false"))
     assert rows(run(steps, outage("8h", "12h")), "TRANSFER")[1].offered_us == 10 * HOUR
 
@@ -67,7 +67,9 @@ def test_check_reports_a_step_that_overtakes_its_prerequisite(monkeypatch):
 
 
 @pytest.mark.parametrize(("patience", "hour"), [("6s", 10), ("2h", 11)])
-def test_others_go_on_when_their_patience_with_a_client_ends(patience, hour):
+def test_later_steps_stop_waiting_for_a_crashed_client_after_the_configured_patience(
+    patience, hour
+):
     steps = script(pay("9h", "a", "c"), pay("10h", "c", "b"))
     result = run(steps, down("a", "8h", "15h"), settings=[f"clients.patience={patience}"])
     assert executed(result, "TRANSFER") == [("c", "OK"), ("a", "OK")]
@@ -76,7 +78,7 @@ def test_others_go_on_when_their_patience_with_a_client_ends(patience, hour):
 
 
 @pytest.mark.slow
-def test_client_that_is_down_only_during_an_outage_is_not_absent():
+def test_client_that_is_down_only_during_a_network_outage_keeps_its_place_in_the_order():
     result = run(CHAIN, outage("8h", "12h"), down("a", "8h", "11h"))
     assert not result.measures.tables.requests.deferred
     assert executed(result, "TRANSFER") == [("a", "OK"), ("b", "OK")]
@@ -89,14 +91,14 @@ def test_client_on_a_very_slow_link_does_not_hold_up_the_market():
     assert executed(result, "TRANSFER") == [("c", "OK"), ("a", "OK")]
 
 
-def test_payment_that_lacked_an_absent_partys_money_is_sent_again():
+def test_payment_refused_while_its_funder_was_down_is_sent_again():
     result = run(CHAIN, down("a", "8h", "15h"))
     assert executed(result, "TRANSFER") == [("b", "E_FREE_BAL"), ("a", "OK"), ("b", "OK")]
     assert [row.due_us for row in rows(result, "TRANSFER")] == [9 * HOUR, 10 * HOUR, 10 * HOUR]
     assert (result.value_date.on_time, result.value_date.refused) == (2, 0)
 
 
-def test_refusal_that_has_nothing_to_do_with_the_absent_party_is_final():
+def test_refused_payment_is_not_sent_again_if_it_did_not_depend_on_the_absent_party():
     steps = script(pay("9h", "a", "a"), pay("10h", "b", "c"))
     assert [it for it, _ in executed(run(steps, down("a", "8h", "15h")), "TRANSFER")] == ["b", "a"]
 
@@ -123,7 +125,7 @@ settles = "34h", bids = [{ dealer = "a", price = 90, amount = "100.00 EUR" }, \
     assert set(result.beside.changes.by_cause) == {"absent"}
 
 
-def test_match_waits_for_an_absent_seller_while_others_go_on():
+def test_trade_match_waits_for_an_absent_seller_while_other_payments_proceed():
     steps = script(*trade("9h", "10h", "20h"), pay("11h", "c", "b"))
     result = run(steps, down("a", "8h", "15h"))
     found = executed(result, "DVP_PROPOSE", "DVP_MATCH", "TRANSFER")
@@ -137,14 +139,14 @@ def test_no_business_is_done_before_an_absent_central_bank_opens_the_day():
 
 
 @pytest.mark.slow
-def test_released_backlog_does_not_overflow_the_clients_queue():
+def test_steps_delayed_by_an_outage_do_not_overflow_the_client_queue_afterwards():
     queued = (step("9h", "c", "PAYMENT_QUEUE", leg("c", "b", "1.00 EUR")) for _ in range(90))
     settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
     result = run(script(pay("8h", "c", "a"), *queued), outage("7h", "10h"), settings=settings)
     assert executed(result, "PAYMENT_QUEUE") == [("c", "OK")] * 90
 
 
-def test_dropped_transaction_is_never_green():
+def test_dropped_transaction_turns_the_outcome_into_a_warning():
     load = '{ kind = "transfers", rate = "2000/s", start = "1s", stop = "1050ms" }'
     settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
     outcome = outcome_of(run(load, duration="1m", settings=settings))
@@ -152,7 +154,7 @@ def test_dropped_transaction_is_never_green():
 
 
 @pytest.mark.slow
-def test_step_that_is_held_at_the_end_is_open_and_misses_its_value_date():
+def test_step_still_waiting_to_be_sent_when_the_run_ends_counts_as_unsettled():
     result = run(CHAIN, outage("8h"), duration="25h")
     assert "held" in outcome_of(result).concerns
     assert result.value_date.unsettled == 2

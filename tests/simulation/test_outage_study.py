@@ -9,14 +9,16 @@ from tools.acceptance.outages import Draw, measure
 
 
 @pytest.mark.slow
-def test_listed_changes_and_races_agree_with_the_tables() -> None:
+def test_independent_calculation_confirms_the_reported_changes_and_races() -> None:
     result = measure(Draw("tight-cash", "quorum", "raft", 1))
     assert result["confirmed"]["race"]
     assert not any(result["objections"].values()), result
 
 
 @pytest.mark.slow
-def test_calculation_objects_when_steps_lose_their_order(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_independent_calculation_detects_steps_that_execute_out_of_order(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     for workload in WORKLOADS.values():
         monkeypatch.setattr(workload, "ordering", lambda *_: "none")
     assert measure(Draw("trades", "quorum", "pbft", 3))["objections"]["steps out of order"]

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.parametrize("protocol", PROTOCOLS)
 
 
 @pytest.mark.slow
-def test_twice_the_capacity_keeps_goodput_and_the_leader(protocol) -> None:
+def test_load_of_twice_the_capacity_keeps_goodput_high_and_causes_no_view_change(protocol) -> None:
     limits = [("link", 4), ("signing", 100)]
     for name, clients in sized(limits[:1] if protocol == "qbft" else limits[1:], limits):
         share, load = goodput_share(protocol, name, clients, seconds=14)

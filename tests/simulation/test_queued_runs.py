@@ -17,7 +17,9 @@ from tests.simulation.test_obligations import OVERDRAWN, scenario, totals
 QUEUED = OVERDRAWN.replace("TRANSFER", "PAYMENT_QUEUE")
 
 
-def test_gridlock_reports_liquidity_and_obligations_and_exports_in_order(tmp_path: Path) -> None:
+def test_gridlock_scenario_reports_liquidity_and_obligations_and_exports_entries_in_order(
+    tmp_path: Path,
+) -> None:
     summary = from_json(to_json(run_recorded(load("gridlock"), tmp_path, "off")).encode())
     queues, owed = summary.settlement.queues, summary.settlement.obligations
     assert queues

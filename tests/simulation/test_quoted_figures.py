@@ -51,7 +51,7 @@ def test_an_outage_counts_in_finality_although_the_clients_are_down_too():
     assert summary.figures["transactions_in_outages"] == 20
 
 
-def test_downtime_of_clients_alone_is_in_the_longest_wait_but_not_in_finality():
+def test_client_downtime_counts_towards_the_longest_wait_but_not_towards_finality():
     faults = '{ kind = "crash", nodes = ["a", "b"], at = "5.5s", for = "20s" }'
     summary = run(faults, 'expect.finality_p99 = "2s"', TWO_CITIES, rate="1/s", stop="30s")
     assert (summary.exit_code, summary.outcome.tone) == (0, "good")
@@ -61,7 +61,7 @@ def test_downtime_of_clients_alone_is_in_the_longest_wait_but_not_in_finality():
 
 
 @pytest.mark.slow
-def test_the_main_workload_has_its_own_rates_beside_one_that_stretches_the_load():
+def test_rates_of_the_main_workload_are_not_diluted_by_a_longer_background_workload():
     text = """schema = 1\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"
     [[workload]]\nkind = "days"
     [[workload]]\nkind = "transfers"\nrate = "5/s"\nstart = "22s"\nstop = "32s" """
@@ -70,14 +70,14 @@ def test_the_main_workload_has_its_own_rates_beside_one_that_stretches_the_load(
     assert figures["main_final_rate"] == pytest.approx(5 * 3600, rel=0.02)
 
 
-def test_payments_that_wait_on_a_dead_network_make_lower_bounds_of_value_date_and_downtime():
+def test_value_date_share_and_downtime_are_lower_bounds_if_the_outage_never_ends():
     faults = '{ kind = "crash", nodes = ["v1", "v2"], at = "2s" }'
     figures = run(faults, 'calendar.day = "1h"', stop="5s", duration="10s").measured
     assert str(figures["final_by_value_date_ppm"]) == "at least 25.00 %"
     assert str(figures["time_down"]) == "at least 8 s"
 
 
-def test_an_outage_that_never_ends_may_exceed_a_longer_one_that_did():
+def test_longest_recovery_is_a_lower_bound_if_the_last_outage_never_ends():
     crash = '{{ kind = "crash", nodes = ["v1", "v2"], at = "{}"{} }}'.format
     faults = ", ".join((crash("2s", ', for = "5s"'), crash("19s", "")))
     summary = run(faults, stop="1500ms", duration="20s")
@@ -85,7 +85,7 @@ def test_an_outage_that_never_ends_may_exceed_a_longer_one_that_did():
 
 
 @pytest.mark.slow
-def test_trades_that_an_outage_ends_before_they_are_agreed_are_in_the_closing_line():
+def test_closing_line_counts_trades_that_expired_unaccepted_during_an_outage():
     """Of four trades, those proposed at 2 s and 3 s expire, and the later two are proposed late."""
     trades = 'series="BOND", between=["dealer-a","dealer-b"], start="2s", stop="6s", deadline="5s"'
     settings = [
@@ -100,7 +100,7 @@ def test_trades_that_an_outage_ends_before_they_are_agreed_are_in_the_closing_li
 
 
 @pytest.mark.slow
-def test_a_bound_on_finality_is_met_if_the_load_runs_until_the_end_and_all_is_served():
+def test_finality_expectation_passes_if_requests_open_at_the_end_are_served_promptly():
     summary = run("", 'expect.finality_p99 = "1s"', rate="50/s", stop="3s", duration="3s")
     assert summary.transactions.open
     assert (summary.exit_code, "finality_p99" in summary.at_least) == (0, True)
@@ -113,7 +113,7 @@ def test_an_outage_at_the_start_leaves_the_final_rate_below_the_offered_one():
 
 
 @pytest.mark.parametrize(("due_s", "from_s"), [(11, 20), (19, 20), (23, 23)])
-def test_a_lost_round_counts_from_when_its_block_was_due_on_the_grid(due_s, from_s):
+def test_outage_from_a_crashed_proposer_starts_when_its_block_was_due(due_s, from_s):
     load = f'workload = [{{ kind = "transfers", rate = "1/s", start = "{due_s}s", stop = "{due_s + 1}s" }}]'  # noqa: E501
     faults = 'faults = [{ kind = "crash", node = "v1", at = "12s" }]'
     head = 'schema = 1\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"'
@@ -135,7 +135,7 @@ def test_a_leader_that_crashes_just_after_its_proposal_causes_no_outage(more):
 
 
 @pytest.mark.slow
-def test_a_long_outage_leads_the_closing_line_with_all_of_its_time_without_a_quorum():
+def test_closing_line_starts_with_a_long_outage_and_its_total_time_without_a_quorum():
     starts = (f'{{ kind = "late-start", node = "v{n}", at = "{30 * n}s" }}' for n in (1, 2, 3))
     summary = run(", ".join(starts), *besu(2, 4), rate="10/m", stop="125s", duration="130s")
     assert (summary.exit_code, summary.outcome.tone) == (0, "warning")
@@ -153,7 +153,7 @@ def test_a_run_without_a_verdict_on_liveness_is_not_green():
 
 
 @pytest.mark.slow
-def test_a_slow_network_is_up():
+def test_slow_network_lowers_availability_but_not_uptime():
     summary = run("", 'cpu.execute = "100ms"', rate="20/s", stop="5s")
     figures = summary.figures
     assert (figures["uptime_ppm"], figures["time_down"]) == (1_000_000, 0)
@@ -221,7 +221,7 @@ terms = { frequency = 4, day_count = "30E/360", record_days = 1 }
 """  # noqa: E501
 
 
-def test_holders_who_are_paid_on_the_day_but_after_the_planned_time_show_that_delay(tmp_path):
+def test_coupon_paid_on_its_due_day_but_after_the_planned_time_is_reported_as_delayed(tmp_path):
     """Pages of five are planned from 10:00 every ten minutes. The last 12 wait for 12:15."""
     (tmp_path / "coupon.toml").write_text(COUPON)
     found = chainsim.run(tmp_path / "coupon.toml")
@@ -239,13 +239,13 @@ def test_holders_who_are_paid_on_the_day_but_after_the_planned_time_show_that_de
     assert found.service.rows()[1]["until_at"] == local("2027-03-29 12:15")
 
 
-def test_a_coupon_that_is_never_paid_has_the_time_of_the_first_page_that_was_not_executed():
+def test_planned_time_of_an_unpaid_coupon_is_that_of_its_first_unexecuted_page():
     owed = build(load_text(COUPON.replace(', for = "2h"', ""))).run().owed
     [unpaid] = [batch for batch in owed if batch.ended_us is None]
     assert (len(unpaid.amounts), unpaid.planned_us) == (12, (34 * 60 + 20) * MINUTE)
 
 
-def test_a_coupon_that_first_lacked_funds_is_delayed_from_that_attempt():
+def test_delay_of_a_coupon_is_measured_from_the_first_attempt_that_lacked_funds():
     steps = """{ kind = "script", steps = [
       { at = 2027-03-29T10:25:00, from = "bank", tx = "CASH_MINT", body = { account = "treasury/cash", amount = "1000.00 PHP" } },
     ] },"""  # noqa: E501
@@ -267,7 +267,7 @@ def test_each_page_of_an_offer_has_its_own_planned_time():
     assert len(planned) > 1
 
 
-def test_steps_that_wait_for_an_unanswered_one_are_held_and_open(tmp_path):
+def test_steps_waiting_for_an_unanswered_request_count_as_held_and_as_open(tmp_path):
     loss = '{ kind = "crash", nodes = ["v0", "v1"], at = "3s" }'
     text = f"""schema = 1\nname = "x"\nduration = "30s"\nvalidators = 4\nfaults = [{loss}]
     consensus.signatures = "fast"\ncalendar.day = "5s"

@@ -47,7 +47,7 @@ def test_quick_meets_its_expectations_under_raft() -> None:
 
 
 @pytest.mark.slow
-def test_drawn_faults_raise_no_alarm_and_progress_is_judged() -> None:
+def test_raft_passes_all_checks_including_liveness_under_random_faults() -> None:
     base = load("explore-base", RAFT)
     for seed in range(3):
         outcome = run_scenario(drawn(base, "swarm", model_of(base), seed))
@@ -58,7 +58,7 @@ def test_single_validator_decides_alone() -> None:
     assert build(quiet("validators=1")).run().metrics["transactions_final"] == 2
 
 
-def test_rule_03_request_waits_for_two_fsyncs_of_one_to_two_times_the_setting() -> None:
+def test_rule_03_raft_request_latency_includes_two_fsyncs() -> None:
     load = ("duration=60s", "workload[0].rate=1/s", "workload[0].start=5s", "workload[0].stop=15s")
     fast, slow = (build(quiet(*load, f"disk.fsync={ms}ms")).run().metrics for ms in (1, 101))
     assert 200_000 < slow["finality_p50"] - fast["finality_p50"] < 330_000
@@ -98,7 +98,7 @@ def test_idle_time_is_skipped_while_a_validator_is_cut_off_and_finality_stays_eq
 
 
 @pytest.mark.slow
-def test_ledger_that_removes_a_validator_is_reported_and_is_no_violation() -> None:
+def test_validator_removal_under_raft_adds_a_note_instead_of_a_violation() -> None:
     settings = (*RAFT, "workload[1].stop=14s", "duration=26s")
     result = build(load("revoked-validator-leaves", settings), memoise=True).run()
     chain = next(check for check in result.checks if check.name == "chain-integrity")

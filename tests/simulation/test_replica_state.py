@@ -47,7 +47,9 @@ LOST, UNDONE = "broken-promise", "broken-invariant"
         ("pbft", (timeouts.Timeouts, "_arm", "self._armed or not", "True or not"), UNDONE),
     ],
 )
-def test_a_lapse_is_reported_at_once(protocol: str, edit: Any, category: str) -> None:
+def test_replica_bug_that_breaks_a_state_invariant_is_reported(
+    protocol: str, edit: Any, category: str
+) -> None:
     text = by_hand.written(LOST_COMMITS)
     scenario = load_text(text.replace("[consensus]", f'[consensus]\nprotocol = "{protocol}"'))
     assert run_scenario(scenario).found == ()
@@ -59,7 +61,7 @@ def test_a_lapse_is_reported_at_once(protocol: str, edit: Any, category: str) ->
     ("target", "logged"),
     [("v2", ["v2"]), ("primary", ["v0", "v1", "v2", "v3"]), ("random:1", ["v0", "v1", "v2", "v3"])],
 )
-def test_promises_are_logged_only_for_validators_that_may_crash(
+def test_state_to_verify_after_a_reboot_is_logged_only_for_validators_that_may_crash(
     target: str, logged: list[str]
 ) -> None:
     scenario = load_text(by_hand.written(LOST_COMMITS.replace("v2", target)))
@@ -83,7 +85,7 @@ def test_a_timer_loop_without_delay_ends_the_run(monkeypatch: pytest.MonkeyPatch
 
 
 @pytest.mark.slow
-def test_qbft_variants_are_drawn_only_for_a_shipped_base_without_rules() -> None:
+def test_qbft_options_are_randomised_only_for_an_explore_base_that_sets_none() -> None:
     def variants(name: str, *settings: str) -> list[Any]:
         base = load(name, ("consensus.protocol=qbft", *settings))
         scenarios = [drawn(base, "swarm", model_of(base), seed) for seed in range(20)]

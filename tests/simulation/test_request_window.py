@@ -30,7 +30,7 @@ request_timeout = "6s"
 
 
 @pytest.mark.slow
-def test_window_is_the_bottleneck_although_a_spare_downlink_is_saturated():
+def test_request_window_is_the_bottleneck_despite_one_saturated_validator_downlink():
     simulation = build(load_text(SLOW_MEMBER, overrides=["validators[3].downlink=280kbit"]))
     measured = Utilisation(simulation, SECOND, 21 * SECOND)
     result = simulation.run()

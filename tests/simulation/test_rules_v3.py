@@ -110,7 +110,9 @@ def define(terms):
 
 
 @pytest.mark.parametrize(("version", "coupon_cents"), [(3, 30_000), (2, 0)])
-def test_buyer_on_a_saturday_gets_the_coupon_that_it_pays_for(version, coupon_cents):
+def test_buyer_who_settles_on_a_saturday_gets_the_coupon_that_it_paid_interest_for(
+    version, coupon_cents
+):
     series = f'{{id="B", issue_date=2025-09-09, maturity_date=2028-03-09, {BOND}}}'
     steps = [offer("1000000 B", 100, "2026-03-07"), order("ann", "1000000 B"), *settle(21)]
     result = run([*steps, *coupon(23)], series, version=version, start="2026-03-05")
@@ -119,7 +121,7 @@ def test_buyer_on_a_saturday_gets_the_coupon_that_it_pays_for(version, coupon_ce
 
 
 @pytest.mark.parametrize(("version", "coupon_cents"), [(3, 30_000), (2, 0)])
-def test_new_holiday_takes_the_coupon_from_no_buyer(version, coupon_cents):
+def test_newly_added_holiday_does_not_cost_a_buyer_its_coupon(version, coupon_cents):
     series = f'{{id="B", issue_date=2025-09-06, maturity_date=2028-03-06, {BOND}, '
     series += "terms={record_days=2}}"
     steps = [
@@ -138,7 +140,7 @@ def test_new_holiday_takes_the_coupon_from_no_buyer(version, coupon_cents):
     assert len(notes(result)) == (version == 2)
 
 
-def test_largest_remainders_get_the_units_that_are_left_and_banks_may_subscribe():
+def test_leftover_units_of_an_offer_go_to_the_largest_remainders_and_banks_may_subscribe():
     series = f'{{id="B", issue_date=2026-03-04, maturity_date=2028-03-04, {BOND}}}'
     limits = ', minimum="200.00 USD", increment="20000 B"'
     steps = [
@@ -218,7 +220,7 @@ def test_tax_on_a_bill_is_on_its_discount_at_issue_whoever_holds_it_at_maturity(
     assert (held(result, "bob/a"), held(result, "bob/a", partition="frozen")) == (149_100, 99_400)
 
 
-def test_auction_settles_at_t_plus_n_at_the_exact_price_of_a_simple_yield():
+def test_auction_settles_on_its_settlement_date_at_the_exact_price_of_a_simple_yield():
     series = '{id="B", instrument="bill", issue_date=2026-03-04, maturity_date=2026-07-01, '
     series += 'denomination="100.00 USD", issuer_account="mof/cash", terms={bids="yield"}}'
     bid = 'auction="a", reference=1, amount="1000000 B", rate=1.7, cash_account="bank/a"'

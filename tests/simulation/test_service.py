@@ -93,7 +93,7 @@ def test_a_change_of_leader_is_an_outage_although_a_far_link_could_explain_its_l
 
 
 @pytest.mark.slow
-def test_a_leader_that_returns_before_its_time_out_was_down_meanwhile(tmp_path):
+def test_leader_pause_shorter_than_the_timeout_still_counts_as_an_outage(tmp_path):
     fault = '{ kind = "pause", node = "v0", at = "3s", for = "300ms" }'
     [period] = impaired(with_a_far_validator(tmp_path, "pbft", fault))
     assert period.cause == "v0 is paused"
@@ -167,7 +167,7 @@ def test_lost_replies_are_a_stall_although_blocks_are_decided():
          "blocks are full"),
     ],
 )  # fmt: skip
-def test_twice_the_capacity_is_saturation_with_its_cause_and_no_outage(setting, cause):
+def test_load_of_twice_the_capacity_is_reported_as_saturation_and_not_as_an_outage(setting, cause):
     """100 requests take about 10 s, and are late from a wait of 2.1 s, which occurs at 4.2 s."""
     summary = run("", setting, 'consensus.protocol = "qbft"', rate="20/s", stop="5s")
     [period] = impaired(summary)

@@ -96,7 +96,9 @@ def cases():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("case", "protocol", "transport"), list(cases()))
-def test_skipping_keeps_chain_finality_and_traffic(case, protocol, transport) -> None:
+def test_skipping_idle_time_keeps_the_chain_finality_and_message_counts(
+    case, protocol, transport
+) -> None:
     settings = f'consensus.protocol = "{protocol}"', f'network.transport = "{transport}"'
     given = scenario(SKIPPED[case], *settings)
     fast, skipped = outcome(given)
@@ -168,7 +170,7 @@ def test_the_digest_depends_on_neither_the_trace_level_nor_pauses(validators, tm
 
 
 @pytest.mark.slow
-def test_a_fault_from_the_dashboard_in_skipped_time_gives_the_digest_of_its_file() -> None:
+def test_live_fault_injected_during_skipped_idle_time_reproduces_from_the_saved_scenario() -> None:
     live = LiveRun(scenario(), Recorder)
     live.advance(300 * SECOND, NEVER_NS)
     assert live.simulation.world.skipper.is_suspended
@@ -180,7 +182,7 @@ def test_a_fault_from_the_dashboard_in_skipped_time_gives_the_digest_of_its_file
 
 
 @pytest.mark.slow
-def test_a_cluster_that_is_changed_in_skipped_time_reproduces() -> None:
+def test_crash_injected_into_a_test_cluster_during_skipped_idle_time_is_reproducible() -> None:
     cluster = Cluster(scenario())
     cluster.run_for("300s")
     cluster.crash("v0")
@@ -200,7 +202,7 @@ def test_costs_include_the_skipped_traffic_and_work() -> None:
 
 
 @pytest.mark.slow
-def test_a_run_of_an_earlier_release_replays_with_its_idle_time(tmp_path: Path) -> None:
+def test_run_of_an_earlier_release_is_replayed_without_skipping_idle_time(tmp_path: Path) -> None:
     digest = outcome(replace(scenario(), skip_idle=False))[0].digest
     assert digest != outcome(scenario())[0].digest
     summary = {"digest": digest, "ended": "settled", "version": "0.3.0"}

@@ -18,7 +18,9 @@ def alarms(run: Run) -> dict[str, str]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("network", [SLOW, JITTERY], ids=["slow", "jittery"])
-def test_time_outs_that_still_have_to_grow_are_no_livelock(network: tuple[str, ...]) -> None:
+def test_view_changes_while_timeouts_adapt_to_a_slow_network_are_not_a_livelock(
+    network: tuple[str, ...],
+) -> None:
     runs = [Run("", n=6, seed=seed, settings=(*SPARSE, *network)) for seed in range(3)]
     assert max(r.at_us for run in runs for r in run.reached("view-change-started")) > 30_000_000
     assert [alarms(run) for run in runs] == [{}] * 3

@@ -127,7 +127,7 @@ def test_a_validator_whose_link_is_too_slow_to_vote_turns_the_run_amber() -> Non
     assert (summary.exit_code, summary.outcome.tone) == (0, "warning")
 
 
-def test_a_finding_describes_the_deadline_even_if_the_verdict_comes_after_the_recovery() -> None:
+def test_stall_finding_describes_the_state_at_the_deadline_and_not_after_the_recovery() -> None:
     crash = fault('kind="crash", node="v0", at="2s", for="60s"')
     summary = run(
         "consensus.protocol=chainsim.examples.one_leader:OneLeader", "duration=70s", crash

@@ -144,7 +144,7 @@ def test_a_stored_taxed_coupon_exchange_of_currencies_and_sale_of_gold_keep_thei
 
 @pytest.mark.slow
 @pytest.mark.parametrize("file", ["signed.json", "unsigned.json"])
-def test_a_stored_request_file_takes_effect_once_and_its_copy_is_the_same_request(
+def test_request_file_of_an_earlier_release_takes_effect_once_and_its_copy_is_a_duplicate(
     call, submit, tmp_path: Path, commit: str, file: str
 ) -> None:
     async def work(network: Network) -> None:
@@ -182,7 +182,7 @@ def test_a_stored_block_archive_alone_exports_the_complete_chain(
 
 
 @pytest.mark.slow
-def test_a_stored_successor_definition_applies_and_its_pending_payment_is_paid_once(
+def test_recovery_file_of_an_earlier_release_applies_and_a_pending_payment_is_paid_once(
     chainsim, call, tmp_path: Path, commit: str
 ) -> None:
     async def work(_: Network) -> None:
@@ -209,7 +209,7 @@ def test_a_stored_successor_definition_applies_and_its_pending_payment_is_paid_o
 
 
 @pytest.mark.slow
-def test_the_retired_chain_of_a_stored_successor_exports(
+def test_chain_retired_by_a_recovery_in_an_earlier_release_can_be_exported(
     chainsim, tmp_path: Path, commit: str
 ) -> None:
     expected = restored(commit, "successor", tmp_path)

@@ -106,7 +106,9 @@ def test_the_report_of_a_stored_run_shows_its_recorded_summary(
 
 
 @pytest.mark.slow
-def test_charts_of_a_diverging_stored_run_come_from_its_recording(tmp_path: Path) -> None:
+def test_charts_use_the_recorded_trace_if_the_replay_of_a_stored_run_diverges(
+    tmp_path: Path,
+) -> None:
     from chainsim.report.observed import observe
     from scenarios.loader import load
 
@@ -292,7 +294,9 @@ def test_a_run_folder_of_a_later_format_is_refused(
 
 
 @pytest.mark.slow
-def test_without_a_trace_the_page_says_what_is_missing(chainsim: Chainsim, tmp_path: Path) -> None:
+def test_report_and_forensics_work_without_a_trace_and_the_report_says_it_is_missing(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
     folder = damaged(tmp_path)
     (folder / "trace.jsonl.gz").unlink()
     done = chainsim("report", FORK)

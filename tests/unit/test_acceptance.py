@@ -21,7 +21,7 @@ def _names(area: str, scale: Scale = FULL) -> list[str]:
     return [step.name for step in acceptance.AREAS[area][0](scale)]
 
 
-def test_full_explore_and_pbft_areas_cover_all_seeds_and_mutants() -> None:
+def test_full_acceptance_runs_of_explore_and_pbft_cover_all_seeds_and_mutants() -> None:
     for area, seeds in (("explore", explore.SEEDS), ("pbft", pbft.SEEDS)):
         names = _names(area)
         assert len(names) == len(set(names))
@@ -127,7 +127,7 @@ def test_journal_drops_a_truncated_entry_and_keeps_later_ones(tmp_path: Path) ->
     assert "c" in Journal(path)
 
 
-def test_only_option_runs_matching_steps_and_defers_verdicts_until_all_are_done(
+def test_option_only_selects_steps_and_verdicts_wait_until_all_steps_are_done(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     done: list[str] = []

@@ -66,7 +66,7 @@ def computed(members: list[Validator], times: Times, seed: int = 1) -> NoQuorum:
 @pytest.mark.parametrize("n", [1, 2, 3, 4, 5, 6, 7, 10, 31, 100])
 @pytest.mark.parametrize("kind", ["validator", "city", "owner"])
 @pytest.mark.parametrize(("mtbf", "mttr"), [(2160, 4), (10, 10)])
-def test_independent_sites_give_the_binomial_formula(
+def test_downtime_of_independent_sites_matches_the_binomial_formula(
     n: int, kind: str, mtbf: int, mttr: int
 ) -> None:
     members = [Validator(id=f"x{i}", city=f"x{i}", owner=f"x{i}") for i in range(n)]
@@ -80,7 +80,7 @@ def test_independent_sites_give_the_binomial_formula(
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_hours_and_contributors_equal_an_enumeration_of_all_states(seed: int) -> None:
+def test_downtime_hours_and_causes_match_an_enumeration_of_all_failure_states(seed: int) -> None:
     members, times = network(seed, n=4 + seed % 4, cities=3, owners=2, mtbf=(20, 400))
     hours: Counter[frozenset[tuple[str, str]]] = Counter()
     for state in product((False, True), repeat=len(times)):

@@ -44,7 +44,7 @@ def played(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[tuple[str, i
     return calls
 
 
-def test_play_returns_the_exit_code_digest_and_unmet_expectations() -> None:
+def test_playing_a_scenario_returns_exit_code_digest_and_unmet_expectations() -> None:
     good = play("quick", 3, scenarios.FAST)
     assert (good["exit_code"], good["why"], good["missed"]) == (0, [], [])
     assert good["height"] > 30

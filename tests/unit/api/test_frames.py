@@ -19,7 +19,7 @@ BASE = {"schema": 2, "name": "t", "duration": "2s", "validators": 4}
 
 
 @pytest.mark.parametrize("kind", CLEAN)
-def test_frame_gives_the_scenario_of_its_csv_file(kind: str) -> None:
+def test_dataframe_loads_as_the_same_scenario_as_its_csv_file(kind: str) -> None:
     field, source, text = CLEAN[kind]
     frame = pd.read_csv(io.StringIO(text), index_col=0 if kind == "square" else None)
     if kind == "calendar":
@@ -27,7 +27,7 @@ def test_frame_gives_the_scenario_of_its_csv_file(kind: str) -> None:
     assert meaning(chainsim.load(source, {field: frame})) == meaning(loaded(kind, text))
 
 
-def test_refusal_shows_a_mapping_in_python_that_works() -> None:
+def test_error_for_an_unclear_dataframe_suggests_a_column_mapping_that_works() -> None:
     with pytest.raises(chainsim.Refused, match="DataFrame, line 1") as refusal:
         chainsim.load(BASE | {"genesis": {"include": "market", "balances": REGISTER}})
     mapping = str(refusal.value).rpartition("pass ")[2]
@@ -37,7 +37,7 @@ def test_refusal_shows_a_mapping_in_python_that_works() -> None:
     assert sorted(holdings(scenario).values()) == [30, 200]
 
 
-def test_frame_replaces_a_file_and_keeps_its_options(tmp_path: Path) -> None:
+def test_dataframe_passed_in_place_of_a_file_keeps_the_options_of_that_file(tmp_path: Path) -> None:
     table = {"file": "absent.csv", "columns": {"account": "Konto"}, "where": {"Status": "open"}}
     scenario = BASE | {"genesis": {"include": "market", "balances": table}}
     run = chainsim.run(scenario, {"genesis.balances.file": REGISTER}, out=tmp_path)

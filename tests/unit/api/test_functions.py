@@ -89,7 +89,9 @@ def test_unsaved_run_leaves_no_files(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
-def test_vary_has_the_figures_of_the_csv_and_the_given_values(cli, small, monkeypatch):
+def test_vary_function_returns_the_same_figures_as_the_csv_output_of_the_command(
+    cli, small, monkeypatch
+):
     monkeypatch.setattr("os.cpu_count", lambda: 1)
     done = cli("run", small, "--vary", "expect.min_height=1,99", "--seeds", "2", "--csv")
     found = chainsim.vary(small, {"expect.min_height": [1, 99]}, seeds=2)
@@ -112,7 +114,7 @@ def test_sweep_has_the_digest_of_explore_and_saves_its_failure(cli, small):
 
 
 @pytest.mark.slow
-def test_sweep_with_worst_lists_attacks_whose_files_give_their_figures(small):
+def test_each_attack_file_from_a_worst_case_sweep_reproduces_its_reported_figure(small):
     only = {"kinds": ["byzantine"], "behaviours": ["delay-proposals"], "shrink": False}
     found = chainsim.sweep(small, seeds=1, worst="finality_p50", no_evidence=True, **only)
     [attack] = found.report.worst.attacks
@@ -157,7 +159,7 @@ def test_importing_the_package_and_help_load_neither_the_api_nor_pandas():
 
 
 @pytest.mark.slow
-def test_external_command_runs_only_in_the_call_that_names_it():
+def test_external_protocol_command_runs_only_if_the_caller_passes_it_explicitly():
     first = chainsim.run(SCENARIO, command=command(), out="runs")
     assert first.ok
     assert commands.allowed() == ()

@@ -43,7 +43,7 @@ def disk(state: State, _growth: State) -> DiskUse:
     return DiskUse(snapshot_bytes=2 * state.size)
 
 
-def test_market_hours_are_priced_with_the_load_and_all_others_as_idle() -> None:
+def test_costs_use_the_measured_load_in_market_hours_and_idle_traffic_otherwise() -> None:
     horizon = Horizon(7 * HOUR_US, (Year(365, 250), Year(366, 240)))
     costs = projected(measured(10, horizon), State(5, 500), State(1, 30), 200, disk)
     # A business day has 25,200 s of load and 61,200 idle seconds.
@@ -59,7 +59,7 @@ def test_market_hours_are_priced_with_the_load_and_all_others_as_idle() -> None:
     assert second.validator_disk_bytes == 2 * second.state_bytes == 2 * (500 + 37_044_000)
 
 
-def test_figures_per_day_are_rounded_and_those_per_year_do_not_multiply_the_error() -> None:
+def test_yearly_cost_figures_are_not_computed_from_rounded_daily_figures() -> None:
     costs = projected(measured(50_000, Horizon()), State(0, 0), State(1, 30), 0, disk)
     assert costs.per_day(1) == 2  # 1.728
     assert costs.state_entries_after_a_year == 631  # 630.72
@@ -86,7 +86,7 @@ def test_business_days_come_from_the_calendar_and_its_gaps_are_stated(
 
 
 @pytest.mark.slow
-def test_traffic_of_a_business_day_matches_a_simulated_one() -> None:
+def test_projected_traffic_of_a_business_day_matches_a_fully_simulated_day() -> None:
     """40 transfers in two hours, and then 22 idle hours, which send most of the bytes."""
     settings = {"consensus.signatures": "ed25519"}
     priced = chainsim.costs(SMALL, settings, trades=40, market_hours=2)

@@ -59,12 +59,12 @@ def test_empty_table_is_false_and_keeps_its_columns():
     assert pd.DataFrame(outages)["length_us"].sum() == 0
 
 
-def test_to_pandas_keeps_large_integers_beside_gaps():
+def test_to_pandas_keeps_large_integers_exact_in_a_column_with_missing_values():
     frame = chainsim.Table.of(["amount_minor"], [[2**53 + 1], [None]]).to_pandas()
     assert int(frame["amount_minor"][0]) == 2**53 + 1
 
 
-def test_released_run_has_its_ledger_and_refuses_what_it_did_not_record():
+def test_run_of_an_earlier_release_has_transactions_and_refuses_tables_it_did_not_record():
     run = chainsim.open_run(ROOT / "tests/stored/6f8ddc4/coupon-day-partition-1-34b792e1")
     assert len(run.transactions) == run.summary.transactions.final
     for name in ("outages", "obligations"):

@@ -57,7 +57,7 @@ def test_the_warning_names_the_timeout_that_the_protocol_uses(
     ("round_trip_us", "fsync_us", "slow"),
     [(59, 20, ""), (60, 20, "round-trip"), (20, 40, "disk"), (100, 500, "round-trip")],
 )
-def test_the_larger_part_of_a_late_vote_is_blamed_unless_the_round_trip_alone_is_too_long(
+def test_timeout_warning_blames_the_round_trip_or_the_fsync_whichever_dominates(
     round_trip_us: int, fsync_us: int, slow: str
 ) -> None:
     assert LeaderTimeout(100, "").outlasted_by(round_trip_us, fsync_us) == slow

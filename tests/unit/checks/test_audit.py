@@ -262,7 +262,7 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
         for edit, script in rows
     ],
 )
-def test_a_ledger_bug_violates_its_property_and_the_real_ledger_none(
+def test_each_ledger_mutant_violates_its_property_and_the_correct_ledger_violates_none(
     check: str, edit: Edit, script: Script, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert script().violations() == {}
@@ -279,7 +279,7 @@ def test_evidence_against_an_honest_validator_violates_authority() -> None:
     assert "flags node-2, which is honest" in result.detail
 
 
-def test_every_transaction_type_has_a_rule() -> None:
+def test_every_transaction_type_has_an_audit_rule() -> None:
     assert set(RULES) == set(BODIES.values())
 
 

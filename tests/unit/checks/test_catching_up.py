@@ -5,14 +5,14 @@ from __future__ import annotations
 from chainsim.checks.liveness.catching_up import MAX_STATES, CatchingUp
 
 
-def test_pieces_of_one_state_count_however_long_they_take() -> None:
+def test_fetching_pieces_of_one_state_counts_as_progress_however_long_it_takes() -> None:
     progress = CatchingUp()
     for now_us in range(1, 100):
         progress.fetched(10, now_us, 0)
     assert progress.step_us == 99
 
 
-def test_a_transfer_that_keeps_restarting_counts_again_only_after_another_fault() -> None:
+def test_repeatedly_restarted_state_transfer_counts_as_progress_only_after_a_new_fault() -> None:
     progress = CatchingUp()
     for now_us in range(1, 100):
         progress.fetched(10 * now_us, now_us, 0)
@@ -21,7 +21,7 @@ def test_a_transfer_that_keeps_restarting_counts_again_only_after_another_fault(
     assert progress.step_us == 101
 
 
-def test_blocks_count_only_if_the_lag_reaches_a_new_minimum() -> None:
+def test_executed_blocks_count_as_progress_only_if_the_lag_reaches_a_new_minimum() -> None:
     progress = CatchingUp()
     progress.fetched(10, 1, 0, lag=30)
     for now_us, lag in enumerate((29, 35, 28, 28, 40), start=2):

@@ -27,7 +27,9 @@ def verdict(*records: Record, **context: Any) -> CheckResult:
     ("rule", "passes"),
     [("same", [5]), ("grows", [5, 6]), ("at-least", [5, 6]), ("at-most", [4, 5])],
 )
-def test_each_rule_forbids_its_values(rule: str, passes: list[int]) -> None:
+def test_each_claim_rule_accepts_only_the_values_that_it_allows(
+    rule: str, passes: list[int]
+) -> None:
     first = claimed(1, "v0", "k", 5, "grows")
     assert [n for n in (4, 5, 6) if verdict(first, claimed(2, "v0", "k", n, rule)).ok] == passes
 
@@ -35,7 +37,9 @@ def test_each_rule_forbids_its_values(rule: str, passes: list[int]) -> None:
 @pytest.mark.parametrize(
     ("rule", "value", "stores"), [("grows", 7, True), ("at-least", 7, False), ("at-most", 3, False)]
 )
-def test_only_same_and_grows_store_their_value(rule: str, value: int, stores: bool) -> None:
+def test_only_claims_with_the_rule_same_or_grows_constrain_later_claims(
+    rule: str, value: int, stores: bool
+) -> None:
     between = claimed(2, "v0", "k", value, rule)
     assert verdict(claimed(1, "v0", "k", 5), between, claimed(3, "v0", "k", 5)).ok != stores
     assert verdict(between, claimed(3, "v0", "k", 5)).ok != stores
@@ -57,12 +61,14 @@ def test_only_same_and_grows_store_their_value(rule: str, value: int, stores: bo
         ([[1, 2], "b"], [[1, 3], "a"]),
     ],
 )
-def test_values_are_ordered(low: object, high: object) -> None:
+def test_rule_grows_accepts_a_higher_claimed_value_and_rejects_a_lower_one(
+    low: object, high: object
+) -> None:
     assert verdict(claimed(1, "v0", "k", low, "grows"), claimed(2, "v0", "k", high, "grows")).ok
     assert not verdict(claimed(1, "v0", "k", high, "grows"), claimed(2, "v0", "k", low, "grows")).ok
 
 
-def test_violation_names_and_keeps_both_claims() -> None:
+def test_claim_violation_reports_both_conflicting_claims() -> None:
     first, repeated, last = (
         claimed(second, node, "vote/4", value, "same", "cluster")
         for second, node, value in ((1, "v0", "a"), (2, "v1", "a"), (3, "v2", "\x1b"))
@@ -80,12 +86,12 @@ def test_keys_of_different_nodes_and_scopes_are_independent() -> None:
     assert verdict(claimed(1, "v0", "k", 1), claimed(2, "v1", "k", 2), shared).ok
 
 
-def test_byzantine_claims_neither_bind_nor_violate() -> None:
+def test_claims_of_byzantine_nodes_are_ignored() -> None:
     records = [claimed(n, "v1" if n == 2 else "v0", "k", n, "same", "cluster") for n in (1, 2, 3)]
     assert verdict(*records, honest=frozenset({"v1"})).ok
 
 
-def test_lost_disk_releases_only_its_node_from_claims() -> None:
+def test_disk_loss_clears_the_earlier_claims_of_only_the_affected_node() -> None:
     before = [claimed(1, node, "term", 5, "grows") for node in ("v0", "v1")]
     after = [claimed(3, node, "term", 0, "at-least") for node in ("v0", "v1")]
     result = verdict(*before, VotesLost(2_000_000, "v0"), *after)

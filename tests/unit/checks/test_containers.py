@@ -94,7 +94,7 @@ class Subclass(Replica):
     """A user's variant of PBFT, which may keep other state."""
 
 
-def test_a_subclass_of_a_replica_gets_only_the_bounds_of_the_validator() -> None:
+def test_replica_subclass_gets_only_the_memory_bounds_of_the_generic_validator() -> None:
     simulation = build(load("quick", (f"consensus.protocol={__name__}:Subclass",)))
     simulation.run()
     bounds = bounds_of(
@@ -129,7 +129,7 @@ def test_a_leak_is_found_within_a_short_run_and_named(name: str) -> None:
     assert f"its table {name} must hold" in found.detail
 
 
-def test_a_transfer_that_blocks_overtake_leaves_no_partial_state() -> None:
+def test_state_transfer_made_needless_by_arriving_blocks_leaves_no_partial_state() -> None:
     bench = TransferBench()
     behind(bench, 10)
     host = bench["r3"]

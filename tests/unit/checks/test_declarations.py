@@ -27,5 +27,5 @@ def test_every_named_check_of_the_package_is_registered_under_a_unique_name() ->
 
 
 @pytest.mark.parametrize("check", RANKS, ids=lambda check: check.name)
-def test_a_check_declares_its_own_phrase(check: type[Check]) -> None:
+def test_every_check_declares_a_phrase_for_reports(check: type[Check]) -> None:
     assert vars(check).get("phrase") or check.name in BY_CATEGORY

@@ -66,7 +66,7 @@ def details(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
         (with_unposted_credit, "*the receipts are equal*balance */cash PKR free is * where *"),
     ],
 )
-def test_a_ledger_mutant_on_one_validator_is_named_by_receipt_or_balance(
+def test_divergence_finding_names_the_receipt_or_balance_that_differs(
     mutant: Mutant, pattern: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     found = details(mutant, monkeypatch)
@@ -75,7 +75,7 @@ def test_a_ledger_mutant_on_one_validator_is_named_by_receipt_or_balance(
         pytest.LineMatcher([found["equal-state-roots"]]).fnmatch_lines([pattern])
 
 
-def test_a_system_receipt_of_only_one_execution_is_extra_or_missing() -> None:
+def test_system_receipt_present_on_only_one_side_is_reported_as_extra_or_missing() -> None:
     block = Story().block(1000, [Act("alice", 1)])
     more = replace(block, system_receipts=(Receipt(1, SYSTEM_INDEX, "", 0, "DVP_EXPIRE", "OK"),))
     assert receipt_difference(more, block) == "system receipt 0 (DVP_EXPIRE) is extra"

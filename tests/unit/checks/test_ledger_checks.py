@@ -233,7 +233,9 @@ class TestProgrammeCap:
             result = desk.verdict("programme-cap", replace(GENESIS, policies=policies))
             assert result.ok == ok, result.detail
 
-    def test_a_redemption_releases_the_same_programme_share_in_check_and_ledger(self) -> None:
+    def test_programme_cap_check_and_ledger_agree_on_the_amount_that_a_redemption_releases(
+        self,
+    ) -> None:
         desk = TracedDesk(BILLS)
         desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(50 * MILLION))
         sale = {"source": "exchange-a/main", "target": "dealer-1/main"}

@@ -46,7 +46,7 @@ def test_the_second_finding_is_in_the_json_and_the_verbose_summary() -> None:
     assert "not listed" not in verbose(summary)
 
 
-def test_repeats_give_way_to_a_distinct_finding_and_are_counted() -> None:
+def test_repeated_findings_are_only_counted_so_that_a_distinct_one_is_still_listed() -> None:
     messages = [f"lost {n} coins in batch {n * 0xABCDEF:08x}" for n in range(120)]
     messages[70] = "minted a coin"
     summary = summary_with(messages)

@@ -268,7 +268,7 @@ def test_an_open_request_is_blamed_on_its_clients_links_if_they_are_impaired_but
     assert verdict(story, 60 * SECOND).findings[0].category == "client-cut-off"
 
 
-def test_client_of_a_validator_is_named_by_its_party_but_keeps_its_id_in_the_node_field() -> None:
+def test_finding_names_a_validators_client_by_party_in_text_and_by_id_in_the_node_field() -> None:
     story = Story()
     story.submit(SECOND, Act("bob", 1), "v1.desk")
     story.add(impaired(2, *((name, "v1.desk") for name in NAMES), cut=()))
@@ -286,7 +286,7 @@ def test_client_of_a_validator_is_named_by_its_party_but_keeps_its_id_in_the_nod
         (20, "70 s", "1.25 s (2027-03-29)", "21.25 s"),
     ],
 )
-def test_points_in_time_are_clock_times_only_if_days_are_real_and_durations_never(
+def test_findings_show_clock_times_only_if_simulated_days_last_24_hours(
     day_s: int, fault: str, sent: str, due: str
 ) -> None:
     clock = Clock(first=date(2027, 3, 29), day_us=day_s * SECOND)
@@ -518,7 +518,7 @@ def test_liveness_reports_timeouts_that_stay_doubled_after_all_requests_are_serv
         ((8, 8, 8, 64), False, True, 8),
     ],
 )
-def test_warning_about_doubled_timeouts_counts_only_timers_that_a_leader_change_needs(
+def test_doubled_timeout_warning_ignores_timers_that_cannot_delay_a_leader_change(
     timeouts_s: tuple[int, ...], joins: bool, isolated: bool, cost_s: int
 ) -> None:
     story = told(2 * SECOND)
@@ -614,7 +614,7 @@ def test_timeouts_too_short_for_the_block_time_must_double_at_each_expiry() -> N
 
 
 @pytest.mark.parametrize(("first_s", "is_overdue"), [(2, False), (30, True)])
-def test_only_work_queued_early_in_a_wait_extends_the_bound_of_an_opaque_protocol(
+def test_only_work_queued_early_in_a_wait_extends_the_deadline_of_an_opaque_protocol(
     first_s: int, is_overdue: bool
 ) -> None:
     queues = (delayed(at_s, "v0", "link", at_s + 100) for at_s in range(first_s, 400, 10))

@@ -68,7 +68,7 @@ def judged(*records: Record, **context: Any) -> CheckResult:
     )
 
 
-def test_a_view_change_is_judged_once_after_the_checks_have_subscribed_again() -> None:
+def test_spurious_view_change_is_reported_once_even_if_the_checks_subscribe_twice() -> None:
     """Sealing the trace drops its subscribers, but not the callbacks of the cluster."""
     suite = CheckSuite(Story().context(), ["no-needless-view-change"])
     hear(suite, [])
@@ -287,7 +287,7 @@ def test_a_timer_justifies_only_the_view_change_that_directly_follows_it() -> No
     assert judged(expired("v1", "round", 3), left("v1", 1, 3)).ok  # another protocol's
 
 
-def test_the_stale_timer_check_allows_two_fsyncs_of_record_lag() -> None:
+def test_stale_timer_check_tolerates_records_delayed_by_up_to_two_fsyncs() -> None:
     before = (wanted(0.5), expired("v1", "request", 3), left("v1", 1, 3), entered("v1", 1, 4))
     leave = (expired("v1", "request", 5.2), left("v1", 2, 5.2))
     assert judged(*before, *leave, fsync_us=SECOND * 2 // 5).ok
@@ -374,7 +374,7 @@ def test_backup_misbehaviour_does_not_justify_a_view_change() -> None:
 # -- others ------------------------------------------------------------------------------
 
 
-def test_joining_a_view_change_takes_f_plus_1_others() -> None:
+def test_joining_a_view_change_is_justified_only_after_f_plus_1_others_started_it() -> None:
     def leaves(node: str, view: int, at_s: float) -> tuple[Record, ...]:
         return expired(node, "request", at_s), left(node, view, at_s)
 

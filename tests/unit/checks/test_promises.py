@@ -43,7 +43,9 @@ BEFORE = Promises(
         ({"locks": {9: (2, None)}}, "the block that it had prepared at height 9 in view 2"),
     ],
 )
-def test_each_lost_promise_is_named(change: dict[str, Any], lost: str) -> None:
+def test_each_piece_of_durable_state_lost_in_a_restart_is_named(
+    change: dict[str, Any], lost: str
+) -> None:
     assert list(broken(BEFORE, replace(BEFORE, **change), has_blocks=True)) == [lost]
 
 
@@ -56,17 +58,19 @@ def test_each_lost_promise_is_named(change: dict[str, Any], lost: str) -> None:
         {"epoch": 2, "turn": (0, 0, True), "boundary": None, "votes": {}, "locks": {}},
     ],
 )
-def test_later_writes_supersede_promises(change: dict[str, Any]) -> None:
+def test_state_that_is_newer_after_a_restart_is_not_reported_as_lost(
+    change: dict[str, Any],
+) -> None:
     assert not list(broken(BEFORE, replace(BEFORE, **change), has_blocks=True))
 
 
-def test_damaged_blocks_excuse_the_chain_but_not_the_votes() -> None:
+def test_damaged_block_file_excuses_lost_blocks_but_not_lost_votes() -> None:
     after = replace(BEFORE, executed=0, boundary=None, checkpoints={}, votes={})
     lost = list(broken(BEFORE, after, has_blocks=False))
     assert lost == ["its signed COMMIT of view 2 at height 9"]
 
 
-def test_a_halt_must_survive() -> None:
+def test_validator_that_forgets_its_halt_in_a_restart_is_reported() -> None:
     lost = list(broken(replace(BEFORE, halted=True), BEFORE, has_blocks=True))
     assert lost == ["that it had stopped voting permanently"]
 
@@ -82,7 +86,9 @@ class Counting:
 
 
 @pytest.mark.parametrize(("survival", "kept"), [("synced", 2), ("written", 3), ("nothing", None)])
-def test_only_promises_whose_writes_survive_are_due(survival: Survival, kept: int | None) -> None:
+def test_only_state_whose_writes_survived_the_crash_is_expected_after_a_restart(
+    survival: Survival, kept: int | None
+) -> None:
     disk = Disk()
     log = PromiseLog(disk)
     log.follow(Counting(disk))

@@ -23,7 +23,7 @@ LAPSES: dict[str, Edit] = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("expected", LAPSES)
-def test_a_lapse_is_reported_even_if_all_requests_become_final(
+def test_broken_replica_invariant_is_reported_even_if_all_requests_become_final(
     expected: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     said: list[str] = []
@@ -38,7 +38,7 @@ def test_a_lapse_is_reported_even_if_all_requests_become_final(
 
 
 @pytest.mark.slow
-def test_rehearsals_raise_no_alarm_and_leave_the_run_unchanged(
+def test_invariant_probes_on_correct_code_report_nothing_and_leave_the_run_unchanged(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     outcomes = []

@@ -33,7 +33,7 @@ def test_halt_must_survive_a_restart_unless_the_log_was_lost():
     assert not findings_after_restart(Cause.AMNESIA.text(damage="the log is lost"))
 
 
-def test_restarted_replica_must_agree_with_its_ledger_on_a_pending_change():
+def test_restarted_replica_must_agree_with_its_ledger_on_a_pending_validator_change():
     assert "expects no change" in findings_after_restart(ledger_changing=True)[0]
     assert "expects a change" in findings_after_restart(changing=True)[0]
     assert not findings_after_restart(changing=True, ledger_changing=True)

@@ -66,7 +66,7 @@ def happening(name: str) -> list[Record]:
 
 
 @pytest.mark.parametrize("name", [*COVERAGE, "partition", "prepared"])
-def test_sometimes_passes_only_if_the_named_event_occurred(name: str) -> None:
+def test_sometimes_check_passes_only_if_the_named_event_occurred(name: str) -> None:
     story = Story()
     context = story.context(sometimes=(name,))
     seen = judge("sometimes", context, [*ELSE, *happening(name)], story.end(9))

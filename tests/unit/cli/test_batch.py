@@ -83,7 +83,7 @@ def test_folder_without_scenarios_is_refused(chainsim):
 @pytest.mark.parametrize(
     ("error", "code", "second"), [(ValueError, 70, "error"), (KeyboardInterrupt, 130, "skipped")]
 )
-def test_only_an_interruption_stops_the_other_runs(
+def test_batch_continues_after_an_error_in_one_run_but_stops_on_ctrl_c(
     chainsim, folder, monkeypatch, error, code, second
 ):
     def broken(*_):
@@ -103,7 +103,7 @@ def test_checks_without_a_verdict_are_skipped(chainsim, small):
 
 
 @pytest.mark.parametrize(("wanted", "code"), [("recovers", 4), ("stalls", 0), ("ignore", 0)])
-def test_report_has_a_failure_only_if_the_run_fails(chainsim, small, wanted, code):
+def test_junit_report_contains_a_failure_only_if_the_run_fails(chainsim, small, wanted, code):
     done = chainsim("run", small, *LATE, "--set", f"expect.liveness={wanted}", *JUNIT)
     [cases] = reported().values()
     assert done.returncode == code
@@ -112,7 +112,7 @@ def test_report_has_a_failure_only_if_the_run_fails(chainsim, small, wanted, cod
 
 
 @pytest.mark.slow
-def test_strict_makes_vary_fail_if_a_row_does(chainsim, small):
+def test_strict_option_makes_vary_exit_1_if_any_variation_fails(chainsim, small):
     vary = ("run", small, "--vary", "expect.min_height=1,99")
     assert chainsim(*vary).returncode == 0
     assert chainsim(*vary, "--strict", *JUNIT).returncode == 1
@@ -127,7 +127,9 @@ def test_strict_makes_vary_fail_if_a_row_does(chainsim, small):
         (("--set", "expect.liveness=ignore"), 0, "skipped"),
     ],
 )
-def test_sweep_reports_each_kind_of_property(chainsim, small, options, code, liveness):
+def test_junit_report_of_a_sweep_has_cases_for_safety_and_liveness(
+    chainsim, small, options, code, liveness
+):
     sweep = ("explore", small, "--seeds", "1", "--kinds", "slow", "--no-shrink")
     sweep += ("--set", "explore={min_faults=0,max_faults=0}")  # a fault would excuse the delay
     assert chainsim(*sweep, *options, *JUNIT).returncode == code

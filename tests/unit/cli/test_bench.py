@@ -19,7 +19,7 @@ from tools.acceptance.speed import TARGETS
 
 
 @pytest.mark.slow
-def test_explore_row_derives_its_rates_from_cpu_time() -> None:
+def test_explore_benchmark_derives_its_rates_from_cpu_time() -> None:
     found = row("explore", others.exploring(2), 1_000_000)
     assert (found.count, found.unit) == (2, "seeds")
     assert found.per_s == pytest.approx(2 / found.cpu_s, rel=0.02)

@@ -25,7 +25,7 @@ def test_every_kind_of_workload_has_a_growth_row() -> None:
 
 @pytest.mark.acceptance
 @pytest.mark.parametrize("name", ROWS)
-def test_growth_row_of_two_units_runs_without_a_refusal(name: str, tmp_path: Path) -> None:
+def test_each_growth_benchmark_runs_successfully_at_size_two(name: str, tmp_path: Path) -> None:
     file = write(name, 2, tmp_path)
     assert run(file) == 0, file.with_suffix(".txt").read_text(encoding="utf-8")
 

@@ -19,7 +19,7 @@ BASE = 'schema = 1\nname = "case"\nduration = "5s"\nvalidators = 4\ncities = ["k
         ("duration", "4min", "240s"),
     ],
 )
-def test_usual_spelling_means_the_same(path, usual, plain):
+def test_common_alternative_spelling_of_a_value_loads_as_the_same_scenario(path, usual, plain):
     assert load("quick", [f"{path}={usual}"]) == load("quick", [f"{path}={plain}"])
 
 
@@ -34,7 +34,7 @@ def test_high_loss_without_a_percent_sign_is_warned_of(loss, warnings):
     ("node", "hint"),
     [("karachi", '"city:karachi"'), ("dubay", '"city:dubai"'), ("x", "known: primary, v0, v1")],
 )
-def test_unknown_validator_gets_a_hint_without_clients(node, hint):
+def test_error_for_an_unknown_validator_suggests_validators_but_no_clients(node, hint):
     with pytest.raises(ScenarioErrors, match=hint):
         load_text(BASE, overrides=[f'faults=[{{kind="crash", node="{node}", at="1s"}}]'])
 
@@ -45,7 +45,7 @@ def test_validate_applies_overrides():
 
 
 @pytest.mark.slow
-def test_piped_search_takes_jobs_and_shows_progress_on_stderr():
+def test_capacity_search_without_a_terminal_accepts_jobs_and_shows_progress_on_stderr():
     search = ["--vary", "network.loss=0..0.01", "--limit", "finality_p99 <= 1us", "--burst"]
     result = CliRunner().invoke(run.command, ["quick", *search, "--jobs", "1"])
     assert result.exception is None

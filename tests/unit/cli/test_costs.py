@@ -145,7 +145,7 @@ def test_costs_fails_for_more_trades_than_the_network_carries(
 
 
 @pytest.mark.slow
-def test_costs_prefers_a_shipped_scenario_to_its_runs_and_names_the_source(
+def test_costs_prefers_a_shipped_scenario_to_a_run_of_that_name_and_says_which_it_used(
     chainsim: Chainsim,
 ) -> None:
     chainsim("run", "quick", "--set", "workload[0].rate=2/s")

@@ -100,7 +100,7 @@ def bean_check(journal: Path) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.slow
-def test_bean_check_accepts_the_journal_and_rejects_one_paisa_more(
+def test_bean_check_accepts_the_exported_journal_and_rejects_an_altered_amount(
     run: Path, chainsim: Chainsim
 ) -> None:
     done = chainsim("export", "@last", "--format", "beancount")

@@ -56,7 +56,7 @@ def test_forensics_accuses_no_validator_without_a_fork(chainsim: Chainsim, tmp_p
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("signatures", "level"), [("ed25519", "milestones"), ("fast", "off")])
-def test_fork_keeps_its_culprits_after_a_change_that_breaks_its_replay(
+def test_forensics_names_the_culprits_even_if_a_code_change_breaks_the_replay(
     chainsim: Chainsim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, signatures: str, level
 ) -> None:
     """No validator sees both votes of a culprit here, so the run itself reports no proof."""

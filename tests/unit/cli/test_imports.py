@@ -95,7 +95,9 @@ def test_command_prints_rows_totals_and_ignored_columns(chainsim: Chainsim, comm
     ]
 
 
-def test_amount_in_the_released_notation_is_warned_about_on_stderr(chainsim: Chainsim) -> None:
+def test_amount_that_an_earlier_release_read_differently_gets_a_warning_on_stderr(
+    chainsim: Chainsim,
+) -> None:
     accounts = 'accounts = [{ id = "bank-a/cash", balance = ["100 EUR"] }]'
     text = ONE_DAY.replace("schema = 2", "schema = 1")
     Path("s.toml").write_text(text.replace("[genesis]", f"[genesis]\n{accounts}"))

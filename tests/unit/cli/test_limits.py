@@ -22,7 +22,7 @@ def small(tmp_path: Path) -> None:
     (tmp_path / "small.toml").write_text(SMALL, "utf-8")
 
 
-def test_a_stray_cell_is_refused_with_the_name_of_its_sheet() -> None:
+def test_workbook_with_a_cell_far_outside_its_table_is_refused_naming_the_sheet() -> None:
     data = BytesIO()
     with Workbook(data) as book:
         book.add_worksheet("Bids").write_blank(900_000, 9_000, None, book.add_format({"bold": 1}))
@@ -45,7 +45,9 @@ def test_a_stray_cell_is_refused_with_the_name_of_its_sheet() -> None:
     ],
     ids=["ods", "xlsb"],
 )
-def test_other_zipped_workbooks_are_measured_before_loading(part: str, content: bytes) -> None:
+def test_oversized_sheets_in_other_zipped_workbook_formats_are_refused(
+    part: str, content: bytes
+) -> None:
     data = BytesIO()
     with zipfile.ZipFile(data, "w") as packed:
         packed.writestr(part, content)

@@ -21,7 +21,7 @@ def committee(epoch: int, names: str, key: bytes = b"k") -> Committee:
     return Committee(epoch, (Member(name, key) for name in names))
 
 
-def test_membership_terms_are_tracked_across_epochs() -> None:
+def test_membership_periods_of_validators_are_tracked_across_epochs() -> None:
     epochs = [
         (1, committee(0, "abcd")),
         (11, committee(1, "abcde")),

@@ -37,7 +37,7 @@ def unmet(settings: dict[str, object], network: str = NETWORK) -> dict[str, str]
 
 
 @pytest.mark.slow
-def test_moving_a_validator_fails_the_run_and_its_junit_cases_with_the_city(
+def test_two_validators_in_one_city_fail_the_placement_expectations_and_junit_names_it(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
     (tmp_path / "placed.toml").write_text(NETWORK)
@@ -61,20 +61,22 @@ def test_owner_of_two_of_four_validators_is_named() -> None:
     }
 
 
-def test_bound_on_downtime_is_exactly_the_figure_of_seats() -> None:
+def test_downtime_expectation_uses_exactly_the_figure_that_the_seats_command_reports() -> None:
     (hours,) = api.seats(NETWORK).table["downtime_hours_per_year"]
     below = int(hours * 3.6e9)
     assert list(unmet({"expect.max_downtime_per_year": f"{below}us"})) == ["max_downtime_per_year"]
     assert not unmet({"expect.max_downtime_per_year": f"{below + 1}us"})
 
 
-def test_downtime_with_an_unknown_part_meets_no_bound(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_downtime_expectation_fails_if_part_of_the_downtime_is_unknown(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr("chainsim.runs.failover.MAX_VALIDATORS", 3)
     assert "the total is unknown" in unmet({})["max_downtime_per_year"]
 
 
 @pytest.mark.slow
-def test_crash_tolerant_network_survives_a_minority_and_is_forked_by_any_validator() -> None:
+def test_raft_placement_tolerates_a_failed_minority_but_any_one_validator_can_fork_it() -> None:
     """Two of five validators halt PBFT, whose quorum is four, but leave Raft its majority."""
     five = NETWORK.replace("},\n]", '},\n  { id = "e", city = "karachi" },\n]')
     assert {"halt_alone_never city", "max_downtime_per_year"} == set(unmet({}, five))

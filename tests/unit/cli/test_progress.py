@@ -41,7 +41,7 @@ def test_progress_without_a_terminal_prints_one_line_per_interval(
     )
 
 
-def test_the_message_rate_starts_again_with_the_run_without_faults(
+def test_progress_message_rate_restarts_when_the_fault_free_baseline_run_begins(
     clock: list[int], capsys: pytest.CaptureFixture[str]
 ) -> None:
     with watching(loader.load("quick")) as show:

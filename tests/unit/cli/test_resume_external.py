@@ -30,7 +30,7 @@ def sweep(chainsim, tmp_path):
     return run
 
 
-def test_changed_program_runs_all_seeds_again(sweep, tmp_path):
+def test_resumed_sweep_runs_all_seeds_again_if_the_external_program_changed(sweep, tmp_path):
     (tmp_path / "protocol.py").write_text(SCRIPT)
     assert [sweep()["resumed"], sweep()["resumed"]] == [0, 1]
     with (tmp_path / "main.py").open("a") as file:
@@ -38,7 +38,9 @@ def test_changed_program_runs_all_seeds_again(sweep, tmp_path):
     assert [sweep()["resumed"], sweep()["resumed"]] == [0, 1]
 
 
-def test_failure_is_run_again_although_the_fix_is_in_a_file_that_the_command_lacks(sweep, tmp_path):
+def test_resumed_sweep_reruns_a_failed_seed_after_a_fix_in_an_indirectly_loaded_file(
+    sweep, tmp_path
+):
     broken = SCRIPT.replace('"decide"', '"decided"')
     assert broken != SCRIPT
     (tmp_path / "protocol.py").write_text(broken)

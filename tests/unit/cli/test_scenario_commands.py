@@ -112,7 +112,9 @@ def test_smallest_coalitions_contain_no_redundant_role() -> None:
     assert smallest(roles, 8) == ()
 
 
-def test_validate_and_run_warn_once_of_load_that_locks_onto_the_block_timer(chainsim) -> None:
+def test_validate_and_run_warn_once_if_the_load_is_synchronised_with_the_block_interval(
+    chainsim,
+) -> None:
     settings = ("--set", "consensus.block_interval=1s", "--set", "workload[0].rate=2/s")
     for command in (("validate",), ("run", "--vary", "seed=1,2", "--jobs", "1")):
         done = chainsim(*command, "quick", "--set", "consensus.signatures=fast", *settings)

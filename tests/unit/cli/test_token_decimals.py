@@ -168,7 +168,7 @@ def test_written_and_shrunk_scenarios_load_to_the_same_transactions() -> None:
 
 
 @pytest.mark.slow
-def test_data_files_have_a_tokens_decimals(tmp_path: Path) -> None:
+def test_amounts_in_data_files_use_the_declared_decimals_of_their_token(tmp_path: Path) -> None:
     files = {
         "balances.csv": 'account,asset,amount\na/cash,USDC,"4,000,000.25"\na/bonds,B,150\n'
         'b/cash,,0.5 USDC\nmof/cash,,"1,000.125 USDC"\n',
@@ -207,11 +207,11 @@ def test_data_files_have_a_tokens_decimals(tmp_path: Path) -> None:
         ('series[0].currency="USD"', "expected an amount in USD or B, got 50.00 USDC"),
     ],
 )
-def test_a_wrong_setting_is_refused(setting: str, error: str) -> None:
+def test_invalid_token_decimals_setting_is_refused(setting: str, error: str) -> None:
     assert any(error in it for it in errors(MARKET, f"genesis.{setting}"))
 
 
-def test_a_token_without_the_setting_is_whole_and_a_fraction_names_the_setting() -> None:
+def test_token_without_declared_decimals_refuses_fractions_and_suggests_the_setting() -> None:
     text = MARKET.replace("decimals = { USDC = 2 }", "")
     found = errors(text)
     assert len(found) == 3
@@ -220,7 +220,7 @@ def test_a_token_without_the_setting_is_whole_and_a_fraction_names_the_setting()
     assert make_genesis(scenario, Keys(0, "fast")).series[0].denomination == 50
 
 
-def test_a_defined_series_is_in_the_token_of_its_denomination() -> None:
+def test_series_defined_during_a_run_takes_its_currency_from_its_denomination() -> None:
     body = (
         'id = "C", instrument = "bill", issue_date = 2026-03-03, maturity_date = 2026-06-03, '
         'denomination = "0.50 USDC", issuer_account = "mof/cash"'

@@ -263,7 +263,7 @@ def remembering(measure):
 
 
 @pytest.mark.slow
-def test_limit_reports_bottleneck_load_and_seeds_in_every_format(
+def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_format(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("chainsim.planning.steady_load.MIN_REQUESTS", 40)
@@ -285,7 +285,7 @@ def test_limit_reports_bottleneck_load_and_seeds_in_every_format(
 
 
 @pytest.mark.slow
-def test_terminal_gets_one_table_and_the_rest_with_verbose(
+def test_vary_prints_one_table_on_a_terminal_and_all_tables_with_verbose(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     varied = ("run", small, "--vary", "consensus.protocol=pbft,qbft")

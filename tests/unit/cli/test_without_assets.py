@@ -83,7 +83,9 @@ def test_requests_that_cannot_be_sent_are_refused(setting: str, message: str) ->
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("protocol", "sizes"), [("pbft", {4, 5, 7}), ("raft", {3, 4, 5, 7})])
-def test_drawn_scenarios_have_numbered_nodes_and_no_assets(protocol: str, sizes: set[int]) -> None:
+def test_generated_scenarios_have_numbered_nodes_and_no_assets(
+    protocol: str, sizes: set[int]
+) -> None:
     base = loader.load("explore-protocol", [f"consensus.protocol={protocol}", "name=renamed"])
     scenarios = [drawn(base, "swarm", model_of(base), seed) for seed in range(60)]
     assert {len(it.validators) for it in scenarios} == sizes

@@ -67,7 +67,7 @@ def status(protocol: str, n: int, *faults: str) -> tuple[str, str]:
         ),
     ],
 )
-def test_blockers_of_four_validators_are_named_with_their_reasons(
+def test_status_line_names_the_validators_that_block_the_quorum_and_why(
     protocol: str, faults: list[str], quorum: str, blockers: str
 ) -> None:
     line, named = status(protocol, 4, *faults)

@@ -72,7 +72,9 @@ def test_every_fault_of_the_menus_runs_and_can_be_undone(protocol: str, tmp_path
 
 
 @pytest.mark.parametrize("protocol", NAMES)
-def test_amnesia_in_the_scenario_needs_only_one_execution(protocol: str, tmp_path: Path) -> None:
+def test_live_run_with_an_amnesia_fault_is_simulated_only_once(
+    protocol: str, tmp_path: Path
+) -> None:
     run = started(protocol, tmp_path, AMNESIA).run
     assert finish(run).digest == unwatched(run.scenario).digest
     assert run.executions == 1

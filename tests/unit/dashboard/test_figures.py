@@ -76,7 +76,7 @@ def test_newly_declared_figure_is_shown(monkeypatch: pytest.MonkeyPatch) -> None
 
 
 @pytest.mark.slow
-def test_large_run_reads_its_tables_rarely_but_is_exact_when_paused(
+def test_figures_of_a_large_run_refresh_rarely_but_are_exact_when_paused(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(readings, "ROWS_PER_FRAME", baseline().transactions.offered // 4)
@@ -105,7 +105,7 @@ def test_large_run_reads_its_tables_rarely_but_is_exact_when_paused(
     ],
     ids=["good", "warning", "bad"],
 )
-def test_result_line_has_the_tone_and_words_of_the_outcome(
+def test_result_line_shows_the_text_and_colour_of_the_run_outcome(
     scenario: Scenario, style: str, start: str
 ) -> None:
     app = App(live(scenario), 1_000)

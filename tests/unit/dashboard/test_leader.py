@@ -26,7 +26,7 @@ from tests.unit.dashboard.support import TEXT, finish, label, live, screen, smal
         ((2, 2, 200, 2), (0, 1, 2, 3), "⟳ changing to view 2: "),
     ],
 )
-def test_one_validator_does_not_decide_the_view_that_is_shown(
+def test_displayed_view_does_not_follow_a_single_validator_that_is_ahead(
     views: tuple[int, ...], changing: tuple[int, ...], shown: str
 ) -> None:
     app = App(live(small()), 1_000)
@@ -40,7 +40,7 @@ def test_one_validator_does_not_decide_the_view_that_is_shown(
     assert shown in "".join(text for text, _ in first)
 
 
-def test_views_entered_alone_and_without_a_cause_leave_no_dangling_colon() -> None:
+def test_view_change_without_a_known_cause_is_shown_without_a_dangling_colon() -> None:
     app = App(live(small()), 1_000)
     until(app.run, 300_000)
     app.run.simulation.recorder.record(Reached(300_000, "v2", "new-view-entered", 200, 0, b""))

@@ -103,7 +103,7 @@ def test_parse_speed_rejects_invalid_text(text: str) -> None:
         parse_speed(text)
 
 
-def test_pace_catches_up_on_a_small_lag_and_resets_after_a_large_one() -> None:
+def test_playback_catches_up_on_a_small_lag_and_resets_after_a_large_one() -> None:
     pace = Pace(2_000)
     pace.start(SECOND_NS, 7_000_000)
     assert pace.target_us(2 * SECOND_NS) == 9_000_000

@@ -266,7 +266,7 @@ def found_nothing():  # type: ignore[no-untyped-def]
     return Counterexample("", "safety", "", ())
 
 
-def test_only_an_accusation_without_a_real_conflict_is_the_fault_of_the_accuser() -> None:
+def test_accusing_an_honest_replica_is_a_violation_only_if_its_votes_do_not_conflict() -> None:
     """Merged states can hold an honest replica's vote from another path."""
     small = scenario("r0")
     bound = bound_of(small, views=1, timeouts=0, requests=1, plain=True, symmetry=True)

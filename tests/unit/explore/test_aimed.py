@@ -41,7 +41,7 @@ def sending(now_us, node="n2", view=1, *, is_unsynced=False):
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 @pytest.mark.parametrize("seed", [1, 2])
-def test_saved_scenario_repeats_the_run_in_which_its_faults_were_aimed(monkeypatch, protocol, seed):
+def test_saved_scenario_reproduces_a_run_with_aimed_faults(monkeypatch, protocol, seed):
     traces = []
 
     def recorded(scenario, **options):
@@ -80,7 +80,7 @@ def test_send_after_an_unsynced_write_is_followed_by_a_crash_more_often_than_ano
     }
 
 
-def test_receiver_that_has_moved_on_restarts_just_before_a_delayed_message_arrives():
+def test_aimed_faults_restart_a_receiver_just_before_a_message_of_an_old_view_arrives():
     restarts = 0
     for aimer in aimers():
         first = aimer.faults_for(sending(10, "n1"))
@@ -92,7 +92,7 @@ def test_receiver_that_has_moved_on_restarts_just_before_a_delayed_message_arriv
     assert restarts
 
 
-def test_repeated_message_gets_no_further_fault_within_a_time_out():
+def test_message_repeated_within_one_timeout_triggers_no_second_aimed_fault():
     for aimer in aimers():
         aimer.faults_for(sending(10))
         assert not aimer.faults_for(sending(20, is_unsynced=True))

@@ -65,7 +65,7 @@ def test_resuming_an_old_journal_reruns_only_chunks_with_failures(scripted, tmp_
 
 
 @pytest.mark.parametrize(("fail_late", "seed"), [(False, 2), (True, 0)])
-def test_a_missed_expect_within_deadline_stops_a_sweep_only_with_fail_late(
+def test_missed_expect_within_deadline_stops_a_sweep_only_with_the_fail_late_option(
     scripted, tmp_path, fail_late, seed
 ):
     scripted |= {0: (LATE,), 2: (STALL, LATE)}
@@ -83,7 +83,9 @@ def test_a_missed_expect_within_deadline_does_not_hide_a_later_liveness_finding(
 
 
 @pytest.mark.slow
-def test_a_time_limit_ends_within_one_run_and_resumes_to_the_same_digest(scripted, tmp_path):
+def test_sweep_stops_within_one_run_of_its_time_limit_and_resumes_to_the_same_digest(
+    scripted, tmp_path
+):
     assert [swept(tmp_path, 20, limit_s=2.5).runs for _ in range(2)] == [3, 6]
     done = swept(tmp_path, 20)
     assert (done.resumed, done.digest) == (6, swept(tmp_path / "fresh", 20).digest)
@@ -115,7 +117,7 @@ def test_the_time_limit_covers_all_rows_saving_and_shrinking(
     assert all(row["groups"][0]["run_dir"] for row in json.loads(done.stdout)["sweeps"])
 
 
-def test_the_repeat_of_a_single_seed_follows_another_run_to_expose_leaked_state(monkeypatch):
+def test_determinism_check_of_a_single_seed_detects_state_leaked_from_another_run(monkeypatch):
     def digests(**settings):
         leaked = iter("ab")
         monkeypatch.setattr(

@@ -21,7 +21,7 @@ def settings(scenario):
     return {f"{table}.{name}": it for table in TABLES for name, it in tables[table].items()}
 
 
-def test_each_setting_is_drawn_or_has_a_reason_in_the_manual():
+def test_each_setting_is_either_randomised_in_sweeps_or_documented_as_fixed():
     base = load("explore-base", ["consensus.protocol=qbft", "explore.small_limits=1.0"])
     own, varied = settings(base), set()
     for strategy in ("swarm", "aimed"):
@@ -36,7 +36,7 @@ def test_each_setting_is_drawn_or_has_a_reason_in_the_manual():
     assert set(own) - varied - {"consensus.status_interval"} == explained
 
 
-def test_drawn_delays_cover_both_orders_of_fsync_and_message_within_a_time_out():
+def test_random_delays_include_fsyncs_both_faster_and_slower_than_a_round_trip():
     base = load("explore-protocol", ["consensus.protocol=raft"])
     runs = [drawn(base, "aimed", model_of(base), seed) for seed in range(40)]
     ratios = [run.disk.fsync / (2 * run.network.latency.high) for run in runs]

@@ -36,7 +36,7 @@ def test_the_fault_window_ends_with_the_workload_by_default() -> None:
 
 
 @pytest.mark.slow
-def test_some_seeds_draw_a_latency_as_long_as_the_time_outs() -> None:
+def test_some_seeds_get_a_network_latency_as_long_as_the_timeouts() -> None:
     base, latencies = shipped_base(), set()
     for seed in range(50):
         scenario = STRATEGIES["random"].draw(base, model_of(base), seed)
@@ -103,7 +103,7 @@ def test_steady_traffic_on_a_slow_network_scales_with_the_latency() -> None:
         assert steady.stop >= min(scenario.duration, 1_500_000 + 200 * latency.high)
 
 
-def test_listed_policies_are_drawn_for_each_seed_and_others_stay():
+def test_only_the_ledger_policies_listed_under_explore_are_randomised():
     base = load("explore-money", ['explore.policies=["suspended_settlement"]'])
     model = model_of(base)
     drawn = {

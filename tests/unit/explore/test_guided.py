@@ -86,7 +86,7 @@ def test_a_resumed_coverage_sweep_equals_an_uninterrupted_one(tmp_path: Path) ->
     assert rest.resumed == part.runs
 
 
-def test_only_a_coverage_journal_depends_on_the_first_seed() -> None:
+def test_first_seed_changes_the_journal_digest_only_for_the_coverage_strategy() -> None:
     from msgspec.structs import replace
 
     job = a_job(COVERAGE)

@@ -35,7 +35,7 @@ def explore(chainsim, *arguments):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
-def test_saved_scenario_and_its_script_give_the_same_blocks(seed):
+def test_ledger_only_run_gives_the_same_blocks_from_its_saved_scenario_and_as_a_script(seed):
     drawn = ledger(BASE, seed)
     first = run_on_ledger(drawn)
     assert first.found == ()
@@ -80,7 +80,7 @@ def test_every_field_of_every_transaction_gets_several_values(kind):
 
 
 @pytest.mark.slow
-def test_market_sets_every_envelope_field_and_dates_fall_on_closed_days():
+def test_generated_transactions_use_every_optional_field_and_every_weekday():
     seen = {name for seed in range(8) for name in run_on_ledger(ledger(BASE, seed)).coverage}
     assert {"field:reference", "field:approvals"} < set(optional_fields()) <= seen
     fields, monday = Fields(Stream(1, "dates"), [], []), tx.DayOpen(date=date(2025, 7, 7))
@@ -98,7 +98,7 @@ def test_sweep_lists_the_transactions_and_fields_that_it_never_saw(chainsim):
 
 
 @pytest.mark.slow
-def test_forgotten_reference_shrinks_to_an_ordinary_scenario(chainsim):
+def test_bug_that_ignores_payment_references_shrinks_to_a_scenario_that_run_reproduces(chainsim):
     with swapped((references, "check", lambda *_: None)):
         code, found = explore(chainsim, "explore-money", "--strategy=ledger", "--seeds=20")
         [group] = found["groups"]
@@ -130,20 +130,22 @@ def test_plain_sweep_finds_a_bug_in_snapshots_and_names_the_command_that_repeats
     assert explore(chainsim, *repeat)[0] == 0
 
 
-def test_index_that_keeps_an_ended_trade_violates_the_ledger_state():
+def test_ledger_state_check_detects_an_ended_trade_left_in_an_index():
     with swapped((State, "_leave", lambda *_: None)):
         found = (it for seed in range(9) for it in run_on_ledger(ledger(BASE, seed)).found)
         assert any(it.check == "ledger-state" and "index" in it.detail for it in found)
 
 
-def test_faults_are_refused_for_the_ledger_alone(chainsim):
+def test_ledger_strategy_refuses_the_option_that_selects_fault_kinds(chainsim):
     result = chainsim("explore", "explore-money", "--strategy=ledger", "--kinds=crash")
     assert (result.returncode, "draws no faults" in result.stderr) == (2, True)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["ledger", "random"])
-def test_endless_loop_is_a_failure_that_names_its_place(chainsim, monkeypatch, strategy):
+def test_endless_loop_is_reported_as_a_failure_with_its_code_location(
+    chainsim, monkeypatch, strategy
+):
     def spin(*_):
         while True:
             pass

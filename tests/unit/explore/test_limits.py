@@ -37,20 +37,20 @@ def test_every_limit_is_lowered_in_some_seed_but_never_below_its_minimum() -> No
     assert lowered == set(asdict(DEFAULT_LIMITS))
 
 
-def test_plain_explore_draws_limits_in_some_seeds_and_none_if_switched_off() -> None:
+def test_sweep_lowers_limits_in_some_seeds_and_in_none_if_that_is_switched_off() -> None:
     some = drawn(model=model_of(load("explore-base")))
     assert 5 < sum(it.consensus.limits is not None for it in some) < 25
     assert all(it.consensus.limits is None for it in drawn(model=FaultModel(small_limits=0)))
 
 
-def test_a_scenario_keeps_its_own_limits_and_with_a_deadline_its_windows() -> None:
+def test_sweep_keeps_explicit_limits_and_keeps_window_sizes_if_a_deadline_is_expected() -> None:
     for scenario in drawn("consensus.limits.replies_kept=77", "expect.within=9s"):
         assert parameters(scenario).limits.replies_kept == 77
         assert (scenario.consensus.window, scenario.genesis.policies.request_window) == (8, None)
 
 
 @pytest.mark.acceptance
-def test_a_disturbed_transfer_finds_a_validator_that_accepts_forged_branches(
+def test_faults_during_state_transfer_expose_a_mutant_that_accepts_forged_branches(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(transfers, "CHANCE", 1_000_000)

@@ -101,7 +101,7 @@ def test_a_recorded_run_fails_if_execution_depends_on_more_than_the_chain(
     assert not verdicts["replay-from-genesis"]
 
 
-def test_a_ledger_that_installed_a_snapshot_executes_for_itself() -> None:
+def test_ledger_that_installed_a_snapshot_does_not_use_memoised_results() -> None:
     genesis, memo = build(load_text(QUICK)).genesis, Counting()
     first, second = Ledger(genesis, memo), Ledger(genesis, memo)
     first.execute_block(1, 0, Batch(0, ()))
@@ -142,7 +142,9 @@ def test_a_byzantine_validators_wrong_state_roots_never_enter_the_memo(
 
 
 @pytest.mark.slow
-def test_a_sweep_shares_execution_with_a_mutant_as_without(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sweep_memoises_execution_with_and_without_a_mutant(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     asked: list[Place] = []
     monkeypatch.setattr(ExecutionMemo, "recall", lambda self, place, batch: asked.append(place))
     for job in (a_job(mutant=8), a_job()):

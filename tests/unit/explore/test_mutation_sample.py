@@ -39,7 +39,7 @@ def outcome(site: Site, edit: patching.Edit, probes: object, *arguments: int) ->
         return "refused"
 
 
-def test_sites_leave_out_assertions_and_first_assignments():
+def test_mutation_sites_exclude_assertions_and_first_assignments():
     assert [(site.line, site.operator) for site in SITES] == [
         (9, GUARD),
         (10, GUARD),
@@ -49,7 +49,7 @@ def test_sites_leave_out_assertions_and_first_assignments():
 
 
 @pytest.mark.parametrize("site", SITES, ids=lambda site: site.name)
-def test_probe_changes_nothing_and_notes_every_input_that_its_mutant_changes(site: Site):
+def test_probe_keeps_behaviour_and_records_every_input_that_the_mutant_would_change(site: Site):
     changed, noted, inputs = set(), set(), set(product(range(5), repeat=2))
     for arguments in inputs:
         probes = patching.Probes()
@@ -63,7 +63,7 @@ def test_probe_changes_nothing_and_notes_every_input_that_its_mutant_changes(sit
 
 
 @pytest.mark.acceptance
-def test_mutant_is_found_in_its_own_process_and_leaves_this_one_unchanged():
+def test_mutant_runs_in_a_subprocess_and_leaves_the_parent_process_unchanged():
     file = "consensus/qbft/agreement.py"
     sites = sites_of(file, parse(file), set())
     site = next(it for it in sites if (it.function, it.operator) == ("_vote", NEGATION))
@@ -75,7 +75,7 @@ def test_mutant_is_found_in_its_own_process_and_leaves_this_one_unchanged():
     assert measure.isolated(partial(measure.probe, [site], "qbft", 0, 0.001))["alarms"] == []
 
 
-def test_shared_code_gets_both_protocols_in_turn_until_the_time_is_spent():
+def test_mutant_in_shared_code_alternates_pbft_and_qbft_seeds_until_time_runs_out():
     site = SITES[0]._replace(file="consensus/common/core.py")
     probes = {
         "pbft": {"seeds": [(0, 20, []), (1, 20, [site.name])]},

@@ -46,7 +46,7 @@ def test_every_kind_of_node_is_hit_by_faults_in_a_tenth_of_the_seeds() -> None:
     assert all(seen[f"fault-on:{kind}"] >= 15 for kind in NODE_KINDS)
 
 
-def test_kinds_of_node_are_named_as_the_simulator_builds_them() -> None:
+def test_node_kinds_in_coverage_names_match_the_nodes_that_the_simulator_builds() -> None:
     scenario = next(it for it in sample() if len(node_kinds_hit(it)) == len(NODE_KINDS))
     simulation = build(scenario)
     for host in simulation.world.hosts[1:]:
@@ -62,7 +62,7 @@ def test_some_seeds_remove_and_revoke_one_validator() -> None:
     assert any(leaving(it, "remove-validator") & leaving(it, "revoke-licence") for it in sample())
 
 
-def test_an_opaque_protocol_gets_faults_of_clients_and_no_observer() -> None:
+def test_sweep_of_an_opaque_protocol_injects_client_faults_and_adds_no_observer() -> None:
     base = load("explore-base", ("consensus.protocol=tests.simulation.raft:Raft",))
     scenarios = draws(base, 20)
     names = ("fault-on:validator", "fault-on:client")

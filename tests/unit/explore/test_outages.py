@@ -31,7 +31,7 @@ def test_some_seeds_combine_power_cuts_torn_writes_and_frequent_compaction() -> 
 
 
 @pytest.mark.slow
-def test_a_model_without_power_loss_draws_no_outages() -> None:
+def test_fault_model_without_power_loss_generates_no_power_outages() -> None:
     base = shipped_base()
     model = FaultModel(kinds=("torn-write", "crash"))
     assert all(random(base, model, s).disk.rewrite_after != OFTEN for s in range(sized(100, 300)))

@@ -40,7 +40,7 @@ def test_a_released_base_scenario_without_an_explore_table_keeps_its_fault_model
 
 
 @pytest.mark.slow
-def test_renaming_a_base_keeps_the_drawn_faults_and_the_verdict():
+def test_renaming_a_base_scenario_changes_neither_generated_faults_nor_verdict():
     bases = shipped_base(), load("explore-base", ["name=explore-money"])
     for seed in range(10):
         one, other = (drawn(base, "swarm", model_of(base), seed) for base in bases)
@@ -50,7 +50,9 @@ def test_renaming_a_base_keeps_the_drawn_faults_and_the_verdict():
 
 @pytest.mark.parametrize("name", ["explore-base", "explore-protocol"])
 @pytest.mark.parametrize("protocol", ["qbft", "raft"])
-def test_a_base_under_another_name_draws_the_same_sizes_and_variants(name, protocol):
+def test_renaming_a_base_scenario_changes_neither_cluster_sizes_nor_protocol_variants(
+    name, protocol
+):
     own = load(name, [f"consensus.protocol={protocol}"])
     renamed, variants = replace(own, name="mine"), 0
     for seed in range(12):
@@ -137,7 +139,7 @@ def test_a_base_whose_quorum_depends_on_the_seed_is_explored_for_safety_only():
 
 
 @pytest.mark.slow
-def test_drawn_scenarios_load_even_if_the_base_is_short_and_rotates_a_key():
+def test_generated_scenarios_load_even_if_the_base_scenario_is_short_and_rotates_a_key():
     base = base_with(4, fault("rotate-key", "v1"), settings=["duration=300ms"])
     for seed in range(15):
         scenario = drawn(base, "random", FaultModel(), seed)

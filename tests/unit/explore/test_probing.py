@@ -42,7 +42,7 @@ def drafts(preview, type_, count):
     return list(filter(None, (candidates.draw(type_, HOLDING, None) for _ in range(count))))
 
 
-def test_every_transaction_type_is_drawn_well_formed_without_a_model():
+def test_generic_generator_produces_a_well_formed_transaction_of_every_type():
     preview = opening_preview()
     for type_, cls in tx.BODIES.items():
         bodies = [tx.decode(tx.Transaction(it.body).encode()) for it in drafts(preview, type_, 20)]
@@ -50,7 +50,7 @@ def test_every_transaction_type_is_drawn_well_formed_without_a_model():
 
 
 @pytest.mark.parametrize("type_", ["TRANSFER", "FREEZE", "FORCED_TRANSFER"])
-def test_many_candidates_are_accepted_and_change_their_target(type_):
+def test_many_generated_probe_transactions_succeed_and_change_the_targeted_holding(type_):
     preview = opening_preview()
     steps = (
         Submission.of(5, it.sender, it.body, *it.cosigners) for it in drafts(preview, type_, 50)
@@ -68,7 +68,7 @@ def test_small_market_has_fewer_accounts_and_at_most_two_series(seed):
 
 
 @pytest.mark.parametrize("seed", range(2))
-def test_saved_script_repeats_the_blocks_of_a_run_with_probes(seed):
+def test_saved_script_reproduces_the_blocks_of_a_run_with_probe_transactions(seed):
     first = run_probed(BASE, seed)
     assert (first.found, first.scenario) == ((), "")
     with swapped((ledger_run, "unexpected", lambda *_: (Found("any", "money", ""),))):
@@ -76,7 +76,7 @@ def test_saved_script_repeats_the_blocks_of_a_run_with_probes(seed):
     assert run_on_ledger(ledger(saved, seed)).digest == first.digest
 
 
-def test_probe_finds_an_order_that_misses_the_currency_which_a_trade_delivers():
+def test_probing_detects_a_freeze_that_fails_to_release_one_currency_from_a_trade():
     def release(ctx, account, asset, wanted):
         real(ctx, account, "" if asset == "USD" else asset, wanted)
 
@@ -97,7 +97,7 @@ def test_probe_finds_an_order_that_misses_the_currency_which_a_trade_delivers():
         (kinds.UPCOMING, {"record_date": date(2025, 1, 1)}),
     ],
 )
-def test_run_with_probes_ends_at_a_wrongly_stored_deadline_or_record_date(kind, wrong):
+def test_probing_stops_early_at_a_wrongly_stored_deadline_or_record_date(kind, wrong):
     def entries(self):
         return {
             key: replace(it, **wrong) if key[0] == kind else it for key, it in real(self).items()

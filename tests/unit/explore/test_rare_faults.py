@@ -45,7 +45,7 @@ def others(scenario: Scenario) -> list[Fault]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("strategy", DRAWING)
-def test_rare_faults_leave_the_other_draws_of_a_seed_unchanged(strategy: str) -> None:
+def test_adding_rare_faults_leaves_the_other_faults_of_a_seed_unchanged(strategy: str) -> None:
     for seed in range(sized(15, 40)):
         with chance(0):
             without = drawn(strategy, seed)
@@ -77,14 +77,14 @@ def test_only_a_minority_of_seeds_has_rare_faults() -> None:
     assert 20 < with_some < 100
 
 
-def test_a_model_of_only_rare_kinds_draws_them_in_every_seed() -> None:
+def test_fault_model_with_only_rare_kinds_generates_them_in_every_seed() -> None:
     model = FaultModel(kinds=("skew", "flood"))
     for seed in range(10):
         kinds = {fault.kind for fault in drawn("swarm", seed, model).faults}
         assert kinds == {"skew", "flood"}
 
 
-def test_rare_kinds_outside_the_model_are_never_drawn() -> None:
+def test_rare_fault_kinds_outside_the_fault_model_are_never_generated() -> None:
     with chance(1_000_000):
         for seed in range(20):
             assert others(s := drawn("random", seed, FaultModel(kinds=("crash",)))) == list(
@@ -92,7 +92,7 @@ def test_rare_kinds_outside_the_model_are_never_drawn() -> None:
             )
 
 
-def test_no_client_attack_is_drawn_without_a_dealer() -> None:
+def test_no_client_attack_is_generated_if_the_scenario_has_no_dealer() -> None:
     bare = msgspec.structs.replace(
         BASE, genesis=msgspec.structs.replace(BASE.genesis, include="none", parties=(), accounts=())
     )

@@ -31,7 +31,7 @@ def reconfigured(seed: int) -> Scenario:
 
 
 @pytest.mark.slow
-def test_drawn_reconfigurations_pass_scenario_validation() -> None:
+def test_generated_reconfigurations_pass_scenario_validation() -> None:
     together = 0
     for seed in SEEDS:
         scenario = reconfigured(seed)

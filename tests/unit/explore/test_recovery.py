@@ -47,11 +47,11 @@ def compacts(fault: Fault) -> bool:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("event", ["checkpoint-stable", "state-transferred", "epoch-entered"])
-def test_crashes_are_drawn_directly_after_each_rare_event(event: str) -> None:
+def test_crashes_are_generated_directly_after_each_rare_event(event: str) -> None:
     assert len(having(after(event))) >= 3
 
 
-def test_membership_changes_are_drawn_within_one_time_out_of_each_other() -> None:
+def test_some_generated_membership_changes_are_within_one_timeout_of_each_other() -> None:
     gaps = []
     for scenario in having(after("epoch-entered")):
         times = sorted(f.at or 0 for f in scenario.faults if isinstance(f, MembershipFault))
@@ -72,5 +72,5 @@ def isolates_for_long(fault: Fault) -> bool:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("wanted", [replays, damages_the_log, isolates_for_long, compacts])
-def test_the_faults_that_expose_recovery_mutants_are_drawn(wanted: Wanted) -> None:
+def test_sweeps_generate_the_faults_that_expose_the_recovery_mutants(wanted: Wanted) -> None:
     assert having(wanted)

@@ -105,7 +105,7 @@ def test_twins_rejects_a_network_that_tolerates_no_byzantine_validator() -> None
 
 
 @pytest.mark.slow
-def test_byzzfuzz_draws_few_faults_each_in_one_round() -> None:
+def test_byzzfuzz_generates_few_faults_and_confines_each_to_one_round() -> None:
     base = shipped_base()
     fields, network, known = set(), 0, mutable_fields(declaration_of(DEFAULT))
     for seed in SEEDS:
@@ -133,7 +133,7 @@ def test_byzzfuzz_draws_few_faults_each_in_one_round() -> None:
 
 
 @pytest.mark.slow
-def test_pct_orders_all_validators_with_few_change_points() -> None:
+def test_pct_strategy_ranks_all_validators_and_has_few_priority_change_points() -> None:
     base = shipped_base()
     points = set()
     for seed in SEEDS:

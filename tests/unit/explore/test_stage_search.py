@@ -55,12 +55,12 @@ def test_fault_model_without_crashes_gets_only_stages() -> None:
     assert kinds == {"stage"}
 
 
-def test_base_with_faults_of_its_own_gets_no_schedule() -> None:
+def test_stage_search_refuses_a_base_scenario_that_has_its_own_faults() -> None:
     with pytest.raises(CantDraw, match="own faults"):
         schedule(load("primary-crash"), FaultModel(), 1)
 
 
-def test_abstract_states_of_figure_8_count_its_elections_without_a_decision() -> None:
+def test_abstract_states_of_the_raft_figure_8_scenario_count_elections_without_a_decision() -> None:
     first, second, *_ = states(load(str(ROOT / "docs/examples/figure-8.toml")))
     assert (first.elections, second.elections) == (0, 1)
     # The first leader alone has decided index 2, and it alone is still in the first term.
@@ -92,7 +92,7 @@ def test_search_continues_from_the_riskiest_of_the_rarest_states(
 
 
 @pytest.mark.slow
-def test_plain_sweep_finds_figure_8_and_keeps_its_scenario(tmp_path: Path) -> None:
+def test_default_sweep_finds_the_raft_figure_8_bug_and_saves_its_scenario(tmp_path: Path) -> None:
     own = base("raft")
     with planted(BUGS[0], tmp_path):
         chunk = run_chunk(Job(base=own, strategy="swarm", model=model_of(own)), FIGURE_8_SEED, 1)

@@ -32,7 +32,7 @@ SEEDS = range(20)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("strategy", sorted(WITH_NETWORK))
-def test_a_drawn_scenario_is_deterministic_and_round_trips_through_toml(strategy: str) -> None:
+def test_generated_scenario_is_deterministic_and_round_trips_through_toml(strategy: str) -> None:
     base = shipped_base()
     model = model_of(base)
     draw = STRATEGIES[strategy].draw
@@ -45,7 +45,7 @@ def test_a_drawn_scenario_is_deterministic_and_round_trips_through_toml(strategy
 
 @pytest.mark.slow
 @pytest.mark.parametrize("strategy", sorted(WITH_NETWORK))
-def test_every_draw_keeps_the_fault_budget(strategy: str) -> None:
+def test_every_generated_scenario_stays_within_the_fault_budget(strategy: str) -> None:
     base = shipped_base()
     for seed in range(sized(50, 300)):
         scenario = STRATEGIES[strategy].draw(base, model_of(base), seed)
@@ -83,7 +83,7 @@ def test_the_random_strategy_reaches_every_fault_kind_behaviour_and_size() -> No
     assert seen == drawn - {*alone, *BY_ROUND, *UNDRAWN, ALTER}
 
 
-def test_every_kind_of_fault_has_one_drawer_or_a_stated_reason() -> None:
+def test_every_fault_kind_has_one_generator_or_a_stated_reason_for_having_none() -> None:
     assert sorted([*DRAWERS, *RARE, *NO_DRAWER]) == sorted(FAULTS)
     assert all(NO_DRAWER.values())
     kinds = {
@@ -94,7 +94,7 @@ def test_every_kind_of_fault_has_one_drawer_or_a_stated_reason() -> None:
     assert kinds == {*DRAWERS, "byzantine", "priorities", "stage"}
 
 
-def test_aligned_draws_drop_messages_in_successive_views() -> None:
+def test_view_aligned_faults_drop_messages_in_successive_views() -> None:
     base = shipped_base()
     only = msgspec.structs.replace(
         model_of(base), aligned=1_000_000, kinds=("mangle",), min_faults=0
@@ -145,7 +145,7 @@ def test_swarm_uses_fewer_fault_kinds_per_run_than_random(monkeypatch) -> None:
         assert kinds <= {*drawn_kinds(model_of(base)), *RARE, "crash"}
 
 
-def test_a_restricted_model_draws_only_its_kinds_and_sizes() -> None:
+def test_restricted_fault_model_generates_only_its_fault_kinds_and_cluster_sizes() -> None:
     model = FaultModel(kinds=("partition",), sizes=(6,))
     for seed in SEEDS:
         scenario = STRATEGIES["random"].draw(quick_base(), model, seed)
@@ -153,7 +153,7 @@ def test_a_restricted_model_draws_only_its_kinds_and_sizes() -> None:
         assert len(scenario.validators) == 6
 
 
-def test_a_scenario_keeps_its_validators_unless_the_model_says_otherwise() -> None:
+def test_generated_scenario_keeps_the_validators_of_its_base_by_default() -> None:
     day = load("sovereign-day")
     assert resized(day, len(day.validators)) is day
     assert STRATEGIES["random"].draw(day, FaultModel(), 3).validators == day.validators

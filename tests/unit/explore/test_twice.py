@@ -46,14 +46,14 @@ def test_determinism_check_detects_dependence_on_set_order() -> None:
 
 
 @pytest.mark.slow
-def test_twice_detects_state_that_leaks_between_runs() -> None:
+def test_determinism_check_detects_state_that_leaks_between_runs() -> None:
     assert sweep(suspect(3), 0, SEEDS, Twice(Here(), Here())).failures
     assert sweep(suspect(1), 0, SEEDS, Twice(Here(), Here())).failures == 0
     assert sweep(suspect(3), 0, SEEDS, Here()).failures == 0, "once is not enough"
 
 
 @pytest.mark.slow
-def test_twice_reports_the_same_violations_as_a_single_sweep() -> None:
+def test_sweep_with_the_determinism_check_reports_the_same_violations_as_without() -> None:
     job = a_job(mutant=COMMIT_BUG)
     assert facts(sweep(job, 0, SEEDS, Twice(Here(), Here()))) == facts(sweep(job, 0, SEEDS, Here()))
     first = a_job(mutant=COMMIT_BUG, stop_on_failure=True)

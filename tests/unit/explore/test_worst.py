@@ -40,7 +40,7 @@ def search(chainsim: Chainsim, metric: str, *options: str, code: int = 0) -> Any
 
 
 @pytest.mark.slow
-def test_search_improves_on_the_default_delay_and_its_file_gives_the_figure(
+def test_worst_case_search_beats_the_default_attack_and_saves_a_reproducing_scenario(
     chainsim: Chainsim,
 ) -> None:
     first = search(chainsim, "finality_p50", *DELAYS, "--seeds", "1")["worst"]
@@ -85,7 +85,9 @@ def test_a_named_attacker_attacks_instead_of_the_leader(chainsim: Chainsim) -> N
 
 
 @pytest.mark.slow
-def test_no_evidence_excludes_an_equivocator(chainsim: Chainsim) -> None:
+def test_no_evidence_option_excludes_attacks_that_leave_proof_of_equivocation(
+    chainsim: Chainsim,
+) -> None:
     options = ("--kinds", "byzantine", "--behaviours", "equivocate", "--seeds", "1")
     text = chainsim("explore", "./base.toml", "--worst", "finality_max", *options).stdout
     assert "evidence against v0, no view change" in text
@@ -138,7 +140,7 @@ def test_ctrl_c_while_shrinking_keeps_the_attacks(
 
 
 @pytest.mark.slow
-def test_proposals_do_not_depend_on_how_many_seeds_are_in_progress() -> None:
+def test_proposed_attacks_do_not_depend_on_how_many_seeds_run_in_parallel() -> None:
     def proposals(in_progress: int) -> list[object]:
         finder = Search(a_job(goal=Goal("finality_p50"), model=FaultModel(kinds=("link", "slow"))))
         found: list[object] = []
@@ -154,7 +156,9 @@ def test_proposals_do_not_depend_on_how_many_seeds_are_in_progress() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 2])
-def test_attacks_hit_only_their_attackers_and_can_be_saved(count: int) -> None:
+def test_generated_attacks_involve_only_the_chosen_attackers_and_round_trip_through_toml(
+    count: int,
+) -> None:
     base = load_text(QUICK.replace("validators = 4", "validators = 7"))
     attacks, stream = Attacks(base, FaultModel(), count), Stream(count, "test")
     last = Attack(attacks.team(()), (Crash(node="v0", at=1_000, for_=1_000),))
@@ -170,12 +174,12 @@ def test_attacks_hit_only_their_attackers_and_can_be_saved(count: int) -> None:
         assert load_text(brief_toml(scenario)).faults == scenario.faults
 
 
-def test_a_validator_that_is_lost_already_is_the_only_possible_attacker() -> None:
+def test_validator_that_the_base_scenario_crashes_is_the_only_possible_attacker() -> None:
     base = replace(quick_base(), faults=(Crash(node="v2", at=1_000),))
     assert Attacks(base, FaultModel(), 1).team(("v0",)) == ("v2",)
 
 
-def test_worst_is_lowest_for_work_done_and_highest_for_waits() -> None:
+def test_worst_means_lowest_for_throughput_figures_and_highest_for_waiting_times() -> None:
     assert set(MORE_IS_BETTER) <= set(METRICS)
     assert all(Goal(name).lowest for name in ("throughput", "uptime_ppm", "transactions_final"))
     assert not any(Goal(name).lowest for name in ("time_down", "beside_finality_p50_ppm"))

@@ -69,7 +69,9 @@ def votes(packets: list[Packet], sender: str, kind: str, to: str) -> list[list[A
 
 
 @pytest.mark.slow
-def test_given_change_alters_one_field_of_one_kind_for_the_receivers(tmp_path: Path) -> None:
+def test_configured_change_alters_one_field_of_one_packet_type_for_chosen_receivers(
+    tmp_path: Path,
+) -> None:
     fields = 'node = "n4"\nreceivers = ["n2"]\ntypes = ["packet:prevote"]\nchanges = ["round=next"]'
     _, packets = run(example(tmp_path), fields)
     true = votes(packets, "n4", "prevote", "n3")
@@ -89,7 +91,7 @@ def test_leader_that_alters_its_proposal_also_votes_for_it(tmp_path: Path) -> No
 
 
 @pytest.mark.slow
-def test_random_changes_forge_no_vote_of_another_validator_and_no_value(tmp_path: Path) -> None:
+def test_random_changes_never_forge_the_vote_of_another_validator(tmp_path: Path) -> None:
     protocol, falsified = example(tmp_path), 0
     for seed in range(4):
         outcome, packets = run(protocol, 'node = "n1"', seed)
@@ -101,7 +103,9 @@ def test_random_changes_forge_no_vote_of_another_validator_and_no_value(tmp_path
     assert falsified > 4
 
 
-def test_child_that_declares_no_fields_only_repeats_its_own_messages(tmp_path: Path) -> None:
+def test_attacker_can_only_replay_packets_if_the_protocol_declares_no_mutable_fields(
+    tmp_path: Path,
+) -> None:
     protocol = example(tmp_path, (", mutable=MUTABLE", ""))
     _, packets = run(protocol, 'node = "n4"\nreceivers = ["n2"]\nchanges = ["replay"]')
     true, heard = (
@@ -112,7 +116,7 @@ def test_child_that_declares_no_fields_only_repeats_its_own_messages(tmp_path: P
 
 
 @pytest.mark.slow
-def test_echo_repeats_each_vote_of_a_peer_under_the_attackers_own_name(tmp_path: Path) -> None:
+def test_echo_attack_repeats_each_vote_of_a_peer_under_the_attackers_name(tmp_path: Path) -> None:
     fields = 'node = "n4"\nreceivers = ["n2"]\ntypes = ["packet:precommit"]\nchanges = ["echo"]'
     _, packets = run(example(tmp_path), fields)
     last = votes(packets, "n4", "precommit", "n3")[-1]
@@ -121,7 +125,7 @@ def test_echo_repeats_each_vote_of_a_peer_under_the_attackers_own_name(tmp_path:
 
 
 @pytest.mark.slow
-def test_far_round_moves_only_a_protocol_that_skips_rounds_on_one_signers_messages(
+def test_far_round_attack_affects_only_a_protocol_that_lets_one_signer_skip_rounds(
     tmp_path: Path,
 ) -> None:
     [bug] = (it for it in BUGS if it.name == "round-skip-counts-messages")
@@ -132,7 +136,9 @@ def test_far_round_moves_only_a_protocol_that_skips_rounds_on_one_signers_messag
         assert any(it.sender == "n2" and it.view > 900 for it in packets) == jumps
 
 
-def test_mutable_field_that_the_data_lacks_is_a_misuse(tmp_path: Path) -> None:
+def test_declaring_a_mutable_field_that_the_packet_lacks_is_reported_as_misuse(
+    tmp_path: Path,
+) -> None:
     outcome, _ = run(example(tmp_path, ('("signed", 0, place)', '("vote", place)')), 'node = "n4"')
     assert (outcome.worst.check, outcome.worst.category) == ("child-failure", "misuse")
     assert "valid_round" in outcome.worst.detail

@@ -55,7 +55,7 @@ def receipt(number: int, peer: str, index: int, *effects: Item) -> Step:
     return Step(number, number, "a", Item("receive", "", "ack", peer, index, term=1), [*effects])
 
 
-def test_fork_shows_both_quorums_and_the_promises_that_the_second_leader_ignored(
+def test_timeline_of_a_paxos_fork_shows_both_quorums_and_the_ignored_promises(
     shown: Shown,
 ) -> None:
     text = shown(PAXOS)
@@ -69,7 +69,7 @@ def test_fork_shows_both_quorums_and_the_promises_that_the_second_leader_ignored
     assert "send accept to n1, n2, n3, n4: {ballot:9, slot:1, token:null}" in text
 
 
-def test_format_1_gets_its_typed_fields_when_it_is_read() -> None:
+def test_timeline_file_of_format_1_is_loaded_with_typed_fields() -> None:
     steps = stored.load(PAXOS / "timeline.json.gz").steps
     assert (steps[0].effects[0].name, steps[0].effects[0].after_us) == ("election", 287_800)
     prepare = steps[11].effects[0]
@@ -82,7 +82,7 @@ def test_format_1_gets_its_typed_fields_when_it_is_read() -> None:
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
-def test_stall_shows_the_last_decision_and_each_nodes_height_and_timers(
+def test_timeline_of_a_stall_shows_the_last_decision_and_each_nodes_height_and_timers(
     protocol: str, shown: Shown, tmp_path: Path
 ) -> None:
     """``v2`` reaches the others' height by catching up, without a decision of its own."""
@@ -122,7 +122,7 @@ def test_only_timers_that_still_run_are_listed() -> None:
     assert line == "a is up, reached index 0, waits for kept (5 ms from 0.000001)"
 
 
-def test_votes_include_a_duplicate_but_none_for_another_index() -> None:
+def test_votes_shown_for_a_decision_include_duplicates_but_not_votes_for_another_index() -> None:
     end = receipt(4, "b", 2, Item("decide", index=2))
     steps = [receipt(1, "c", 1), receipt(2, "b", 2), receipt(3, "c", 3), end]
     assert [step.number for step in next(causes.behind(steps, [end], 2))] == [2, 4]

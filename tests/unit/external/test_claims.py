@@ -58,13 +58,15 @@ def run(tmp_path: Path) -> Iterator[Run]:
     commands.revoke()
 
 
-def test_claim_before_the_sync_is_contradicted_by_the_next_boot(run: Run) -> None:
+def test_claim_made_before_its_write_is_synced_is_violated_after_a_crash(run: Run) -> None:
     [found] = run("timer").found
     assert (found.check, found.category) == ("claims", "promised")
     assert 'node v0: claimed "promised" = 0, but at 0.1 s v0 claimed 1.' in found.detail
 
 
-def test_claim_after_the_sync_passes_and_leaves_the_digest_alone(run: Run) -> None:
+def test_claim_made_after_its_write_is_synced_passes_and_does_not_change_the_digest(
+    run: Run,
+) -> None:
     with_claims, without = run("synced"), run("")
     assert with_claims.found == ()
     assert with_claims.digest == without.digest
@@ -78,7 +80,9 @@ def test_claim_after_the_sync_passes_and_leaves_the_digest_alone(run: Run) -> No
         ({"value": "x" * 5000}, "more than 4,096 bytes. Claim a hash of it"),
     ],
 )
-def test_malformed_claim_is_a_misuse(run: Run, extra: dict[str, object], remedy: str) -> None:
+def test_malformed_claim_is_reported_as_misuse_with_a_remedy(
+    run: Run, extra: dict[str, object], remedy: str
+) -> None:
     [found] = run("timer", **extra).found
     assert (found.check, found.category) == ("child-failure", "misuse")
     assert 'made an invalid claim about "promised"' in found.detail

@@ -51,7 +51,7 @@ def test_deciding_only_no_ops_is_neither_a_deadlock_nor_a_leader_change() -> Non
 
 
 @pytest.mark.slow
-def test_overdue_request_states_since_when_it_waited_and_that_the_protocol_should_recover() -> None:
+def test_overdue_request_finding_says_when_the_wait_began_and_that_recovery_was_due() -> None:
     crash = 'faults = [{ kind = "crash", node = "a", at = "1s" }]'
     result = build(scenario(more=crash), Recorder()).run()
     finding = next(it for it in result.checks if it.name == "liveness").findings[0]
@@ -61,7 +61,7 @@ def test_overdue_request_states_since_when_it_waited_and_that_the_protocol_shoul
 
 
 @pytest.mark.slow
-def test_reply_waits_for_two_fsyncs_of_one_to_two_times_the_setting() -> None:
+def test_latency_of_an_external_protocol_includes_two_fsyncs() -> None:
     sparse = 'workload=[{kind="transfers",rate="2/s",start="1s",stop="9s"}]'
     overrides = [setting(command()), sparse, 'disk.fsync="50ms"']
     recorder, latencies = Recorder(), list[int]()
@@ -118,7 +118,7 @@ def test_failure_found_after_the_time_limit_is_saved(monkeypatch: pytest.MonkeyP
 
 
 @pytest.mark.slow
-def test_first_shrinking_step_cuts_idle_faults_and_all_after_the_violation() -> None:
+def test_first_shrinking_step_removes_ineffective_faults_and_steps_after_the_violation() -> None:
     steps: list[shrinker.Step] = []
 
     def stop_after_one(step: shrinker.Step) -> None:
@@ -133,7 +133,7 @@ def test_first_shrinking_step_cuts_idle_faults_and_all_after_the_violation() -> 
 
 
 @pytest.mark.slow
-def test_unfinished_file_names_its_failure_and_the_command_that_continues(
+def test_partly_shrunk_scenario_file_names_its_failure_and_the_command_to_continue(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     Path("s.toml").write_text(SCENARIO + RESTART)

@@ -36,7 +36,7 @@ for event in map(json.loads, sys.stdin):
 
 
 @pytest.mark.slow
-def test_submission_after_a_decision_does_not_overtake_the_rest_of_the_answer(
+def test_packets_keep_their_order_when_a_decision_triggers_a_new_submission(
     tmp_path: Path,
 ) -> None:
     (tmp_path / "child.py").write_text(CHILD, "utf-8")

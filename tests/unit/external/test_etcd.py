@@ -39,7 +39,7 @@ def test_etcd_passes_all_checks(name: str) -> None:
     assert outcome.height >= 2
 
 
-def test_etcd_under_drawn_faults_raises_no_alarm_and_its_progress_is_judged() -> None:
+def test_etcd_passes_all_checks_including_liveness_under_random_faults() -> None:
     base = with_etcd("explore-protocol")
     for seed in range(sized(3, 8)):
         outcome = run_scenario(drawn(base, "swarm", model_of(base), seed))

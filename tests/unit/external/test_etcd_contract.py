@@ -126,7 +126,9 @@ def test_leader_sends_an_entry_before_its_sync_and_the_follower_replies_after_it
     assert steps[:4] == ["MsgApp", "sync", "sync", "MsgAppResp"]
 
 
-def test_paused_follower_keeps_one_tick_and_campaigns_a_time_out_later(start) -> None:
+def test_resumed_follower_counts_one_tick_for_its_pause_and_campaigns_a_timeout_later(
+    start,
+) -> None:
     cluster = start()
     timeout_us, tick_us = cluster.due_us["a"], TIMEOUT_US // 60
     cluster.now_us = resumed_us = 10_000_000

@@ -57,12 +57,12 @@ def run(folder: Path, *features: str) -> RunResult:
     return build(load_text(SCENARIO, overrides=[setting(command)])).run()
 
 
-def test_with_the_feature_each_request_is_decided_once(tmp_path: Path) -> None:
+def test_with_the_mempool_feature_each_request_is_decided_once(tmp_path: Path) -> None:
     checks = {it.name: it for it in run(tmp_path, "leader", "mempool").checks}
     assert checks["liveness"].ok
     assert checks["exactly-once"].detail == "5 requests took effect once; 0 repeats did nothing"
 
 
-def test_without_the_feature_the_stall_names_it(tmp_path: Path) -> None:
+def test_stall_finding_suggests_the_mempool_feature_if_it_is_disabled(tmp_path: Path) -> None:
     [liveness] = (it for it in run(tmp_path, "leader").checks if not it.ok)
     assert 'copies of earlier requests; see the feature "mempool"' in liveness.detail

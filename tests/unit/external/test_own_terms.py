@@ -34,7 +34,7 @@ def forks(result: RunResult) -> list[str]:
 
 
 @pytest.mark.slow
-def test_kinds_split_the_count_of_packets_and_change_nothing_else() -> None:
+def test_naming_packet_kinds_splits_the_message_counts_and_keeps_the_digest() -> None:
     plain, named = run(""), run("", "kinds")
     sent = named.messages.sent
     assert sent["order"] + sent["packet:request"] == plain.messages.sent["packet"]
@@ -43,13 +43,13 @@ def test_kinds_split_the_count_of_packets_and_change_nothing_else() -> None:
 
 
 @pytest.mark.parametrize(("kind", "shown"), [("order", "order"), ("request", "packet:request")])
-def test_fault_with_a_kind_drops_only_those_packets(kind: str, shown: str) -> None:
+def test_fault_with_a_packet_kind_drops_only_packets_of_that_kind(kind: str, shown: str) -> None:
     fault = f'kind = "mangle", type = "packet:{kind}", drop = true, at = "0s", for = "1s"'
     drop = f"faults = [{{ {fault} }}]"
     assert set(run("", "kinds", more=drop).messages.dropped) == {shown}
 
 
-def test_no_ops_with_different_digests_are_a_fork_but_one_without_is_not() -> None:
+def test_no_op_decisions_with_different_digests_are_reported_as_a_fork() -> None:
     simulation = build(scenario("digests"))
     simulation.world.run(500_000)
     simulation.release_child()
@@ -59,7 +59,7 @@ def test_no_ops_with_different_digests_are_a_fork_but_one_without_is_not() -> No
 
 
 @pytest.mark.slow
-def test_fork_names_index_tokens_and_nodes() -> None:
+def test_fork_finding_names_the_index_the_tokens_and_the_nodes() -> None:
     token = "token [0-9a-f]{16}"
     pattern = (
         rf"decided {token} at index \d+ in term 1, but [a-d] had decided {token} in term 1: .*"

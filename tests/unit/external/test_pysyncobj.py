@@ -35,7 +35,7 @@ def types(disk: Disk) -> list[str]:
     return [effect["type"] for effect in disk.take_effects()]
 
 
-def test_message_after_a_store_waits_for_its_own_sync() -> None:
+def test_message_sent_after_a_write_waits_for_the_sync_of_that_write() -> None:
     disk, journal = mapped(power_loss=False)
     for _ in range(2):
         disk.emit(SEND)
@@ -47,7 +47,7 @@ def test_message_after_a_store_waits_for_its_own_sync() -> None:
         assert types(disk) == ["send"]
 
 
-def test_with_power_loss_only_a_rename_syncs() -> None:
+def test_in_power_loss_mode_only_a_rename_triggers_a_sync() -> None:
     disk, journal = mapped(power_loss=True)
     journal[0:1] = b"a"
     disk.emit(SEND)
@@ -57,7 +57,7 @@ def test_with_power_loss_only_a_rename_syncs() -> None:
     assert types(disk) == ["write", "sync"]
 
 
-def test_written_records_restore_the_files() -> None:
+def test_files_are_restored_from_the_recorded_disk_writes() -> None:
     disk = Disk([], power_loss=False)
     with disk.open("new", "wb") as file:
         file.write(b"abc")
@@ -88,7 +88,7 @@ def test_folder_without_the_library_is_refused_with_the_remedy(tmp_path: Path) -
         ("stale-rejection", "0.3.17", "", "liveness"),
     ],
 )
-def test_kept_scenario_fails_only_where_the_bug_applies(
+def test_saved_bug_scenario_fails_only_on_the_pysyncobj_releases_that_have_the_bug(
     name: str, release: str, options: str, violated: str | None
 ) -> None:
     folder = ROOT / f"build/pysyncobj-{release}"

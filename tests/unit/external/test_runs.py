@@ -183,7 +183,7 @@ def test_child_and_grandchild_end_when_chainsim_is_killed(tmp_path: Path) -> Non
 
 
 @pytest.mark.slow
-def test_stored_run_starts_its_command_only_when_named(
+def test_stored_run_starts_its_external_command_only_if_exec_is_given(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -205,7 +205,7 @@ def test_stored_run_starts_its_command_only_when_named(
     assert cli("replay", "@last", "--verify", "--exec", command()) == 0
 
 
-def test_kit_runs_an_external_protocol() -> None:
+def test_test_cluster_runs_an_external_protocol() -> None:
     network = cluster(protocol=f"exec:{command()}", scenario=SCENARIO)
     network.run_for("3s")
     assert network.check("agreement", "validity").height >= 5

@@ -40,7 +40,7 @@ def liveness(bug: str, more: str) -> tuple[CheckResult, int]:
 
 
 @pytest.mark.slow
-def test_follower_left_behind_in_an_idle_cluster_is_named_as_not_judged() -> None:
+def test_catching_up_is_reported_as_not_judged_if_the_cluster_is_idle() -> None:
     verdict, lag = liveness("no-poll", ISOLATED)
     statement = f"catching up is not judged for d ({lag} blocks behind): no block was decided"
     assert verdict.ok
@@ -49,7 +49,7 @@ def test_follower_left_behind_in_an_idle_cluster_is_named_as_not_judged() -> Non
 
 
 @pytest.mark.slow
-def test_follower_that_catches_up_leaves_the_verdict_unqualified() -> None:
+def test_liveness_is_fully_judged_if_the_isolated_follower_catches_up() -> None:
     verdict, lag = liveness("", ISOLATED)
     assert (verdict.ok, verdict.judged, lag) == (True, True, 0)
     assert "not judged" not in " ".join((verdict.detail, *verdict.notes))

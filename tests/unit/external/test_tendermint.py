@@ -42,14 +42,16 @@ def test_sweep_of_correct_tendermint_finds_nothing(strategy: str) -> None:
 
 
 @pytest.mark.slow
-def test_restarted_first_leader_that_repeats_its_term_is_no_view_change() -> None:
+def test_restarted_first_leader_that_announces_its_term_again_causes_no_view_change() -> None:
     restart = 'faults=[{ kind = "restart", node = "v0", at = "1s", downtime = "10ms" }]'
     result = build(load("explore-twins", overrides=[setting(command()), restart])).run()
     assert result.metrics["view_changes"] == 0
 
 
 @pytest.mark.parametrize(("value", "vote"), [("0:x", "0:x"), ("x", ""), ("-1:x", ""), ("1:x", "")])
-def test_proposal_without_a_term_of_its_height_gets_a_nil_prevote(value: str, vote: str) -> None:
+def test_proposal_of_a_value_that_is_invalid_at_its_height_gets_a_nil_prevote(
+    value: str, vote: str
+) -> None:
     node = tendermint.Node({"id": "b", "peers": [*"abcd"], "timeout_us": 1000}, "")
     data = {"signed": [[1, 0, "propose", "a", value, -1]], "wanted": 0}
     node.handle({"type": "receive", "from": "a", "data": data})

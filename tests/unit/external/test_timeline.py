@@ -73,7 +73,7 @@ def timeline(capsys: pytest.CaptureFixture[str], folder: str, *options: str) -> 
 
 
 @pytest.mark.parametrize("width", [80, 200])
-def test_saved_fork_shows_its_index_with_harmless_stderr_and_needs_no_command(
+def test_saved_fork_timeline_shows_the_forked_index_and_sanitised_stderr_without_exec(
     fork: str, width: int, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("COLUMNS", str(width))
@@ -127,7 +127,7 @@ def test_timeline_over_its_limit_keeps_the_violation_and_says_that_it_is_cut(
     assert text.endswith("decide index=6 no-op\n")
 
 
-def test_failing_child_leaves_a_timeline_that_ends_in_its_last_event(
+def test_timeline_of_a_crashed_external_process_ends_with_its_last_event(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     Path("s.toml").write_text(SCENARIO)
@@ -155,7 +155,9 @@ def test_twins_have_a_lane_each_in_timeline_and_report(capsys: pytest.CaptureFix
     assert lanes_of(observed)["a'"] == lanes_of(observed)["a"] + 1
 
 
-def test_altered_message_is_shown_as_it_travelled(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_timeline_shows_both_the_original_and_the_altered_version_of_a_message(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     send = ExternalReplica._send
     monkeypatch.setattr(
         ExternalReplica,
@@ -171,7 +173,7 @@ def test_altered_message_is_shown_as_it_travelled(monkeypatch: pytest.MonkeyPatc
 
 
 @pytest.mark.parametrize("protocol", ["raft", "pbft"])
-def test_built_in_protocol_has_causes_in_virtual_time_and_an_equal_replay(
+def test_timeline_of_a_built_in_protocol_links_each_received_message_to_its_send(
     protocol: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     skew = 'faults=[{kind="jump",node="b",by="100ms",at="0s"}]'
@@ -187,14 +189,14 @@ def test_built_in_protocol_has_causes_in_virtual_time_and_an_equal_replay(
 
 
 @pytest.mark.slow
-def test_added_notes_leave_a_replay_equal_and_reach_the_timeline(
+def test_notes_added_by_the_protocol_appear_in_the_timeline_without_breaking_the_replay(
     fork: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert "note: submitted" in timeline(capsys, fork, "--exec", command("skip", "note"))
 
 
 @pytest.mark.slow
-def test_run_of_a_release_that_hashed_notes_verifies() -> None:
+def test_run_of_a_release_whose_digest_included_notes_still_verifies() -> None:
     loaded = replace(scenario("", "note"), skip_idle=False)
 
     def as_released(simulation: object) -> None:
@@ -222,11 +224,11 @@ def test_nondeterminism_is_reported_beside_a_violation(noise: str, warning: str)
     assert warning in found.detail
 
 
-def test_random_notes_alone_fail_nothing() -> None:
+def test_nondeterministic_debug_notes_do_not_fail_the_run() -> None:
     assert run_scenario(scenario("", "random-note")).found == ()
 
 
-def test_repeated_step_is_shown_if_its_message_changes_something() -> None:
+def test_timeline_shows_a_repeated_step_only_if_its_message_has_an_effect() -> None:
     def answer(number: int) -> Step:
         return Step(number, number, "a", Item("receive", "ask"), [Item("send", "yes", peer="b")])
 

@@ -17,7 +17,7 @@ from tools.goals.rating import GOALS, PARTLY, SHORT, rate
 
 
 @pytest.mark.acceptance
-def test_forensics_convicts_f_plus_1_and_no_honest_validator_after_drawn_forks() -> None:
+def test_forensics_convicts_f_plus_1_validators_and_no_honest_one_after_random_forks() -> None:
     found = measure.forensics(0, 12, jobs=1)
     assert found["seeds"] == 12
     assert found["forks"] >= 4
@@ -130,7 +130,7 @@ def test_goals_names_a_missed_goal_and_its_failing_seed(chainsim: Chainsim, tmp_
     assert "falls short      forensics: f+1 culprits in every fork" in done.stdout
 
 
-def test_quick_goals_measurement_rates_fresh_samples(
+def test_goals_with_measure_quick_reports_newly_measured_samples(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     step = ("bench/twins", lambda: {"name": "twins", "per_s": 123})

@@ -186,7 +186,7 @@ def test_two_parties_of_one_role_cannot_pause_the_ledger() -> None:
     assert desk.do("pvara", "PAUSE", "pvara-deputy", "sbp").code == "OK"
 
 
-def test_a_cash_account_of_the_state_banks_own_needs_no_co_signer() -> None:
+def test_central_bank_burns_cash_in_its_own_account_without_a_cosigner() -> None:
     desk = Desk()
     burn = {"account": "sbp/main", "amount": {"asset": "PKR", "amount": 5}}
     assert desk.do("sbp", "CASH_BURN", **burn).code == "OK"

@@ -119,7 +119,7 @@ def test_metal_redemption_needs_owner_vault_signature_and_free_balance() -> None
     assert redeem(desk, 5, "vault") == "E_FROZEN"
 
 
-def test_metal_mint_uses_the_programme_cap_and_redemption_releases_it() -> None:
+def test_minting_metal_counts_against_the_programme_cap_until_it_is_redeemed() -> None:
     """500 ounces at PKR 272,000 and 157: USD 866,242.03 and a bit, rounded up."""
     desk = attested(Desk(with_policies(programme_cap_cents=12_500_000 * 10 + 86_624_203)))
     before = desk.ledger.get("programme").locked_cents
@@ -182,7 +182,7 @@ def test_commodity_with_invalid_terms_is_refused(terms: dict[str, Any]) -> None:
     assert desk.do("mof", "SERIES_DEFINE", "sbp", **(fields | terms)).code == "E_TERMS"
 
 
-def test_metal_trades_but_is_neither_auctioned_nor_matures() -> None:
+def test_metal_can_be_transferred_but_not_auctioned_or_redeemed_at_maturity() -> None:
     desk = attested()
     mint(desk, 1_000)
     sale = {"source": "exchange-a/main", "target": "exchange-b/main"}

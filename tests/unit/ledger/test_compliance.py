@@ -190,7 +190,7 @@ class TestForcedTransfer:
         orders = desk.ledger.get("freeze", "ali/main", "PKR").orders
         assert [order.amount for order in orders] == [250 * MILLION, 200 * MILLION]
 
-    def test_forced_transfer_takes_its_own_orders_freeze_first(self) -> None:
+    def test_forced_transfer_first_takes_the_amount_frozen_under_the_same_order(self) -> None:
         desk = self.frozen()
         self.take(desk, 750 * MILLION, "two")
         orders = desk.ledger.get("freeze", "ali/main", "PKR").orders

@@ -210,7 +210,7 @@ def test_coupon_is_exact_to_the_paisa_for_each_holder() -> None:
     assert cash(desk, "c00001/main") == 350_005
 
 
-def test_a_frozen_holding_earns_frozen_cash() -> None:
+def test_coupon_on_a_frozen_holding_is_paid_as_frozen_cash() -> None:
     """Two orders on 30 and 10 of 100: 40 % of the coupon is frozen, three quarters by the first."""
     desk = funded()
     start = cash(desk, "exchange-a/main")

@@ -82,7 +82,7 @@ def test_modules_with_handlers_export_only_data_types() -> None:
             assert methods <= {"rules_needed", "__post_init__"}, name
 
 
-def test_traits_select_the_types_that_results_count() -> None:
+def test_each_trait_selects_the_expected_transaction_types() -> None:
     assert {trait: " ".join(sorted(types_with(trait))) for trait in get_args(Trait)} == {
         "payment": "CASH_BURN CASH_MINT COMMODITY_MINT COMMODITY_REDEEM FORCED_TRANSFER "
         "PAYMENT_QUEUE TRANSFER",

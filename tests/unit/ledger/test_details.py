@@ -32,7 +32,7 @@ RELEASED = [
 ]
 
 
-def test_templates_give_the_text_that_released_chains_hashed() -> None:
+def test_receipt_detail_templates_produce_the_same_text_as_earlier_releases() -> None:
     assert set(RELEASED) <= {template.text(**VALUES) for template in details.TEMPLATES}
 
 
@@ -56,6 +56,8 @@ def test_text_that_only_resembles_a_template_has_no_fields(detail: str) -> None:
     ("number", "chain", "shown"),
     [("1", "ab" * 32, REPEAT), ("x", "ab" * 32, E_DUP), ("1", "z", E_DUP), ("1", "ab", E_DUP)],
 )
-def test_only_a_well_formed_repetition_is_shown_as_one(number: str, chain: str, shown: str) -> None:
+def test_duplicate_receipt_is_shown_as_a_repeat_only_if_its_detail_is_well_formed(
+    number: str, chain: str, shown: str
+) -> None:
     detail = f"repeats request {number} in block 2 at index 0 of chain {chain}: OK "
     assert shown_code(E_DUP, detail) == shown

@@ -237,7 +237,7 @@ def test_buyer_gets_the_coupon_only_if_the_trade_was_due_by_the_record_date(
     assert story.got("exchange-b/main") == 175 + claim - 1_000
 
 
-def test_a_trade_waits_until_its_seller_can_pass_the_coupon_on() -> None:
+def test_trade_cannot_settle_until_the_seller_has_the_cash_to_pass_on_the_coupon() -> None:
     """The price is one paisa and the seller has already spent the coupon."""
     story = Story()
     price = {"source": "exchange-b/main", "target": "exchange-a/main", "amount": money(1)}

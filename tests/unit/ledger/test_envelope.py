@@ -73,7 +73,7 @@ def test_transaction_past_its_expiry_height_is_refused() -> None:
     assert desk.roots() != before
 
 
-def test_handler_failure_consumes_only_the_request_number() -> None:
+def test_failed_transaction_changes_no_state_but_consumes_its_request_number() -> None:
     desk = Desk()
     before = desk.ledger.state_root
     request = desk.request("exchange-a", pay(10**17))
@@ -172,7 +172,7 @@ def test_rule_08_block_time_never_goes_back() -> None:
     assert outcome.time_us == 0
 
 
-def test_roots_prove_transactions_receipts_and_balances() -> None:
+def test_merkle_roots_verify_proofs_of_transactions_receipts_and_balances() -> None:
     desk = Desk()
     requests = [desk.request("exchange-a", pay(n)) for n in range(1, 6)]
     outcome = desk.block(*requests)

@@ -22,7 +22,7 @@ def opened(day: date, *holidays: date) -> TracedDesk:
     return desk
 
 
-def test_chain_that_has_run_out_of_calendar_continues_with_the_next_years_holidays():
+def test_expired_calendar_can_be_extended_with_the_holidays_of_the_next_year():
     desk = opened(date(2020, 12, 31), date(2020, 12, 25))
     assert desk.do("sbp", "DAY_OPEN", date=date(2021, 1, 1)).code == "E_CALENDAR"
     desk.ok("sbp", "HOLIDAYS_ADD", dates=[date(2021, 2, 5), date(2021, 1, 1), date(2020, 12, 25)])

@@ -24,7 +24,7 @@ def pay(source: str, target: str, amount: int, asset: str = "PKR", **more: Any) 
     return {**where, "amount": money(amount, asset), **more}
 
 
-def test_mint_and_burn_leave_postings_and_supply() -> None:
+def test_mint_and_burn_create_postings_and_update_the_supply() -> None:
     desk = Desk()
     before = desk.ledger.get("supply", "PKR").issued
     minted = desk.ok("sbp", "CASH_MINT", account="dealer-1/main", amount=money(50))

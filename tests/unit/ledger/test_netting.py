@@ -27,7 +27,7 @@ def feasible_sets(lots: list[Lot], free: dict[tuple[str, str], int]) -> list[set
 
 
 @pytest.mark.slow
-def test_resolution_of_random_queues_is_feasible_and_contains_every_feasible_set() -> None:
+def test_netting_of_random_queues_settles_the_largest_feasible_set_of_payments() -> None:
     stream, partial = Stream(1, "queues"), 0
     for _ in range(1_000):
         accounts = "abcde"[: stream.between(2, 5)]
@@ -44,7 +44,7 @@ def test_resolution_of_random_queues_is_feasible_and_contains_every_feasible_set
     assert partial > 300
 
 
-def test_long_ring_without_cash_settles_whole_or_not_at_all() -> None:
+def test_cycle_of_unfunded_payments_settles_completely_or_not_at_all() -> None:
     ring = [Lot(str(i), str((i + 1) % 5_000), "PKR", 7) for i in range(5_000)]
     free = {(lot.source, "PKR"): 0 for lot in ring}
     assert len(resolve(ring, free)) == len(ring)

@@ -77,7 +77,7 @@ def held(desk: Desk, account: str, asset: str = "PKR") -> Balance:
 @pytest.mark.slow
 @settings(max_examples=25, deadline=None)
 @given(st.lists(st.integers(1, 20), max_size=6), st.integers(20, 60), st.integers(1, 7))
-def test_orders_get_their_share_to_one_unit_and_the_rest_back_in_pages_of_any_size(
+def test_offer_allots_pro_rata_and_refunds_the_rest_for_any_page_size(
     asked: list[int], size: int, limit: int
 ) -> None:
     desk = offered(size * UNIT)
@@ -122,7 +122,7 @@ def test_an_invalid_subscription_is_refused(
     assert order(offered(20 * MILLION), account, face, sender, series) == code
 
 
-def test_orders_come_once_in_time_and_through_the_named_exchanges() -> None:
+def test_subscription_is_refused_if_duplicate_late_or_sent_through_another_exchange() -> None:
     assert order(offered(UNIT, exchanges=["exchange-b"]), "client-a", UNIT) == "E_CUSTODY"
     desk = offered(UNIT, exchanges=["exchange-a"])
     assert [order(desk, "client-a", UNIT) for _ in range(2)] == ["OK", "E_DUP"]

@@ -190,7 +190,7 @@ def test_a_year_whose_holidays_are_unknown_has_no_business_days() -> None:
     assert "2022" in desk.do("sbp", "DAY_OPEN", date=days[2]).detail
 
 
-def test_fx_is_fixed_once_a_day_and_for_that_day() -> None:
+def test_fx_rate_can_be_fixed_only_once_and_only_for_the_current_day() -> None:
     desk = Desk()
 
     def fix(day: int) -> str:

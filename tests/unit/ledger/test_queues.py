@@ -165,7 +165,7 @@ RESTRAINTS = [
 
 @pytest.mark.parametrize("item", ["payment", "trade"])
 @pytest.mark.parametrize(("firm", "kind"), RESTRAINTS)
-def test_restraint_in_the_block_of_the_funding_delays_settlement_until_it_is_lifted(
+def test_queued_payment_funded_and_restrained_in_one_block_waits_until_the_restraint_ends(
     desk: Market, firm: str, kind: str, item: str
 ) -> None:
     desk.pay(B, A, 61, id="x") if item == "payment" else desk.match("x", A, B, 61)
@@ -189,7 +189,9 @@ def test_frozen_payer_breaks_the_ring_that_needs_its_payment(desk: Market) -> No
     assert desk.cash() == [50, 60, 70]
 
 
-def test_full_queue_refuses_until_a_place_is_free(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_full_payment_queue_refuses_new_entries_until_one_leaves(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     desk = Market()
     for module in (queue, model):
         monkeypatch.setattr(module, "MAX_WAITING", 3)
@@ -202,7 +204,7 @@ def test_full_queue_refuses_until_a_place_is_free(monkeypatch: pytest.MonkeyPatc
     assert desk.violations() == {}
 
 
-def test_first_rules_refuse_the_queue_as_unknown() -> None:
+def test_rules_version_1_refuses_queued_payments_as_an_unknown_transaction_type() -> None:
     receipt = Market(replace(START, rules_version=RULES_V1)).pay(A, B, 1)
     assert (receipt.type, receipt.code) == ("?", "E_SCHEMA")
 
@@ -235,7 +237,7 @@ def test_proposer_cannot_match_its_own_trade(desk: Market) -> None:
     assert desk.do(A, "DVP_MATCH", id="t").code == "E_ROLE"
 
 
-def test_earlier_match_gets_the_only_bond(desk: Market) -> None:
+def test_earlier_matched_trade_settles_first_if_the_seller_has_only_one_bond(desk: Market) -> None:
     desk.match("z", B, C, 1)
     desk.match("a", B, "exchange-a", 1)
     bond = money(BOND, PIB.id)
@@ -244,7 +246,7 @@ def test_earlier_match_gets_the_only_bond(desk: Market) -> None:
 
 
 @pytest.mark.parametrize("passes", [1, 8])
-def test_trades_and_payments_that_fund_each_other_settle_within_the_passes(
+def test_trades_and_payments_that_fund_each_other_settle_despite_the_limit_on_passes(
     monkeypatch: pytest.MonkeyPatch, passes: int
 ) -> None:
     for module in (queue_cycle, model):

@@ -212,7 +212,7 @@ def test_cancelling_returned_securities_reduces_supply_and_cap_use() -> None:
     assert supply.issued - supply.redeemed == 40 * MILLION
 
 
-def test_only_the_ministry_cancels_and_only_what_it_holds() -> None:
+def test_ministry_can_cancel_only_securities_that_it_holds() -> None:
     desk = mature(0)
 
     def code(amount: int, asset: str = "mtb-364", account: str = "mof/proceeds") -> str:

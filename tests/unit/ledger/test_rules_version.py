@@ -25,13 +25,13 @@ COUPON = LOT * 35 // 1000
 HOLDERS = ("dealer-1", "dealer-2", "exchange-a", "exchange-b", "sbp", "ali")
 
 
-def test_flag_is_true_from_the_version_that_introduces_it():
+def test_rule_flag_is_true_from_the_rules_version_that_introduces_it():
     assert [RuleSet(version).banks_subscribe for version in (1, 2, 3, 4)] == [0, 0, 1, 1]
     assert RuleSet.banks_subscribe.since == 3
 
 
 @pytest.mark.parametrize("version", range(1, LATEST_RULES + 1))
-def test_ledger_and_audit_agree_on_each_flag_that_both_have(version):
+def test_ledger_and_audit_agree_on_every_rule_flag_that_they_share(version):
     audited = vars(AuditRules(version))
     del audited["strict_outcomes"]
     assert {name: getattr(RuleSet(version), name) for name in audited} == audited
@@ -119,7 +119,7 @@ def chain_of_fails(version: int, paid_after: int = 3) -> TracedDesk:
 
 
 @pytest.mark.parametrize("paid_after", [1, 2, 3])
-def test_coupon_reaches_the_last_buyer_of_a_chain_of_fails(paid_after: int):
+def test_coupon_reaches_the_last_buyer_in_a_chain_of_late_settling_trades(paid_after: int):
     desk = chain_of_fails(2, paid_after)
     assert income(desk) == {"exchange-b": 2 * COUPON}
     assert desk.violations() == {}
@@ -180,7 +180,7 @@ def test_coupon_follows_a_holding_through_several_seizures(accounts: tuple[str, 
 @pytest.mark.parametrize(
     "old", [lambda: chain_of_fails(1), lambda: seized_in_turn(1, "dealer-2/main")]
 )
-def test_coupon_left_with_a_middle_party_violates_entitlements_only_under_version_2(old):
+def test_coupon_kept_by_an_intermediate_buyer_is_a_violation_only_under_rules_version_2(old):
     desk = old()
     assert income(desk)["dealer-2"] == COUPON
     assert desk.violations() == {}
@@ -229,7 +229,9 @@ def test_uniform_cut_off_must_be_that_of_the_last_accepted_bid(coupon_e4, field,
 
 
 @pytest.mark.parametrize(("version", "code", "paid"), [(2, "E_STATE", 0), (1, "OK", 347_123_288)])
-def test_rate_auction_between_declaration_and_payment_of_a_rental(version, code, paid):
+def test_rules_version_2_defers_a_rate_auction_allotment_until_the_due_rental_is_paid(
+    version, code, paid
+):
     """Version 1 pays 7 % for the 181 days before the auction; version 2 defers the allotment."""
     desk = sukuk_auction(version, 0, rate_e4=70_000)
     desk.ok("sbp", "COUPON_DECLARE", series="s", number=2)

@@ -115,7 +115,7 @@ class TestBacking:
         assert too_much.code == "E_BACKING"
         assert made.do("sbp", "AUCTION_OPEN", **opening, target=100 * MILLION).code == "OK"
 
-    def test_second_auction_lapses_beyond_the_asset_value(self) -> None:
+    def test_allotment_lapses_if_a_second_sukuk_auction_would_exceed_the_asset_value(self) -> None:
         made = desk(150 * MILLION)
         assert define(made, coupon_e4=90_000) == "OK"
         for id_ in ("g", "h"):

@@ -97,7 +97,7 @@ def test_yield_auction_refuses_prices_and_rates_that_leave_no_price() -> None:
 @pytest.mark.parametrize(
     ("currency", "rate_e4", "cents"), [("JPY", 1_600_000, 125_000_000), ("KWD", 3_200, 62_500_000)]
 )
-def test_programme_converts_with_the_decimals_of_the_currency(
+def test_programme_cap_usage_is_converted_with_the_decimals_of_the_currency(
     currency: str, rate_e4: int, cents: int
 ) -> None:
     desk = market(currency)
@@ -179,7 +179,7 @@ def test_inconsistent_terms_are_refused(
     assert (receipt.code, receipt.detail.partition(":")[0]) == ("E_TERMS", field)
 
 
-def test_first_rules_know_no_terms_and_keep_the_presets_fixed() -> None:
+def test_rules_version_1_refuses_custom_series_terms_and_denominations() -> None:
     desk = Desk(replace(GENESIS, rules_version=1))
     assert define(desk, {}, instrument="pib", coupon_e4=1).code == "E_SCHEMA"
     fields = {"id": "s", "instrument": "pib", "issuer_account": "mof/proceeds", "coupon_e4": 1}

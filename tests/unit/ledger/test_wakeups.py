@@ -145,7 +145,7 @@ def reinstall(desk: Market) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
-def test_ledger_settles_what_a_retry_of_everything_settles(
+def test_selective_retries_settle_the_same_items_as_retrying_the_whole_queue(
     monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:
     desk = walk(seed, reinstall)
@@ -166,7 +166,7 @@ def could_settle(books: Books) -> list[str]:
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_audit_names_everything_that_a_lazy_ledger_leaves_waiting(
+def test_audit_reports_every_queued_item_that_could_have_settled_but_did_not(
     monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:
     run, omissions = queue_cycle.run, queues.Cycle.omissions
@@ -202,7 +202,7 @@ def work(monkeypatch: pytest.MonkeyPatch) -> Counter[str]:
     return calls
 
 
-def test_blocks_and_days_that_touch_nothing_that_waits_retry_nothing(work: Counter[str]) -> None:
+def test_unrelated_blocks_and_day_openings_do_not_retry_queued_items(work: Counter[str]) -> None:
     totals = []
     for days in (2, 8):
         desk, day = Market(), START.first_business_day
@@ -224,7 +224,7 @@ def test_blocks_and_days_that_touch_nothing_that_waits_retry_nothing(work: Count
 
 
 @pytest.mark.slow
-def test_new_payment_in_a_gridlock_is_ruled_out_near_the_ends_of_the_lines(
+def test_work_per_new_payment_stays_bounded_in_a_gridlocked_queue(
     work: Counter[str],
 ) -> None:
     desk, stream, payments = Market(), Stream(1, "gridlock"), 400
@@ -236,7 +236,7 @@ def test_new_payment_in_a_gridlock_is_ruled_out_near_the_ends_of_the_lines(
 
 
 @pytest.mark.slow
-def test_candidates_of_many_payers_settle_like_the_whole_queue() -> None:
+def test_netting_only_the_candidate_payments_equals_netting_the_whole_queue() -> None:
     stream, nettings = Stream(1, "lines"), 0
     for _ in range(40):
         free = {(account, "PKR"): stream.below(6) for account in "abcdefgh"[: stream.between(2, 8)]}

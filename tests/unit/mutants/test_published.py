@@ -82,5 +82,7 @@ SCRIPTS = {
 
 
 @pytest.mark.parametrize("bug", BUGS, ids=lambda bug: bug.name)
-def test_schedule_violates_the_property_only_with_the_bug(bug: Bug, tmp_path: Path) -> None:
+def test_scripted_schedule_violates_its_property_only_with_the_published_bug(
+    bug: Bug, tmp_path: Path
+) -> None:
     assert outcomes(bug, SCRIPTS[bug.name], tmp_path) == (set(), {bug.breaks})

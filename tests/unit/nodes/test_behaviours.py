@@ -129,7 +129,7 @@ def test_reordering_puts_favoured_clients_first_and_reverses_the_rest() -> None:
     assert order() == [("c", 1), ("a", 2), ("b", 1), ("a", 1)]
 
 
-def test_substituted_batch_goes_to_all_peers_and_its_decision_to_the_wrapped_node() -> None:
+def test_reordering_primary_sends_all_peers_the_altered_batch_and_adopts_their_decision() -> None:
     honest = Commit(CHAIN, 0, "v0", 0, 1, BATCH.digest)
     node = Honest(Broadcast(OTHERS, proposal()), Broadcast(OTHERS, honest))
     adversary = Byzantine(node, ReorderTransactions(attacker()))
@@ -160,7 +160,7 @@ def test_bad_block_time_dates_batches_at_zero_or_in_the_future() -> None:
     assert far.time_us > BATCH.time_us + given.clock_drift_us + 2 * given.request_timeout_us
 
 
-def test_a_forged_allotment_is_a_paisa_off_and_signed_by_the_forger() -> None:
+def test_forged_allotment_is_off_by_one_minor_unit_and_signed_by_the_attacker() -> None:
     true = request("sbp", 1, ALLOT)
     (forged, other) = (
         WrongAllotment(attacker()).proposed(Batch(1, (true, request("a", 1)))).requests
@@ -177,7 +177,7 @@ def test_a_forged_allotment_is_a_paisa_off_and_signed_by_the_forger() -> None:
     assert verifier.verify(forged.public_key, forged.signing_bytes, forged.signature)
 
 
-def test_wrong_digest_sends_two_groups_different_batches_under_one_digest() -> None:
+def test_wrong_digest_attack_sends_two_groups_different_batches_under_one_digest() -> None:
     adversary = WrongDigest(attacker(groups=(("v1",), ("v2", "v3"))))
     done = adversary.outbound(1, [Broadcast(OTHERS, proposal())])
     first, second = sent(done, "v1")[0], sent(done, "v2")[0]
@@ -187,7 +187,7 @@ def test_wrong_digest_sends_two_groups_different_batches_under_one_digest() -> N
     assert first.batch != second.batch
 
 
-def test_wrong_digest_alters_votes_for_other_leaders_proposals() -> None:
+def test_wrong_digest_attack_alters_votes_for_proposals_of_other_leaders() -> None:
     theirs = Prepare(CHAIN, 0, "v0", 1, 1, BATCH.digest)
     done = WrongDigest(attacker()).outbound(1, [Send("v2", theirs)])
     (vote,) = sent(done, "v2")
@@ -197,7 +197,7 @@ def test_wrong_digest_alters_votes_for_other_leaders_proposals() -> None:
 # Time, and clients
 
 
-def test_delay_proposals_delays_only_proposals_and_keeps_their_order() -> None:
+def test_delay_proposals_attack_delays_only_proposals_and_keeps_their_order() -> None:
     adversary = DelayProposals(attacker(delay_us=100))
     vote = Commit(CHAIN, 0, "v0", 0, 1, BATCH.digest)
     node = Honest()

@@ -125,7 +125,7 @@ def proposal(count: int = 2) -> PrePrepare:
     return signed(plain, KEYS["v0"])
 
 
-def test_mutate_round_alters_only_own_messages_matching_view_type_and_receiver() -> None:
+def test_mutate_round_attack_alters_only_own_messages_matching_view_type_and_receiver() -> None:
     options = {"view": 1, "types": ("prepare",), "receivers": ("v1",), "field": "sequence"}
     (changed,) = seen(vote(1), **options)
     assert (changed.sequence, changed.digest) == (8, vote(1).digest)  # type: ignore[attr-defined]
@@ -139,7 +139,7 @@ def test_mutate_round_alters_only_own_messages_matching_view_type_and_receiver()
     assert seen(vote(1), to="v2", **options) == [vote(1)]
 
 
-def test_mutate_round_shifts_numbers_replaces_digests_and_batches_or_drops_the_message() -> None:
+def test_mutate_round_attack_changes_the_chosen_field_or_drops_the_message() -> None:
     assert seen(vote(1), field="view", step=-1)[0].view == 0  # type: ignore[attr-defined]
     assert seen(vote(0), field="view", step=-1)[0].view == 0  # type: ignore[attr-defined]
     assert seen(vote(1), field="digest")[0].digest != vote(1).digest  # type: ignore[attr-defined]
@@ -156,7 +156,9 @@ def test_mutate_round_shifts_numbers_replaces_digests_and_batches_or_drops_the_m
 
 
 @pytest.mark.parametrize("field", [field for field in MUTABLE if field != DROPPED])
-def test_mutate_round_leaves_a_message_without_the_field_unchanged(field: str) -> None:
+def test_mutate_round_attack_leaves_a_message_without_the_chosen_field_unchanged(
+    field: str,
+) -> None:
     views = (("v0", b"d" * 32), ("v1", b"e" * 32))
     bare = signed(NewView(b"chain", 0, "v0", 1, views, ()), KEYS["v0"])
     changed = seen(bare, field=field)

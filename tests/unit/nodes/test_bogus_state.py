@@ -71,7 +71,7 @@ def test_rule_22_forged_pieces_corrupt_the_state_if_hashes_are_not_checked(
     pytest.fail("no forgery changed the state")
 
 
-def test_bogus_state_alters_every_non_empty_piece() -> None:
+def test_bogus_state_attack_alters_every_non_empty_state_piece() -> None:
     bench = TransferBench()
     bench.blocks(1, 10)
     make_byzantine(bench, "r1", BogusState)

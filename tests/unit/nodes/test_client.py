@@ -199,7 +199,7 @@ def test_a_new_request_does_not_wait_for_an_old_ones_back_off() -> None:
     assert only(bench.submit(RETRY_US + 1), SetTimer) == [SetTimer(RETRANSMIT, RETRY_US)]
 
 
-def test_rule_30_the_window_bounds_the_span_of_numbers_not_their_count() -> None:
+def test_rule_30_window_limits_the_range_of_open_request_numbers_and_not_their_count() -> None:
     bench = Bench(window=3)
     sent = [only(bench.submit(), RequestSigned) for _ in range(5)]
     assert [len(announced) for announced in sent] == [1, 1, 1, 0, 0]
@@ -273,7 +273,7 @@ def test_rule_29_client_ignores_replies_of_the_previous_epoch() -> None:
     assert len(only(done, RequestFinal)) == 1
 
 
-def test_rule_32_replies_of_unknown_committees_are_kept_once_per_sender() -> None:
+def test_rule_32_replies_from_an_unknown_epoch_trigger_one_proof_request_per_sender() -> None:
     bench = Bench()
     bench.submit()
     first = bench.receive(bench.reply("v1", epoch=1))
@@ -352,7 +352,7 @@ def test_rule_21_while_results_arrive_only_overtaken_requests_are_retransmitted(
     assert retransmitted(bench, RETRY_US * 3 // 2) == [3, 4]
 
 
-def test_rule_21_repeats_have_a_budget_and_are_made_up_for_after_the_first_result() -> None:
+def test_rule_21_retransmissions_are_limited_and_the_rest_follow_the_first_result() -> None:
     bench = Bench()
     for _ in range(5):
         bench.submit()
@@ -370,7 +370,7 @@ def test_rule_21_requests_that_only_the_old_primary_has_go_to_the_new_one_at_onc
     assert finish(bench, 1, RETRY_US + 1, view=1) == [("v1", 2)]
 
 
-def test_rule_21_in_a_long_outage_retransmission_slows_to_the_pace_of_the_validators() -> None:
+def test_rule_21_retransmission_slows_to_the_view_change_timeout_in_a_long_outage() -> None:
     bench = Bench()
     parameters = Parameters(request_timeout_us=RETRY_US, view_change_timeout_us=10 * RETRY_US)
     spec = msgspec.structs.replace(bench.spec, parameters=parameters)

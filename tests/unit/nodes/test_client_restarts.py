@@ -144,7 +144,7 @@ def test_client_that_lost_its_log_takes_the_next_number_from_the_clock(kept: int
     assert only(machine.submit(), Send)[0].message.number == 7_000_001
 
 
-def test_window_passed_reply_refuses_the_submission_and_skips_numbers_ahead() -> None:
+def test_reply_that_the_request_window_has_passed_fails_the_request_and_skips_numbers() -> None:
     machine = Machine(window=2)
     for _ in range(4):
         machine.submit()

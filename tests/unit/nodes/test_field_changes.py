@@ -193,7 +193,7 @@ def output(behaviour: Any, *messages: Message) -> list[Message]:
     return [e.message for e in done if isinstance(e, Send | Broadcast)]
 
 
-def test_wrong_field_sends_the_altered_copy_before_the_original() -> None:
+def test_wrong_field_attack_sends_the_altered_copy_before_the_original() -> None:
     adversary = WrongField(attacker(changes=("commit.view=next", "prepare.view=next")))
     forgery, truth = output(adversary, commit())
     assert truth == commit()
@@ -201,7 +201,7 @@ def test_wrong_field_sends_the_altered_copy_before_the_original() -> None:
     assert output(adversary, commit("v2")) == [commit("v2")], "others' messages are let be"
 
 
-def test_wrong_field_older_option_copies_the_value_from_the_attackers_earlier_slot() -> None:
+def test_wrong_field_attack_with_older_copies_the_value_from_an_earlier_slot() -> None:
     adversary = WrongField(attacker(changes=("commit.digest=older",)))
     assert output(adversary, commit(sequence=7)) == [commit(sequence=7)]
     for _ in range(2):  # said again, it is still of the same slot
@@ -209,7 +209,7 @@ def test_wrong_field_older_option_copies_the_value_from_the_attackers_earlier_sl
         assert (forgery.sequence, forgery.digest) == (8, commit(sequence=7).digest)  # type: ignore[attr-defined]
 
 
-def test_wrong_field_sends_altered_copies_only_to_configured_receivers() -> None:
+def test_wrong_field_attack_sends_altered_copies_only_to_configured_receivers() -> None:
     adversary = WrongField(attacker(changes=("commit.view=next",), receivers=("v3",)))
     forgery, truth = adversary.outbound(0, [Broadcast(("v0", "v2", "v3"), commit())])
     assert isinstance(forgery, Broadcast)
@@ -217,7 +217,7 @@ def test_wrong_field_sends_altered_copies_only_to_configured_receivers() -> None
     assert truth == Broadcast(("v0", "v2", "v3"), commit())
 
 
-def test_wrong_field_draws_random_changes_by_default() -> None:
+def test_wrong_field_attack_picks_random_changes_by_default() -> None:
     adversary = WrongField(attacker(chance_ppm=PPM))
     forgeries = {forgery for _ in range(40) for forgery in output(adversary, commit())} - {commit()}
     assert len(forgeries) > 10
@@ -226,7 +226,7 @@ def test_wrong_field_draws_random_changes_by_default() -> None:
 # The others
 
 
-def test_stale_replay_relabels_the_view_and_signs_only_its_own_messages() -> None:
+def test_stale_replay_attack_relabels_the_view_and_signs_only_its_own_messages() -> None:
     adversary = StaleReplay(attacker(chance_ppm=PPM, changes=("view",)))
     output(adversary, msgspec.structs.replace(commit(sequence=9), view=6))
     adversary._kept = [commit()]
@@ -260,7 +260,7 @@ def test_equivocator_sends_different_new_views_to_two_groups() -> None:
     assert verifies(other)
 
 
-def test_usurper_sends_new_views_for_a_peers_view_and_for_a_distant_own_view() -> None:
+def test_usurper_forges_new_view_messages_for_the_next_view_and_a_distant_one() -> None:
     adversary = UsurpView(attacker("v2"))
     for id_ in ("v0", "v3"):
         adversary.inbound(Receive(0, view_change(id_)))

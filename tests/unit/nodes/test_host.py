@@ -60,7 +60,7 @@ def send(number: int) -> Send:
     return Send("b", ping("a", number))
 
 
-def test_claim_takes_effect_when_a_message_in_its_place_would_leave() -> None:
+def test_claim_waits_for_earlier_writes_to_sync_just_like_a_message() -> None:
     driver = Driver()
     early, late, eager = Claim("a", 1), Claim("b", 1), Claim("c", 1, waits_for_disk=False)
     driver.work([early, Persist("log", 1), late, send(1), eager])
@@ -87,7 +87,7 @@ def test_messages_wait_for_earlier_writes_but_timers_and_writes_do_not() -> None
     assert driver.left == [(first, 0), (second, 2)]
 
 
-def test_awaited_timer_is_armed_by_the_fsync_of_earlier_writes_and_dropped_by_a_crash() -> None:
+def test_await_sync_timer_starts_after_the_fsync_and_is_dropped_by_a_crash() -> None:
     driver = Driver()
     driver.work([AwaitSync(("idle",), 1), Persist("log", 1), AwaitSync(("first",), 2)], 10)
     driver.work([Persist("log", 2), AwaitSync(("second",), 3)], 10)

@@ -15,7 +15,7 @@ def _chain(seed: int) -> list[Block]:
 
 
 @pytest.mark.slow
-def test_rule_11_only_blocks_that_lead_to_the_stable_state_are_kept() -> None:
+def test_rule_11_only_ancestors_of_the_stable_checkpoint_block_are_kept() -> None:
     """A validator that diverged and then installed the quorum's state has blocks of both chains."""
     own, others = _chain(1), _chain(2)
     assert own[3].header.height == others[3].header.height

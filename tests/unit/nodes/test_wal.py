@@ -172,7 +172,7 @@ def test_rule_25_reordered_or_duplicated_frames_are_reported_as_damage() -> None
 @pytest.mark.parametrize(
     "other", [FileId("r2", "log", 3), FileId("r1", "blocks", 3), FileId("r1", "log", 2)]
 )
-def test_rule_25_a_frame_of_another_file_is_damage(other: FileId) -> None:
+def test_rule_25_log_frame_copied_from_another_file_is_reported_as_damage(other: FileId) -> None:
     """Another node's, another area's, or of the same log before it was compacted."""
     records, data, mark = small()
     foreign = wal.new_file(other, [encode(record) for record in records])
@@ -190,7 +190,7 @@ def test_rule_25_a_log_of_an_older_generation_than_the_synced_one_is_reported_as
     assert "generation 3 lies where 4 was durable" in read(data, later).damage
 
 
-def test_log_newer_than_the_superblock_records_is_validated_against_its_own_header() -> None:
+def test_log_of_a_newer_generation_than_the_superblock_is_validated_by_its_own_header() -> None:
     records, data, mark = small()
     before = Mark(mark.generation - 1, 100, 10_000)
     assert read(data, before).records == records
@@ -269,7 +269,7 @@ def superblock(booted: bool = True, **marks: Mark) -> bytes:
     return durable.write_superblock(Superblock("r1", booted, dict(marks)))
 
 
-def test_rule_25_every_flipped_bit_and_every_cut_of_the_superblock_is_amnesia() -> None:
+def test_rule_25_corrupt_or_truncated_superblock_counts_as_amnesia() -> None:
     records, log, mark = small()
     sound = superblock(log=mark)
     assert durable.find({SUPERBLOCK: sound, "log": log}, "r1", FORMATS).files["log"] == read(
@@ -288,7 +288,7 @@ def test_rule_25_every_flipped_bit_and_every_cut_of_the_superblock_is_amnesia() 
     assert records
 
 
-def test_rule_25_missing_superblock_or_vote_log_is_amnesia() -> None:
+def test_rule_25_missing_superblock_or_vote_log_counts_as_amnesia() -> None:
     _, log, mark = small()
     assert "its disk is empty" in durable.find({}, "r1", FORMATS).forgotten
     assert "its superblock" in durable.find({"log": log}, "r1", FORMATS).forgotten
@@ -296,7 +296,7 @@ def test_rule_25_missing_superblock_or_vote_log_is_amnesia() -> None:
     assert "its vote log is damaged" in lost.forgotten
 
 
-def test_rule_25_never_booted_disk_that_contains_votes_is_amnesia() -> None:
+def test_rule_25_disk_marked_as_never_booted_counts_as_amnesia_if_it_contains_votes() -> None:
     _, log, mark = small()
     image = {SUPERBLOCK: superblock(booted=False, log=mark), "log": log}
     assert "said to be new" in durable.find(image, "r1", FORMATS).forgotten
@@ -305,7 +305,7 @@ def test_rule_25_never_booted_disk_that_contains_votes_is_amnesia() -> None:
     assert not durable.find(image, "r1", FORMATS).forgotten
 
 
-def test_rule_25_damage_in_the_vote_log_is_amnesia_and_elsewhere_is_cut_off() -> None:
+def test_rule_25_damaged_vote_log_counts_as_amnesia_but_a_damaged_block_file_is_truncated() -> None:
     records, log, mark = small()
     known = {
         "log": FORMATS["log"],

@@ -47,7 +47,9 @@ def test_rule_17_idle_replicas_broadcast_once_per_idle_period(bench: Bench) -> N
     assert statuses_in(bench, 10 * IDLE_INTERVALS) == 10 * 4 * 3
 
 
-def test_rule_17_a_crashed_peer_is_notified_only_for_a_while_after_a_block(bench: Bench) -> None:
+def test_rule_17_status_messages_to_a_crashed_peer_back_off_some_time_after_a_block(
+    bench: Bench,
+) -> None:
     bench.crash("r3")
     bench.submit(1)
     bench.run_for(10 * SECOND)
@@ -56,7 +58,9 @@ def test_rule_17_a_crashed_peer_is_notified_only_for_a_while_after_a_block(bench
     assert statuses_in(bench, 10 * IDLE_INTERVALS) == 10 * 3 * 3
 
 
-def test_rule_17_a_replica_alone_in_a_view_change_lets_the_others_back_off(bench: Bench) -> None:
+def test_rule_17_status_messages_back_off_although_one_replica_is_stuck_in_a_view_change(
+    bench: Bench,
+) -> None:
     isolate(bench, "r3")
     bench.submit(1, to="r3")
     bench.run_for(3 * SECOND)

@@ -103,7 +103,7 @@ def captured() -> list[Message]:
 MESSAGES = captured()
 
 
-def test_captured_sample_covers_at_least_ten_message_types() -> None:
+def test_message_sample_used_for_fuzzing_covers_at_least_ten_types() -> None:
     assert len(MESSAGES) >= 10
     assert {type(m) for m in MESSAGES} <= set(MESSAGE_TYPES)
 
@@ -122,7 +122,9 @@ values = st.one_of(
 @pytest.mark.slow
 @settings(max_examples=sized(100, 300), deadline=None)
 @given(st.sampled_from(MESSAGES), st.data())
-def test_rule_32_no_message_raises_out_of_handle(message: Message, data: st.DataObject) -> None:
+def test_rule_32_replica_never_raises_on_a_message_with_a_corrupted_field(
+    message: Message, data: st.DataObject
+) -> None:
     """One field replaced by anything, signed again or not, decoded as from the wire."""
     name = data.draw(st.sampled_from(message.__struct_fields__))
     raw: dict[str, Any] = msgspec.msgpack.decode(encode(message))

@@ -30,7 +30,7 @@ def ask(bench: TransferBench, sequence: int, path: str) -> None:
     bench["r0"].receive(signed(question, bench.signers["r3"]))
 
 
-def test_rule_22_target_and_later_blocks_outlast_the_transfer_and_each_block_is_sent_once() -> None:
+def test_rule_22_state_transfer_finishes_as_the_chain_grows_and_sends_each_block_once() -> None:
     bench = fetching()
     bench.without("r3")
     bench.blocks(21, 60)
@@ -57,7 +57,7 @@ def test_rule_22_later_state_is_fetched_if_the_sources_have_dropped_the_blocks()
     assert [it.header.height for it in bench["r3"].installed] == [20, 60]
 
 
-def test_rule_22_sources_of_an_older_release_serve_states_in_place_of_the_blocks() -> None:
+def test_rule_22_replica_catches_up_from_peers_of_an_older_release_that_serve_only_states() -> None:
     bench = fetching()
     bench.without("r3")
     bench.blocks(21, 60)
@@ -78,7 +78,7 @@ def test_rule_32_byzantine_fetcher_pins_one_snapshot_and_a_bounded_number_of_blo
     assert 10 <= weight_of(source.chain.between(1, 52)) <= 10 + source.ledger.size < 44
 
 
-def test_rule_22_lease_ends_when_its_holder_falls_silent() -> None:
+def test_rule_22_peer_releases_a_pinned_snapshot_when_the_fetching_replica_goes_silent() -> None:
     bench = fetching()
     bench.without("r3")
     bench.run_for(LEASE_INTERVALS * SECOND)
@@ -106,7 +106,7 @@ def test_rule_32_requests_for_the_same_blocks_are_answered_once_per_half_interva
 
 
 @pytest.mark.parametrize(("window", "sent"), [(8, 13), (40, 10)])
-def test_rule_17_new_blocks_follow_for_two_intervals_unless_the_peer_has_buffered_their_votes(
+def test_rule_17_lagging_peer_briefly_gets_new_blocks_unless_it_has_buffered_their_votes(
     window: int, sent: int
 ) -> None:
     bench = TransferBench(checkpoint_interval=4, window=window)
@@ -126,7 +126,7 @@ def test_rule_17_new_blocks_follow_for_two_intervals_unless_the_peer_has_buffere
 
 
 @pytest.mark.parametrize(("delay_us", "depth"), [(0, FIRST_DEPTH + 4), (SECOND // 3, 2)])
-def test_rule_22_more_requests_are_open_at_a_source_unless_its_answers_queue_up(
+def test_rule_22_state_transfer_raises_its_parallel_requests_unless_answers_slow_down(
     delay_us: int, depth: int
 ) -> None:
     core = TransferBench()["r3"].replica.core

@@ -117,7 +117,7 @@ def test_rule_11_a_replica_whose_state_differs_stops(bench: Bench) -> None:
     assert host.receive(bench.request(9)) == []
 
 
-def test_rule_23_the_own_checkpoint_is_durable_before_it_is_sent(bench: Bench) -> None:
+def test_rule_23_checkpoint_is_persisted_before_it_is_sent(bench: Bench) -> None:
     host = bench["r1"]
     seen: list[str] = []
     real = host.handle
@@ -136,7 +136,7 @@ def test_rule_23_the_own_checkpoint_is_durable_before_it_is_sent(bench: Bench) -
     assert seen == ["persist", "send"]
 
 
-def test_rule_33_two_checkpoints_of_one_key_are_reported(bench: Bench) -> None:
+def test_rule_33_two_conflicting_checkpoints_from_one_validator_are_reported(bench: Bench) -> None:
     host = bench["r1"]
     host.receive(vote(bench, "r2", 2, b"a" * 32))
     host.receive(vote(bench, "r2", 2, b"b" * 32))

@@ -106,7 +106,9 @@ def test_rule_27_primary_that_does_not_fill_the_epochs_last_slots_is_replaced(be
     assert any("slot 4" in m.cause for m in bench["r1"].reached("view-change-started"))
 
 
-def test_rule_28_a_joiner_follows_first_and_votes_after_the_switch(bench: Bench) -> None:
+def test_rule_28_joining_validator_follows_the_chain_and_votes_from_the_next_epoch(
+    bench: Bench,
+) -> None:
     joiner = bench.observe("r4")
     joiner.start()
     order(bench, *old(bench), bench.member("r4"))

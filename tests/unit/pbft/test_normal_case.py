@@ -182,7 +182,7 @@ def test_rule_04_the_primary_sends_no_prepare_and_its_prepare_never_counts(
     assert not sent
 
 
-def test_rule_04_prepared_takes_the_proposal_and_a_quorum_less_one(
+def test_rule_04_slot_is_not_prepared_until_the_proposal_arrives(
     bench: Bench, batch: Batch
 ) -> None:
     host = bench["r1"]
@@ -364,7 +364,7 @@ def test_rule_21_a_backup_forwards_a_request_and_arms_its_timer(bench: Bench) ->
 
 
 @pytest.mark.parametrize("kind", ["prepare", "commit"])
-def test_rule_33_two_votes_of_one_key_are_reported_with_both_messages(
+def test_rule_33_conflicting_votes_from_one_validator_are_reported_with_both_messages(
     bench: Bench, batch: Batch, kind: str
 ) -> None:
     make = prepare if kind == "prepare" else commit
@@ -405,7 +405,7 @@ def test_rule_08_null_batch_does_not_advance_block_time(bench: Bench) -> None:
     assert one.time_us == 1_000
 
 
-def test_rule_12_votes_of_the_view_that_was_left_prepare_nothing(
+def test_rule_12_prepares_for_an_abandoned_view_do_not_prepare_the_slot(
     bench: Bench, batch: Batch
 ) -> None:
     host = bench["r1"]

@@ -27,24 +27,26 @@ def decide_blocks(pacer: Pacer, latency_us: int, request_us: int, count: int = 3
 
 
 @pytest.mark.parametrize("request_us", [10 * MS, 30 * MS, 100 * MS])
-def test_rule_7_slow_blocks_shrink_to_about_half_a_time_out(request_us: int) -> None:
+def test_rule_7_slow_blocks_are_shrunk_until_they_take_about_half_a_timeout(
+    request_us: int,
+) -> None:
     assert 600 * MS < decide_blocks(Pacer(Parameters()), 50 * MS, request_us) <= SECOND
 
 
-def test_rule_7_blocks_that_latency_slows_return_to_their_full_size() -> None:
+def test_rule_7_blocks_slowed_only_by_latency_return_to_their_full_size() -> None:
     pacer = Pacer(Parameters())
     decide_blocks(pacer, 3 * SECOND, 0)
     assert pacer.limit >= 200
 
 
-def test_rule_7_blocks_that_one_stall_delays_set_no_limit() -> None:
+def test_rule_7_single_stall_that_delays_several_blocks_does_not_limit_the_block_size() -> None:
     pacer = Pacer(Parameters())
     for block in range(1, 8):
         pacer.measured(2 * block, block * 100 * MS, 3 * SECOND)
     assert not pacer.is_limiting
 
 
-def test_rule_7_slow_blocks_set_no_limit_while_messages_are_lost() -> None:
+def test_rule_7_slow_blocks_do_not_limit_the_block_size_while_messages_are_being_lost() -> None:
     pacer = Pacer(Parameters())
     pacer.lost()
     decide_blocks(pacer, 0, SECOND, count=3)
@@ -54,7 +56,9 @@ def test_rule_7_slow_blocks_set_no_limit_while_messages_are_lost() -> None:
 
 
 @pytest.mark.parametrize(("executed", "limit"), [(1, MIN_RESTART), (100, 150)])
-def test_rule_7_a_new_leader_starts_from_the_recent_throughput(executed: int, limit: int) -> None:
+def test_rule_7_new_leader_derives_its_block_size_limit_from_recent_throughput(
+    executed: int, limit: int
+) -> None:
     pacer = Pacer(Parameters())
     pacer.executed(executed, SECOND)
     pacer.restart()
@@ -62,7 +66,7 @@ def test_rule_7_a_new_leader_starts_from_the_recent_throughput(executed: int, li
 
 
 @pytest.mark.parametrize(("served", "left_after_s"), [(3 * CROWD, 6), (CROWD - 1, 2)])
-def test_rule_18_a_backup_waits_only_while_further_clients_get_their_turn(
+def test_rule_18_backup_delays_its_view_change_only_while_the_primary_serves_new_clients(
     served: int, left_after_s: int
 ) -> None:
     """The primary never gets the backup's requests, and serves five other requests a second."""

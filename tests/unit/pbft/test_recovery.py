@@ -109,7 +109,7 @@ def test_cluster_keeps_deciding_after_all_replicas_restart(bench: Bench) -> None
     assert len({tuple(h.history) for h in bench.hosts.values()}) == 1
 
 
-def test_a_new_primary_that_crashes_after_its_new_view_enters_it_again(bench: Bench) -> None:
+def test_new_primary_that_crashes_after_sending_new_view_resumes_that_view(bench: Bench) -> None:
     bench.rule = lambda _from, to, m: not isinstance(m, Commit)
     bench.submit(1)
     bench.settle()

@@ -104,7 +104,7 @@ def test_rule_01_a_quorum_decides_and_one_fewer_does_not(n: int) -> None:
         assert all(not bench[name].history for name in away)
 
 
-def test_a_prepare_of_the_primary_is_never_sent() -> None:
+def test_primary_never_sends_a_prepare() -> None:
     bench = Bench(4)
     senders: dict[str, None] = {}
 

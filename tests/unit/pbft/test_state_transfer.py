@@ -443,7 +443,7 @@ def test_rule_22_installed_state_survives_losing_later_vote_log_writes(
 
 
 @pytest.mark.slow
-def test_rule_25_a_lost_store_file_is_fetched_again_and_the_key_stays(
+def test_rule_25_replica_that_lost_its_block_file_fetches_the_state_and_keeps_voting(
     bench: TransferBench,
 ) -> None:
     bench.blocks(1, 80)

@@ -230,7 +230,7 @@ def test_rule_20_time_outs_stay_long_enough_on_a_slow_network() -> None:
     assert {r.number for b in bench["r2"].blocks for r in b.batch.requests} == {*range(1, 41)}
 
 
-def test_rule_20_a_replica_that_cannot_leave_its_view_keeps_its_time_outs() -> None:
+def test_rule_20_timeouts_do_not_double_while_a_state_transfer_prevents_a_view_change() -> None:
     core = Bench(4)["r2"].replica.core
     core.timeouts.block_us = 10 * SECOND  # leaving the view would double them
     core.transferring = True

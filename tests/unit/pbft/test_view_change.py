@@ -404,7 +404,7 @@ def test_rule_17_busy_healthy_network_sends_few_status_messages(bench: Bench) ->
     assert bench.sent["status"] <= 2 * 3 * 4  # at most the ticks that met a request on its way
 
 
-def test_rule_18_a_starved_client_deposes_the_primary(bench: Bench) -> None:
+def test_rule_18_primary_that_starves_one_client_is_replaced(bench: Bench) -> None:
     """The primary orders c0's requests and ignores c1's."""
     bench.rule = lambda _from, to, m: not (to == "r0" and getattr(m, "sender", "") == "c1")
     for backup in ("r1", "r2", "r3"):
@@ -502,7 +502,7 @@ def test_rule_20_a_view_in_which_requests_starve_doubles_the_time_out() -> None:
     assert max(host.replica.core.timeouts.doublings for host in bench.hosts.values()) == 1
 
 
-def test_rule_33_two_view_changes_of_one_key_are_reported(bench: Bench) -> None:
+def test_rule_33_two_conflicting_view_changes_from_one_validator_are_reported(bench: Bench) -> None:
     batch = Batch(0, (bench.request(1),))
     bench["r3"].receive(view_change(bench, "r1", 4))
     bench["r3"].receive(view_change(bench, "r1", 4, (certificate(bench, batch),)))

@@ -349,7 +349,7 @@ def test_diagnosis_of_a_halted_replica_gives_the_reason(bench: Bench) -> None:
     }
 
 
-def test_calling_waits_for_does_not_change_the_run(bench: Bench) -> None:
+def test_asking_a_replica_what_it_waits_for_does_not_change_the_run(bench: Bench) -> None:
     other = Bench(4, checkpoint_interval=2, window=4, block_interval_us=1)
     bench.rule = lambda _from, _to, _m: bool(waits(bench))
     for each in (bench, other):

@@ -32,7 +32,7 @@ async def network(tmp_path, nursery, autojump_clock, monkeypatch) -> Network:
 
 
 @pytest.mark.parametrize("waiting", ["newcomer", "new key", "stalled member"])
-async def test_collect_demands_progress_only_of_an_admitted_node(
+async def test_collect_checks_liveness_only_for_nodes_admitted_to_the_network(
     network, autojump_clock, waiting: str
 ) -> None:
     await network.start(*VALIDATORS[:3])
@@ -54,7 +54,7 @@ async def test_collect_demands_progress_only_of_an_admitted_node(
     assert result.end.standing == ({} if is_admitted else {name: "not admitted"})
 
 
-async def test_collect_demands_no_progress_of_a_full_disk_that_has_room_for_the_trace(
+async def test_collect_reports_no_violation_for_a_validator_whose_log_disk_is_full(
     network, autojump_clock, monkeypatch
 ) -> None:
     await network.start()

@@ -144,7 +144,7 @@ async def test_a_late_validator_fills_its_archive_despite_a_peer_with_forged_blo
 
 
 @pytest.mark.slow
-async def test_a_gap_across_a_key_rotation_is_read_around_and_filled(
+async def test_validator_fills_an_archive_gap_that_spans_a_key_rotation(
     network, autojump_clock
 ) -> None:
     await network.start("v0", "v1", "v2")
@@ -166,7 +166,9 @@ async def test_a_gap_across_a_key_rotation_is_read_around_and_filled(
     assert every_block[-1] in heights(path) != every_block
 
 
-async def test_a_folder_without_an_archive_imports_its_journals(network, autojump_clock) -> None:
+async def test_missing_block_archive_is_rebuilt_from_the_trace_files(
+    network, autojump_clock
+) -> None:
     shutil.rmtree((path := network.root / "v0") / "archive")
     assert heights(path) == EVERY_BLOCK
     await network.start("v0")
@@ -198,7 +200,7 @@ async def test_collect_after_a_power_cut_gives_the_chain_and_raises_no_false_ala
 
 @pytest.mark.slow
 @pytest.mark.parametrize("peers_greet", [True, False], ids=["greeting", "certificates"])
-async def test_a_restored_backup_stops_for_good_and_its_key_is_retired(
+async def test_validator_restored_from_an_old_backup_stops_and_needs_a_new_key(
     network, autojump_clock, played, logged, monkeypatch, peers_greet: bool
 ) -> None:
     if not peers_greet:  # as in release 0.2.0
@@ -241,7 +243,7 @@ def test_a_changed_protocol_or_genesis_is_named_and_the_data_is_left_alone(root)
         role_of(Folder(root / "v1"))
 
 
-def test_files_are_synced_with_f_fullfsync_where_it_exists(tmp_path, monkeypatch) -> None:
+def test_files_are_synced_with_fullfsync_on_platforms_that_have_it(tmp_path, monkeypatch) -> None:
     commands = []
     monkeypatch.setattr(files.fcntl, "F_FULLFSYNC", 51, raising=False)
     monkeypatch.setattr(files.fcntl, "fcntl", lambda _, command: commands.append(command))

@@ -191,7 +191,9 @@ def test_collect_names_missing_folders_without_failing_a_check(copies: Path) -> 
 
 
 @pytest.mark.slow
-def test_a_torn_journal_is_read_and_a_damaged_one_refused(copies: Path, tmp_path: Path) -> None:
+def test_trace_file_with_a_torn_tail_is_read_and_a_damaged_one_is_refused(
+    copies: Path, tmp_path: Path
+) -> None:
     folder = Folder(shutil.copytree(copies / "old/v1", tmp_path / "v1"))
     paths = [folder.path if name == "v1" else copies / "old" / name for name in ACTORS]
     *_, last = (r for r in History(folder, "v1").records() if isinstance(r, Executed))
@@ -256,13 +258,15 @@ def test_too_few_validator_traces_leave_availability_unknown(
 
 
 @pytest.mark.slow
-def test_a_traced_quorum_gives_the_availability_of_all_traces(copies: Path) -> None:
+def test_traces_of_a_quorum_give_the_same_availability_as_all_traces(copies: Path) -> None:
     result = judged(*(copies / "new" / name for name in ACTORS[1:]))
     assert result.market["availability_ppm"] == judged(copies / "new").market["availability_ppm"]
 
 
 @pytest.mark.slow
-async def test_outdated_copies_of_validators_are_no_outage(network, autojump_clock, tmp_path):
+async def test_outdated_copies_of_validator_folders_are_not_reported_as_an_outage(
+    network, autojump_clock, tmp_path
+):
     await network.start()
     old = [shutil.copytree(network.root / name, tmp_path / "old" / name) for name in ("v0", "v1")]
     await trio.sleep(5)
@@ -296,7 +300,7 @@ async def test_a_stopped_validator_keeps_its_height_and_only_a_killed_one_is_dow
 
 
 @pytest.mark.slow
-async def test_a_resend_counts_as_a_repeat_and_another_body_as_refused(
+async def test_reused_reference_counts_as_a_repeat_or_as_refused_if_the_body_differs(
     network, autojump_clock, tmp_path
 ) -> None:
     await network.start()
@@ -318,7 +322,9 @@ async def test_a_resend_counts_as_a_repeat_and_another_body_as_refused(
 @pytest.mark.slow
 @pytest.mark.parametrize("journal", [0, -1])
 @pytest.mark.parametrize("lost", [Final, Submitted])
-def test_a_cut_party_journal_raises_no_alarm(copies: Path, tmp_path: Path, lost, journal) -> None:
+def test_truncated_client_trace_file_causes_no_violation(
+    copies: Path, tmp_path: Path, lost, journal
+) -> None:
     root = shutil.copytree(copies / "new", tmp_path / "net")
     cut_before(root / "dealer-a", lost, journal)
     result = judged(root)
@@ -330,7 +336,9 @@ def test_a_cut_party_journal_raises_no_alarm(copies: Path, tmp_path: Path, lost,
 
 
 @pytest.mark.slow
-async def test_a_retransmission_after_a_cut_is_no_clock_skew(network, autojump_clock) -> None:
+async def test_retransmission_after_a_truncated_trace_is_not_reported_as_clock_skew(
+    network, autojump_clock
+) -> None:
     await network.start("v0", "v1")
     await network.pay(wait_s=0.5)
     cut_before(network.root / "dealer-a", Submitted)
@@ -341,7 +349,7 @@ async def test_a_retransmission_after_a_cut_is_no_clock_skew(network, autojump_c
     assert broken(judged(network.root)) == []
 
 
-def test_a_cut_does_not_explain_requests_that_the_folder_never_made(
+def test_truncated_trace_does_not_excuse_requests_that_are_missing_from_a_client_folder(
     copies: Path, tmp_path: Path
 ) -> None:
     party = shutil.copytree(copies / "old/dealer-a", tmp_path / "dealer-a")

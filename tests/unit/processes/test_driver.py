@@ -44,7 +44,9 @@ async def test_a_client_persists_a_request_before_recording_or_sending_it(
 
 
 @pytest.mark.slow
-async def test_a_vote_is_journalled_before_it_is_sent(network, autojump_clock, monkeypatch) -> None:
+async def test_vote_is_written_to_the_trace_file_before_it_is_sent(
+    network, autojump_clock, monkeypatch
+) -> None:
     await network.start()
     endpoint, known = network.services["v1"].endpoint, []
     send = endpoint.send

@@ -156,7 +156,7 @@ async def test_an_idle_connection_stays_open(network, autojump_clock, logged) ->
 
 
 @pytest.mark.parametrize("offset", range(4))
-async def test_a_replaced_sender_leaves_messages_and_wake_ups_to_its_successor(
+async def test_cancelled_send_task_leaves_queued_messages_to_the_task_that_replaces_it(
     autojump_clock, nursery, offset: int
 ) -> None:
     queue, sent, old = SendQueue(lambda *_: None), [], trio.CancelScope()
@@ -224,7 +224,7 @@ async def test_a_send_queue_holds_one_copy_of_a_message_until_it_is_taken() -> N
     assert Frames(1).feed(await queue.take()) == [b"a"]
 
 
-async def test_a_vote_overtakes_all_but_one_small_write_of_requests() -> None:
+async def test_vote_overtakes_queued_requests_except_for_one_small_chunk() -> None:
     queue = SendQueue(lambda *_: None)
     for number in range(100):
         queue.put("request", number.to_bytes(300))

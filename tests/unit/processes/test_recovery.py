@@ -51,7 +51,7 @@ def destroy(root: Path) -> list[Path]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
-async def test_a_successor_has_each_payment_once_and_passes_the_checks(
+async def test_recovered_network_has_each_payment_once_and_passes_the_checks(
     tmp_path, nursery, autojump_clock, monkeypatch, protocol
 ) -> None:
     root = tmp_path / "net"
@@ -96,7 +96,7 @@ async def test_a_successor_has_each_payment_once_and_passes_the_checks(
 
 
 @pytest.mark.slow
-async def test_a_successor_from_a_stale_copy_is_refused_or_reported_as_a_loss(
+async def test_recovery_from_a_stale_copy_is_refused_or_reports_the_lost_payment(
     network, autojump_clock
 ) -> None:
     root = network.root
@@ -120,7 +120,7 @@ async def test_a_successor_from_a_stale_copy_is_refused_or_reported_as_a_loss(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("sample", SAMPLES)
-def test_a_released_deployment_is_recovered(tmp_path, sample) -> None:
+def test_deployment_of_an_earlier_release_can_be_recovered(tmp_path, sample) -> None:
     unpack(Path(__file__).parents[2] / f"stored/f4a4dff/deployment-{sample}.tar.xz", tmp_path)
     restore_keys(root := tmp_path / "net")
     definition = recover(destroy(root), tmp_path)
@@ -138,7 +138,7 @@ def disks_after(rate: int):
     return simulation.spec, {it.id: it.disk.image() for it in simulation.world.validators}
 
 
-def test_survivors_of_different_histories_are_refused() -> None:
+def test_recovery_refuses_surviving_validators_with_conflicting_chains() -> None:
     (spec, one), (_, other) = disks_after(3), disks_after(5)
     with pytest.raises(Unusable, match="surviving validators conflict"):
         Salvage(spec, {"v0": one["v0"], "v1": other["v1"]})
@@ -222,5 +222,5 @@ def _record(block):
 
 
 @pytest.mark.slow
-def test_books_opened_from_an_inherited_state_agree_with_the_ledger() -> None:
+def test_money_checks_pass_on_a_ledger_that_starts_from_a_recovered_state() -> None:
     assert inherited_findings(2, 3) == []

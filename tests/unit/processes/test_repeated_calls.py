@@ -29,7 +29,7 @@ def queueing(rupees: int, deadline: str = "+600s") -> tuple[str, ...]:
     return "PAYMENT_QUEUE", "--body", f'{body}, deadline = "{deadline}"', "--reference", "r"
 
 
-async def test_a_time_from_now_repeats_the_first_result_and_another_amount_names_it(
+async def test_resubmission_with_a_relative_deadline_returns_the_first_result_and_pays_once(
     network, autojump_clock, submit
 ) -> None:
     folder = network.root / "dealer-a"
@@ -83,7 +83,7 @@ async def test_one_validator_cannot_report_a_paid_payment_as_unpaid(
     assert "status are unknown" in (await submit(network.root / "dealer-a", "--receipt", "r"))[1]
 
 
-async def test_a_time_from_now_is_not_called_refused_while_the_first_call_is_unknown(
+async def test_resubmission_with_a_relative_deadline_is_not_refused_while_its_result_is_unknown(
     network, autojump_clock, submit, monkeypatch
 ) -> None:
     folder = network.root / "dealer-a"
@@ -96,7 +96,7 @@ async def test_a_time_from_now_is_not_called_refused_while_the_first_call_is_unk
     assert (await submit(folder))[0] == 0
 
 
-async def test_a_time_from_now_repeats_a_result_of_the_chain_before_a_recovery(
+async def test_resubmission_with_a_relative_deadline_finds_its_result_from_before_a_recovery(
     network, nursery, autojump_clock, monkeypatch, submit
 ) -> None:
     root = network.root
@@ -130,7 +130,7 @@ async def test_a_request_that_was_pending_in_a_backup_gets_its_result(
 
 
 @pytest.mark.parametrize(("running", "code"), [(VALIDATORS, "OK"), (VALIDATORS[:3], None)])
-async def test_one_claim_of_later_rules_is_neither_believed_nor_ignored(
+async def test_one_validator_reporting_a_later_rules_version_is_neither_trusted_nor_ignored(
     tmp_path, nursery, autojump_clock, monkeypatch, running: tuple[str, ...], code: str | None
 ) -> None:
     network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, FIRST_RULES)
@@ -140,7 +140,7 @@ async def test_one_claim_of_later_rules_is_neither_believed_nor_ignored(
     assert (result.code, result.number is None) == (code, code is None)
 
 
-async def test_after_an_upgrade_of_the_first_rules_a_reference_survives_the_folder(
+async def test_after_a_rules_upgrade_a_reference_pays_once_even_if_the_client_lost_its_records(
     tmp_path, nursery, autojump_clock, monkeypatch
 ) -> None:
     network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, FIRST_RULES)

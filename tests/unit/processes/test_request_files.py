@@ -34,7 +34,7 @@ def ready(network: Network, sender: str, *paths: Path) -> bytes:
 
 
 @pytest.mark.slow
-async def test_a_signed_file_outlasts_other_requests_and_takes_effect_once(
+async def test_signed_request_file_stays_valid_after_other_requests_and_takes_effect_once(
     network, autojump_clock
 ) -> None:
     path = written(network, "sbp", "CASH_BURN", BURN)
@@ -74,7 +74,7 @@ async def test_an_edited_file_is_refused_before_sending(network, autojump_clock)
 
 
 @pytest.mark.slow
-async def test_copies_signed_in_parallel_upgrade_a_chain_under_the_first_rules(
+async def test_separately_signed_copies_of_a_request_file_combine_to_upgrade_the_rules(
     tmp_path, nursery, autojump_clock, monkeypatch
 ) -> None:
     scenario = SCENARIO.replace('"cash"', '"cash", rules_version = 1')
@@ -104,7 +104,7 @@ async def test_a_party_rotates_its_key_in_its_own_folder(network, autojump_clock
 
 
 @pytest.mark.slow
-async def test_two_later_validators_find_each_other_and_vote(
+async def test_two_validators_added_after_deployment_find_each_other_and_vote(
     network, autojump_clock, monkeypatch
 ) -> None:
     ports = {7000 + n: f"v{n}" for n in range(4)} | {7010: "new-b", 7020: "new-a"}

@@ -46,7 +46,7 @@ def cash(network, account="dealer-a/cash") -> int:
 
 
 @pytest.mark.slow
-async def test_a_call_that_sent_nothing_is_not_reported_as_the_payment_before(
+async def test_unsent_payment_is_not_reported_with_the_result_of_the_previous_payment(
     network, autojump_clock
 ) -> None:
     await network.start()
@@ -60,7 +60,7 @@ async def test_a_call_that_sent_nothing_is_not_reported_as_the_payment_before(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("scenario", [SCENARIO, FIRST_RULES], ids=["ledger", "folder"])
-async def test_a_reference_pays_once_and_refuses_another_body(
+async def test_payment_reference_pays_once_and_is_refused_with_a_different_body(
     tmp_path, nursery, autojump_clock, monkeypatch, scenario
 ) -> None:
     network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, scenario)
@@ -82,7 +82,7 @@ async def test_a_reference_pays_once_and_refuses_another_body(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("scenario", [SCENARIO, FIRST_RULES], ids=["ledger", "folder"])
-async def test_a_file_that_is_killed_again_and_again_pays_each_line_once(
+async def test_repeatedly_interrupted_submission_of_a_payment_file_pays_each_line_once(
     tmp_path, nursery, autojump_clock, monkeypatch, scenario
 ) -> None:
     network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, scenario)
@@ -99,7 +99,9 @@ async def test_a_file_that_is_killed_again_and_again_pays_each_line_once(
 
 
 @pytest.mark.slow
-async def test_answers_are_current_and_confidential(network, autojump_clock) -> None:
+async def test_balance_and_receipt_queries_are_up_to_date_and_refused_to_other_parties(
+    network, autojump_clock
+) -> None:
     await network.start()
     before = cash(network)
     [paid] = await send(network, [payment(network, "r", 7)])
@@ -115,7 +117,7 @@ async def test_answers_are_current_and_confidential(network, autojump_clock) -> 
 
 
 @pytest.mark.slow
-async def test_validators_at_different_heights_agree_on_an_earlier_one(
+async def test_query_uses_an_earlier_common_height_if_validators_are_at_different_heights(
     network, autojump_clock, monkeypatch
 ) -> None:
     await network.start()
@@ -139,7 +141,7 @@ async def test_validators_at_different_heights_agree_on_an_earlier_one(
 
 
 @pytest.mark.slow
-async def test_answers_to_an_earlier_question_are_ignored(
+async def test_answers_to_an_earlier_query_are_ignored(
     network, autojump_clock, monkeypatch
 ) -> None:
     await network.start()
@@ -152,7 +154,9 @@ async def test_answers_to_an_earlier_question_are_ignored(
     assert await ask(network, "balance", "dealer-a/cash") is None
 
 
-async def test_times_count_from_now_or_are_timestamps(network, autojump_clock) -> None:
+async def test_times_in_a_request_may_be_relative_to_now_or_timestamps_with_a_zone(
+    network, autojump_clock
+) -> None:
     folder = network.folders["dealer-a"]
     autojump_clock.jump(100)
     now_us = wall_clock.calendar_us()

@@ -27,7 +27,7 @@ def paying(rupees: int, source: str = "dealer-a", target: str = "dealer-d") -> t
 
 
 @pytest.mark.slow
-async def test_a_party_is_told_of_a_recovery_and_then_of_its_request_that_was_left_out(
+async def test_submit_tells_a_party_about_a_recovery_and_about_its_request_that_was_dropped(
     network, nursery, autojump_clock, monkeypatch, submit
 ) -> None:
     root, party = network.root, network.root / "dealer-a"
@@ -86,7 +86,7 @@ async def test_each_result_of_a_file_is_printed_before_the_next_is_recorded(
 
 
 @pytest.mark.slow
-async def test_without_validators_a_receipt_comes_from_the_folder(
+async def test_receipt_comes_from_the_local_folder_if_no_validator_answers(
     network, autojump_clock, submit
 ) -> None:
     party = network.root / "dealer-a"
@@ -116,7 +116,7 @@ def test_an_amount_without_a_unit_is_refused_with_the_right_notation(written, sh
     ("sample", "upgraded"),
     [("pbft", False), *sized([], [("qbft", False)]), ("snapshot", True)],
 )
-async def test_the_successor_of_a_released_deployment_pays_each_reference_once(
+async def test_recovered_deployment_of_an_earlier_release_pays_each_reference_once(
     tmp_path, nursery, autojump_clock, monkeypatch, submit, sample, upgraded
 ) -> None:
     """r1 carries over, r2 carries over without its reply, and r4 is acknowledged but lost."""

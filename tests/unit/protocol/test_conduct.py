@@ -28,12 +28,12 @@ def test_no_code_above_consensus_reads_qbft_options() -> None:
 
 
 @pytest.mark.parametrize("what", ["messages", "votes", "timers", "checkpoints"])
-def test_the_released_names_for_the_opposite_of_opaque_still_work(what: str) -> None:
+def test_legacy_shows_attributes_are_the_negation_of_opaque(what: str) -> None:
     assert getattr(Declaration(), f"shows_{what}") is True
     assert getattr(Declaration(opaque=True), f"shows_{what}") is False
 
 
-def test_default_settings_give_the_default_conduct() -> None:
+def test_default_settings_give_the_default_protocol_behaviour() -> None:
     assert configured(Parameters()) == Conduct()
 
 
@@ -41,7 +41,7 @@ class Relaying(Replica):
     DECLARATION = replace(Replica.DECLARATION, conduct=lambda _: Conduct(relays=True))
 
 
-def test_conduct_that_a_protocol_declares_reaches_validation_and_checks() -> None:
+def test_behaviour_that_a_protocol_declares_reaches_validation_and_checks() -> None:
     scenario = load("quick", [f"consensus.protocol={__name__}:Relaying"])
     assert conduct(scenario) == build(scenario).context.conduct == Conduct(relays=True)
 
@@ -59,7 +59,7 @@ def test_conduct_that_a_protocol_declares_reaches_validation_and_checks() -> Non
         (False, 55, 21, 10),
     ],
 )
-def test_only_paced_blocks_between_empty_ones_wait_for_a_multiple_of_the_interval(
+def test_block_waits_for_a_multiple_of_the_interval_only_with_pacing_and_empty_blocks(
     paces: bool, empty_us: int | None, idle_us: int, delay_us: int
 ) -> None:
     paced = Conduct(paces_full_blocks=paces, empty_block_us=empty_us)

@@ -155,7 +155,7 @@ def test_cached_verification_gives_the_same_result_as_the_first(scheme: Scheme) 
         assert not verifier.verify(signer.public_key, b"y", good)
 
 
-def test_a_trusting_verifier_computes_only_what_its_scheme_did_not_sign(
+def test_trusting_verifier_skips_verification_only_for_signatures_its_own_scheme_made(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     scheme = Ed25519Scheme()

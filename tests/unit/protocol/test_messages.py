@@ -32,7 +32,7 @@ from tests.unit.protocol.strategies import BATCHES, BY_TYPE, MESSAGES, PRE_PREPA
 D = b"\x05" * 32
 
 
-def test_every_message_type_has_a_strategy_and_a_domain_of_its_own() -> None:
+def test_every_message_type_has_a_hypothesis_strategy_and_a_unique_type_tag() -> None:
     assert set(BY_TYPE) == set(MESSAGE_TYPES)
     assert len({kind.TYPE for kind in MESSAGE_TYPES}) == len(MESSAGE_TYPES)
 
@@ -62,7 +62,9 @@ def statement(message: Message) -> tuple[object, ...]:
 @example([Prepare(b"", 0, "", 0, 1, D), Commit(b"", 0, "", 0, 1, D)])
 @example([Prepare(b"", 0, "", 0, 1, D), Prepare(b"", 0, "", 1, 0, D)])
 @example([Prepare(b"", 0, "", 0, 1, D), Prepare(b"", 1, "", 0, 0, D)])
-def test_equal_bytes_are_signed_only_for_equal_statements(messages: list[Message]) -> None:
+def test_messages_have_equal_signing_bytes_only_if_their_signed_content_is_equal(
+    messages: list[Message],
+) -> None:
     for one, other in combinations(messages, 2):
         equal = statement(one) == statement(other)
         assert (one.signing_bytes == other.signing_bytes) == equal
@@ -142,7 +144,7 @@ def test_broken_text_in_a_tag_and_deep_nesting_are_decode_errors_too() -> None:
             decode(data)
 
 
-def test_a_signed_message_verifies_and_keeps_its_statement() -> None:
+def test_signed_message_verifies_and_keeps_its_content() -> None:
     scheme = FastScheme()
     signer = scheme.signer(bytes(32))
     vote = Prepare(b"c", 0, "v0", 1, 2, D)
@@ -182,7 +184,7 @@ def test_a_batchs_digest_covers_time_and_order(one: Batch, other: Batch) -> None
         assert (one.digest == other.digest) == (one.requests == other.requests)
 
 
-def test_the_null_batch_has_the_fixed_digest_of_the_tag_null_batch() -> None:
+def test_null_batch_has_a_fixed_digest_that_differs_from_other_batches() -> None:
     assert NULL_BATCH.digest == NULL_DIGEST == digest_of("null-batch")
     assert len(NULL_DIGEST) == 32
     requests = tuple(Request(b"", 0, "a", number, b"", b"") for number in (1, 2))

@@ -11,7 +11,7 @@ from consensus.types import Committee, Member, max_faulty, quorum_size, weak_quo
 SIZES = range(1, 201)
 
 
-def test_rule_01_any_two_quorums_share_more_than_f() -> None:
+def test_rule_01_any_two_quorums_share_more_than_f_validators() -> None:
     """Two quorums overlap in at least 2Q - n members."""
     for n in SIZES:
         f, quorum = max_faulty(n), quorum_size(n)
@@ -28,7 +28,7 @@ def test_honest_validators_alone_form_a_quorum() -> None:
         assert quorum - f >= weak, "a quorum's honest members convince anybody"
 
 
-def test_two_f_plus_one_is_no_quorum_of_six() -> None:
+def test_quorum_of_six_validators_is_four_and_not_two_f_plus_one() -> None:
     """Rule 1's example: with 2f+1 = 3 of 6, {0,1,2} and {3,4,5} don't intersect."""
     assert max_faulty(6) == 1
     assert quorum_size(6) == 4
@@ -44,7 +44,7 @@ def test_small_committees_run_with_no_fault_budget(n: int, f: int, quorum: int) 
 
 @pytest.mark.slow
 @given(st.integers(1, 12), st.data())
-def test_drawn_quorums_intersect_in_an_honest_validator(n: int, data: st.DataObject) -> None:
+def test_random_quorums_intersect_in_an_honest_validator(n: int, data: st.DataObject) -> None:
     members = list(range(n))
     one, other, byzantine = (
         set(data.draw(st.permutations(members))[:size])

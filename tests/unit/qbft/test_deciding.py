@@ -86,7 +86,7 @@ def test_rule_03_request_known_to_one_validator_is_decided_despite_crashed_propo
     assert {len(bench[name].blocks) for name in bench.hosts if bench[name].up} == {1}
 
 
-def test_rule_03_proposer_forwards_the_request_that_its_own_block_left_over() -> None:
+def test_rule_03_proposer_forwards_a_request_that_did_not_fit_into_its_own_block() -> None:
     bench = Bench(4, block_max_txs=1)
     bench.submit(1, to="r0")
     bench.submit(2, to="r0")
@@ -168,7 +168,7 @@ def test_rule_05_a_quorum_of_prepares_allows_the_commit(bench: Bench) -> None:
     assert said(host, bench.vote(Prepare, "r2", block), Commit)
 
 
-def test_rule_06_a_quorum_of_seals_decides(bench: Bench) -> None:
+def test_rule_06_quorum_of_commits_decides_the_block(bench: Bench) -> None:
     host, block = bench["r3"], bench.block(1)
     host.receive(bench.proposal(block))
     for sender in ("r0", "r1"):
@@ -189,7 +189,9 @@ def test_rule_07_each_height_begins_in_round_0(bench: Bench) -> None:
     assert {bench[name].replica.view for name in ("r1", "r2", "r3")} == {0}
 
 
-def test_rule_07_votes_that_arrive_before_their_height_count_there(bench: Bench) -> None:
+def test_rule_07_votes_for_a_future_height_are_buffered_and_counted_at_that_height(
+    bench: Bench,
+) -> None:
     """r3 gets the proposal last, when the others have decided the next height as well."""
     held = []
 

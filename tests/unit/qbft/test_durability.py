@@ -108,7 +108,7 @@ def test_rule_12_prepared_state_is_restored_once_lost_blocks_are_refetched() -> 
     assert core.agreement.current.prepared == prepared
 
 
-def test_rule_12_prepared_block_survives_a_proposal_accepted_at_a_lost_height() -> None:
+def test_rule_12_prepared_block_survives_a_restart_that_lost_the_previous_block() -> None:
     """r3 seals at height 2, loses block 1, is sent its proposal again, and crashes once more."""
     bench = Bench(4)
     bench.decide(1)

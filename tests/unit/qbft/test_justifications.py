@@ -20,7 +20,9 @@ def is_accepted(bench: Bench, block, changes, prepares=()) -> bool:
 
 
 @pytest.mark.parametrize(("senders", "valid"), [(ALL, True), (("r0", *ALL[:3]), False)])
-def test_rule_09_more_than_a_quorum_justifies_if_signers_are_distinct(senders, valid) -> None:
+def test_rule_09_surplus_round_changes_justify_a_proposal_if_their_signers_are_distinct(
+    senders, valid
+) -> None:
     bench = Bench(4)
     block = bench.block(1)
     changes = [bench.change(sender, 1, block).header for sender in senders]

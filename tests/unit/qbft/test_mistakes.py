@@ -9,7 +9,7 @@ from consensus.qbft.rounds import ROUND
 from tests.unit.qbft.bench import SECOND, Bench, said
 
 
-def test_halves_that_prepared_in_different_rounds_still_decide_one_block() -> None:
+def test_validators_split_between_two_prepared_rounds_still_decide_one_block() -> None:
     """IBFT 1 deadlocked with two halves locked on different blocks. Here only r0 and r1 prepare in
     round 0, only r2 and r3 in round 2, and all COMMITs up to round 3 are lost."""
     bench = Bench(4)
@@ -29,7 +29,7 @@ def test_halves_that_prepared_in_different_rounds_still_decide_one_block() -> No
     assert len({tuple(host.history) for host in bench.hosts.values()}) == 1
 
 
-def test_seals_of_several_rounds_are_not_counted_together() -> None:
+def test_commits_of_different_rounds_are_not_counted_together() -> None:
     """Counting them together allows a fork at n = 4 with one Byzantine validator."""
     bench = Bench(4)
     host, block = bench["r3"], bench.block(1)

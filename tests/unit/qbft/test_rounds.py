@@ -260,7 +260,7 @@ def test_block_decided_by_one_validator_is_decided_by_all_in_a_later_round(n: in
     assert {host.history[0] for host in bench.hosts.values()} == {bench[lone].history[0]}
 
 
-def test_late_seals_of_the_prepared_round_still_decide_after_leaving_it(bench: Bench) -> None:
+def test_late_commits_of_the_prepared_round_still_decide_after_a_round_change(bench: Bench) -> None:
     host, block = bench["r3"], bench.block(1)
     host.receive(bench.proposal(block))
     host.receive(bench.vote(Commit, "r0", block))

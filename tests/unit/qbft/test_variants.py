@@ -29,7 +29,9 @@ def test_rule_21_block_is_executed_once_in_a_proposal_and_twice_in_a_round_chang
     ("time_us", "is_accepted"),
     [(99_999, False), (100_000, True), (SECOND, True), (SECOND + 1, False)],
 )
-def test_rule_22_block_time_lies_between_the_interval_and_the_lead(time_us, is_accepted) -> None:
+def test_rule_22_proposal_with_a_block_time_too_early_or_too_far_ahead_is_refused(
+    time_us, is_accepted
+) -> None:
     bench = Bench(4, qbft=CHECKS_TIMES)
     proposal = bench.proposal(bench.block(1, time_us=time_us))
     assert bool(said(bench["r1"], proposal, Prepare)) == is_accepted
@@ -37,7 +39,7 @@ def test_rule_22_block_time_lies_between_the_interval_and_the_lead(time_us, is_a
     assert bool(bench.sent["prepare"]) == is_accepted
 
 
-def test_rule_22_certified_block_is_taken_only_when_the_clock_has_neared_it() -> None:
+def test_rule_22_certified_block_from_the_future_is_accepted_only_when_its_time_is_near() -> None:
     bench = Bench(4, qbft=CHECKS_TIMES)
     block = bench.block(1, time_us=3 * SECOND)
     seals = Seals(0, 0, 1, block.digest, tuple(bench.vote(Commit, it, block) for it in QUORUM))
@@ -50,7 +52,9 @@ def test_rule_22_certified_block_is_taken_only_when_the_clock_has_neared_it() ->
 
 
 @pytest.mark.parametrize("counts", [True, False])
-def test_rule_23_commits_of_a_left_round_decide_only_with_late_commits(counts) -> None:
+def test_rule_23_commits_of_an_abandoned_round_decide_only_with_the_late_commits_option(
+    counts,
+) -> None:
     bench = Bench(4, qbft=QbftOptions(late_commits=counts))
     host, block = bench["r1"], bench.block(1)
     for message in (bench.proposal(block), *bench.prepares(block, QUORUM)):

@@ -96,7 +96,9 @@ def violations(c: Cluster) -> set[tuple[str, str]]:
 
 
 @pytest.mark.parametrize("name", MISTAKES)
-def test_rule_19_only_the_mistake_contradicts_a_claim(name: str) -> None:
+def test_rule_19_claims_check_fails_for_each_raft_mutant_and_passes_for_correct_code(
+    name: str,
+) -> None:
     edit, script, key = MISTAKES[name]
     assert violations(script()) == set()
     with table(0, [(name, "claims", (edit,))])[0].apply():

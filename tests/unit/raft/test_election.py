@@ -107,7 +107,7 @@ def test_rule_06_pre_votes_start_a_term_but_only_votes_win_it() -> None:
 @pytest.mark.parametrize(
     ("last", "granted"), [((2, 2), True), ((1, 3), True), ((1, 2), False), ((9, 1), False)]
 )
-def test_rule_07_vote_needs_a_later_last_term_or_an_equal_one_and_no_shorter_log(
+def test_rule_07_vote_is_granted_only_to_a_candidate_whose_log_is_at_least_as_up_to_date(
     last: tuple[int, int], granted: bool
 ) -> None:
     assert Node(1, 2).grants("a", 4, last) == granted

@@ -40,7 +40,7 @@ def test_rule_10_new_leader_sends_an_empty_entry_of_its_term() -> None:
 
 
 @pytest.mark.parametrize(("after", "guess"), [((5, 1), 3), ((3, 2), 1)])
-def test_rule_11_entries_that_do_not_connect_are_rejected_with_a_guess(
+def test_rule_11_mismatched_entries_are_rejected_with_an_index_hint_for_the_leader(
     after: tuple[int, int], guess: int
 ) -> None:
     node = Node(1, 1, 1)
@@ -57,7 +57,7 @@ def test_rule_12_conflict_truncates_the_log_but_a_late_message_does_not() -> Non
     assert node.terms == [1, 2, 2]
 
 
-def test_rule_13_rejection_moves_the_probe_back_once() -> None:
+def test_rule_13_leader_moves_the_next_index_back_only_once_for_a_repeated_rejection() -> None:
     node = leader(1, 1, 1)
     node.get_reply(1, rejected=3)
     assert appended(node) == [[2, 3, 4]]
@@ -73,7 +73,7 @@ def test_rule_13_late_replies_do_not_undo_an_acknowledgement() -> None:
     assert appended(node) == []
 
 
-def test_rule_14_entry_of_an_earlier_term_commits_only_with_one_of_the_current_term() -> None:
+def test_rule_14_entry_of_an_earlier_term_commits_only_with_an_entry_of_the_current_term() -> None:
     node = leader(1, 2)
     node.get_reply(2)
     assert node.delivered == []
@@ -149,7 +149,7 @@ def test_rule_16_reset_link_pauses_the_pipeline_until_a_heartbeat_is_answered(
     assert appended(node) == [[2], [3]]
 
 
-def test_rule_17_block_whose_entry_was_lost_in_a_torn_write_restores_the_log() -> None:
+def test_rule_17_log_entry_lost_in_a_torn_write_is_restored_from_its_executed_block() -> None:
     node, state = Node(1, 1, 1), CheckpointState(0, b"", b"", 0, (), None)
     places = ((1, 1), (2, 3))
     node.boot(*(ExecutedBlock(i, NULL_BATCH, Decision(0, t, i, b""), state) for i, t in places))

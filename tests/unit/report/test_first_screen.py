@@ -123,20 +123,20 @@ def run(place: Path, text: str, *settings: str) -> Observed:
         ),
     ],
 )
-def test_the_cause_compares_the_failed_validators_with_those_needed(
+def test_explanation_compares_the_number_of_failed_validators_with_the_quorum(
     tmp_path: Path, fault: str, words: str
 ) -> None:
     assert words in cause(run(tmp_path, f"{REQUESTS}faults = [{{ {fault}, {BRIEFLY} }}]"))
 
 
 @pytest.mark.slow
-def test_the_cause_uses_the_quorum_and_the_tolerance_of_the_protocol(tmp_path: Path) -> None:
+def test_explanation_uses_the_quorum_size_of_the_chosen_protocol(tmp_path: Path) -> None:
     fault = f'faults = [{{ kind = "crash", nodes = ["v0", "v1", "v2"], {BRIEFLY} }}]'
     observed = run(tmp_path, REQUESTS + fault, "validators=5", "consensus.protocol=raft")
     assert "Three of five validators were down (v0, v1 and v2), and three are" in cause(observed)
 
 
-def test_the_cause_names_a_failed_leader_that_precedes_the_loss_of_the_quorum(
+def test_explanation_names_a_leader_that_failed_before_the_quorum_was_lost(
     tmp_path: Path,
 ) -> None:
     faults = """faults = [
@@ -149,7 +149,7 @@ def test_the_cause_names_a_failed_leader_that_precedes_the_loss_of_the_quorum(
 
 
 @pytest.mark.slow
-def test_the_cause_of_a_fork_is_the_number_of_cheats_and_not_the_halt(tmp_path: Path) -> None:
+def test_explanation_of_a_fork_gives_the_number_of_byzantine_validators(tmp_path: Path) -> None:
     faults = """
     [[faults]]
     kind = "byzantine"
@@ -168,7 +168,7 @@ def test_the_cause_of_a_fork_is_the_number_of_cheats_and_not_the_halt(tmp_path: 
 
 
 @pytest.mark.slow
-def test_the_cause_of_slow_service_names_the_overloaded_resource(tmp_path: Path) -> None:
+def test_explanation_of_slow_service_names_the_overloaded_resource(tmp_path: Path) -> None:
     slow = ("workload[0].rate=30/s", "validators[0].cpu.execute=80ms", "cpu.execute=60ms")
     assert "could handle: the CPU of Treasury was" in cause(run(tmp_path, REQUESTS, *slow))
 
@@ -201,7 +201,7 @@ def test_each_party_gets_the_sum_over_its_accounts_and_its_own_late_payments(
     ]
 
 
-def test_the_cause_gives_the_own_reason_of_a_failed_obligation(market: Observed) -> None:
+def test_explanation_gives_the_recorded_reason_of_a_failed_obligation(market: Observed) -> None:
     owed = market.summary.obligations
     failed = replace(owed.worst[0], outcome="failed", reason="cancelled by cb")
     settlement = replace(market.summary.settlement, obligations=replace(owed, worst=(failed,)))
@@ -218,7 +218,7 @@ def test_a_coupon_that_no_step_pays_is_not_blamed_on_the_outage(
     assert "no step" not in cause(market)
 
 
-def test_the_parties_beyond_the_limit_share_a_row(market: Observed) -> None:
+def test_parties_beyond_the_row_limit_are_combined_into_one_row(market: Observed) -> None:
     _, (name, (late, waited)) = Impact(market).rows(1, [Effect.LATE, Effect.WAITED])
     assert late
     assert waited
@@ -227,7 +227,7 @@ def test_the_parties_beyond_the_limit_share_a_row(market: Observed) -> None:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
-def test_the_first_screen_has_the_title_five_figures_and_names_as_text(market: Observed) -> None:
+def test_first_screen_shows_the_title_five_figures_and_html_escaped_names(market: Observed) -> None:
     from chainsim.report.page import page
 
     html = page(market)
@@ -242,7 +242,7 @@ def test_the_first_screen_has_the_title_five_figures_and_names_as_text(market: O
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
-def test_what_the_faults_changed_is_listed_and_counts_for_each_party(tmp_path: Path) -> None:
+def test_changes_caused_by_faults_are_listed_and_totalled_for_each_party(tmp_path: Path) -> None:
     from chainsim.report.page import page
 
     settings = ("duration=8s", "expect.beside=undisturbed", "expect.liveness=ignore")

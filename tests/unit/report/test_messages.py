@@ -93,7 +93,7 @@ def test_drawn_messages_never_exceed_the_budget(count: int, each: int) -> None:
     assert 40 <= len(log.flights) <= 90
 
 
-def test_a_flight_records_its_first_arrival_duplicates_and_loss() -> None:
+def test_message_record_keeps_its_first_arrival_its_duplicates_and_its_loss() -> None:
     log = MessageLog()
     log.on_message(sent(7, 1, 10))
     for at_us in (30, 45):

@@ -132,7 +132,7 @@ def test_narrative_of_a_passing_run_reports_answers_and_correct_money() -> None:
     )
 
 
-def test_narrative_calls_a_run_of_processes_a_real_trial() -> None:
+def test_narrative_describes_a_run_with_real_processes_as_a_real_trial() -> None:
     story = narrative(replace(QUIET, world="processes"))
     assert story.setting.startswith("In a real trial, 4 validators kept a common ledger")
     assert "assumptions" not in story.assumed

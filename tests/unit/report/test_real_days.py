@@ -31,7 +31,7 @@ def html(outage: Observed) -> str:
     return page(outage)
 
 
-def test_a_passing_run_with_a_long_outage_leads_with_it_in_amber(
+def test_report_of_a_passing_run_opens_with_a_long_outage_as_a_warning(
     html: str, outage: Observed
 ) -> None:
     assert outage.summary.exit_code == 0
@@ -55,7 +55,7 @@ def test_tables_give_clock_times_client_names_and_observers(html: str) -> None:
         assert ".desk" not in text[section], section
 
 
-def test_the_chart_of_waits_shows_the_longest_wait_in_front_of_the_outage(outage: Observed) -> None:
+def test_waits_chart_shows_the_longest_wait_and_marks_the_outage(outage: Observed) -> None:
     from chainsim.report.charts import waits
 
     chart = waits(outage)
@@ -78,7 +78,9 @@ def test_slides_label_time_with_dates_past_the_weekend(outage: Observed) -> None
     assert (labels[1], labels[-1]) == ("06:00\n2027-03-26", "00:00\n2027-03-29")
 
 
-def test_slides_keep_round_times_when_days_open_half_a_second_late(outage: Observed) -> None:
+def test_slide_axis_labels_stay_round_times_when_days_open_half_a_second_late(
+    outage: Observed,
+) -> None:
     from chainsim.report import slides
 
     run = slides.read_run(outage.folder, "")

@@ -55,7 +55,7 @@ def test_each_active_period_of_a_fault_is_listed():
     )
 
 
-def test_a_process_that_crashes_while_paused_has_stops_that_do_not_overlap():
+def test_crash_during_a_pause_gives_paused_and_down_periods_that_do_not_overlap():
     states = (2, "up"), (5, "paused"), (7, "down"), (9, "up")
     found = history(*(NodeChanged(at_us, "a", state) for at_us, state in states))
     assert found.stops["a"] == [Stop("down", 0, 2), Stop("paused", 5, 7), Stop("down", 7, 9)]

@@ -35,7 +35,9 @@ def page(late_us: int, amounts: dict[str, int | None] | None = None) -> Batch:
 
 
 @pytest.mark.parametrize(("late_us", "days"), [(0, 0), (1, 1), (DAY_US, 1), (DAY_US + 1, 2)])
-def test_coupon_lateness_is_that_of_its_last_page_in_started_days(late_us: int, days: int) -> None:
+def test_coupon_lateness_is_that_of_its_last_page_rounded_up_to_whole_days(
+    late_us: int, days: int
+) -> None:
     assert late_coupon_days([page(0), page(late_us // 2), page(late_us)], DAY_US) == days
 
 
@@ -46,14 +48,14 @@ def test_summary_of_many_holders_has_one_total_and_the_largest_amounts() -> None
     assert [row.amount for row in owed.worst] == list(range(20_000, 19_980, -1))
 
 
-def test_a_day_ends_when_the_next_is_planned_even_if_the_ledger_opens_it_later() -> None:
+def test_business_day_ends_at_the_planned_opening_of_the_next_even_if_that_is_late() -> None:
     planned = [(30, FRIDAY), (35, TUESDAY), (40, SATURDAY), (50, MONDAY)]
     clock = BusinessClock(starts_of(planned, {FRIDAY: 31, MONDAY: 90}, FRIDAY, set()), 15)
     assert [clock.end_of(day) for day in (FRIDAY, SATURDAY, MONDAY, TUESDAY)] == [50, 65, 65, None]
     assert [clock.today(at_us) for at_us in (29, 30, 500)] == [None, FRIDAY, MONDAY]
 
 
-def test_the_last_day_of_a_chain_without_a_plan_has_no_known_end() -> None:
+def test_last_business_day_has_no_known_end_if_no_openings_are_planned() -> None:
     clock = BusinessClock({FRIDAY: 31, MONDAY: 90}, 15, timed=False)
     assert (clock.end_of(FRIDAY), clock.end_of(MONDAY)) == (90, None)
 

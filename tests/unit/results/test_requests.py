@@ -80,7 +80,7 @@ def test_finality_of_a_queued_request_counts_from_its_due_time():
     ("outages", "finalities"),
     [((), (15, 20)), ([(5, 50)], (60, 60)), ([(30, 55)], (35, 40)), ([(55, 58)], (15, 20))],
 )
-def test_finality_leaves_out_client_downtime_only_while_the_network_served(outages, finalities):
+def test_finality_excludes_client_downtime_only_while_the_network_was_up(outages, finalities):
     down = NodeChanged(5, "a", "down"), NodeChanged(50, "a", "up")
     steps = sent(0, 1), *down, sent(50, 2), final(60, 1), final(70, 2)
     measures = measured(*wanted(0, 10), *steps, outages=outages)
@@ -95,7 +95,7 @@ def test_a_client_is_down_until_it_first_boots():
     assert (measures.finality.max, measures.values["longest_wait"]) == (10, 50)
 
 
-def test_a_request_is_never_sent_only_if_it_was_due_while_the_network_served():
+def test_request_counts_as_never_sent_only_if_it_was_due_while_the_network_was_up():
     measures = measured(*wanted(10, 30, 70), end_us=100, outages=[(20, 60)])
     requests = measures.tables.requests
     assert [*map(requests.outcome, requests.rows)] == ["never-sent", "open", "never-sent"]
@@ -104,7 +104,7 @@ def test_a_request_is_never_sent_only_if_it_was_due_while_the_network_served():
     assert str(measures.figures["longest_wait"]) == "at least 90 us"
 
 
-def test_a_client_that_first_boots_while_the_run_settles_was_down_in_the_run():
+def test_request_counts_as_never_sent_if_its_client_boots_only_after_the_run_ends():
     measures = measured(*wanted(10), end_us=100, later=[sent(110, 1), final(120, 1)])
     assert measures.values["transactions_never_sent"] == 1
 
@@ -125,7 +125,7 @@ def test_requests_without_a_result_count_for_the_longest_wait_but_not_for_finali
     assert (measures.transactions.open, measures.values["longest_wait"]) == (0, 10)
 
 
-def test_open_requests_count_with_their_wait_so_far_and_mark_the_figures_that_may_rise():
+def test_open_requests_count_with_their_wait_so_far_and_make_figures_lower_bounds():
     """Otherwise a network that serves only half of its clients would look fast."""
     served = [record for n in range(1, 51) for record in (sent(n, n), final(n + 10, n))]
     measures = measured(*wanted(*range(1, 101)), *served, end_us=10_000)
@@ -136,7 +136,9 @@ def test_open_requests_count_with_their_wait_so_far_and_mark_the_figures_that_ma
 
 
 @pytest.mark.parametrize(("later", "meets"), [((), False), ((130,), True), ((300,), False)])
-def test_an_open_request_meets_a_bound_only_by_its_result_while_the_run_settles(later, meets):
+def test_request_open_at_the_end_meets_a_finality_bound_only_if_it_is_answered_in_time(
+    later, meets
+):
     records = *wanted(0, 90), sent(0, 1), final(20, 1), sent(90, 2)
     measures = measured(*records, end_us=100, later=[final(at_us, 2) for at_us in later])
     figure = measures.figures["finality_p99"]
@@ -148,7 +150,7 @@ def rates(*records, **options):
     return load.offered_per_hour, load.sent_per_hour, load.final_per_hour
 
 
-def test_rates_are_unknown_without_two_requests_and_a_period():
+def test_rates_are_unknown_without_two_requests_at_different_times():
     assert rates(*wanted(5), sent(5, 1), final(9, 1)) == (None, None, None)
     assert rates(*wanted(5, 5)) == (None, None, None)
 
@@ -166,7 +168,7 @@ def test_the_final_rate_includes_the_time_after_the_network_halts():
     assert rates(*due, *steps, end_us=10 * SECOND) == (3600, 720, 720)
 
 
-def test_a_wait_is_split_by_the_steps_of_the_requests_batch():
+def test_finality_is_split_into_the_consensus_phases_of_the_batch_of_the_request():
     only = block(1, b"x")
     batch, (request,) = only.batch.digest, only.batch.requests
     measures = measured(
@@ -226,7 +228,7 @@ Points = st.lists(st.integers(0, 40), unique=True).map(sorted)
 
 @pytest.mark.slow
 @given(Points, Points, st.integers(0, 45), st.integers(0, 45))
-def test_spans_measure_what_sets_of_microseconds_count(one, other, start, length):
+def test_span_intersection_and_length_agree_with_sets_of_microseconds(one, other, start, length):
     pairs = [[*zip(points[::2], points[1::2], strict=False)] for points in (one, other)]
     sets = [{at for span in spans for at in range(*span)} for spans in pairs]
     both, period = Spans(pairs[0]) & Spans(pairs[1]), set(range(start, start + length))

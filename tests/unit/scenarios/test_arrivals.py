@@ -67,7 +67,7 @@ def test_arrivals_are_even_unless_the_scenario_says_otherwise() -> None:
     assert "arrivals =" not in resolved_toml(scenario())
 
 
-def test_random_arrivals_depend_on_the_seed_and_survive_the_resolved_scenario() -> None:
+def test_random_arrivals_depend_on_the_seed_and_round_trip_through_resolved_toml() -> None:
     stored = load_text(resolved_toml(scenario(RANDOM)), "stored")
     assert [it.at_us for it in plan(stored)] == times_us(RANDOM) != times_us(RANDOM, "seed=99")
 
@@ -110,7 +110,7 @@ def test_an_unknown_kind_of_arrivals_is_refused_with_the_choices() -> None:
         ((), "10/s", False),
     ],
 )
-def test_even_load_gets_a_warning_only_if_it_misses_much_of_the_block_interval(
+def test_evenly_spaced_load_gets_a_warning_only_if_it_is_in_step_with_the_block_interval(
     consensus: tuple[str, ...], load_: str, warns: bool
 ) -> None:
     rate, _, stop = load_.partition(" ")
@@ -121,12 +121,14 @@ def test_even_load_gets_a_warning_only_if_it_misses_much_of_the_block_interval(
 
 
 @pytest.mark.slow
-def test_no_shipped_scenario_locks_onto_the_block_timer() -> None:
+def test_no_shipped_scenario_has_a_load_in_step_with_the_block_interval() -> None:
     assert [name for name in shipped() if list(lock_warnings(load(name)))] == []
 
 
 @pytest.mark.parametrize("start", ["6s", "7s"])
-def test_random_requests_wait_for_the_next_block_wherever_the_load_starts(start: str) -> None:
+def test_finality_of_random_arrivals_is_the_wait_for_the_next_block_at_any_start_time(
+    start: str,
+) -> None:
     """Blocks begin every 2 s. At this rate, evenly spaced requests would all wait equally long."""
     load_ = (RANDOM, "workload[0].rate=30/m", f"workload[0].start={start}", "workload[0].stop=66s")
     waits_us = sorted(-at_us % (2 * SECOND_US) for at_us in times_us(*load_))

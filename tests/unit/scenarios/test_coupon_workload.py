@@ -67,7 +67,7 @@ def test_coupon_workload_repeats_all_pages_on_each_attempt() -> None:
     assert found == [*once, *((at_us + 20 * SECOND, body) for at_us, body in once)]
 
 
-def test_pages_left_out_cover_the_known_holders_and_the_last_pays_the_rest() -> None:
+def test_default_page_count_covers_the_known_holders_and_the_last_page_is_unlimited() -> None:
     crowd = f'id="c", owner="client-3", custodian="bank-a", count=25, balance=["10000000 {PIB}"]'
     settings = (f"genesis.crowds=[{{{crowd}}}]", f'workload[0].series=["{PIB}"]')
     found = plan(*settings, "workload[0].page=20")

@@ -116,7 +116,7 @@ def test_defined_series_is_in_the_currency_of_its_denomination() -> None:
     assert getattr(body, "currency", None) == "JPY"
 
 
-def test_terms_survive_the_resolved_scenario() -> None:
+def test_series_terms_round_trip_through_resolved_toml() -> None:
     terms = '{ coupon_type = "floating", spread = -0.25, fixings = [{ number = 2, rate = 0.5 }] }'
     scenario = load_text(f"{YEN}terms = {terms}")
     own = genesis_of(load_text(resolved_toml(scenario))).series[0].terms
@@ -144,7 +144,7 @@ def test_wrong_terms_are_reported(more: str, message: str) -> None:
 @pytest.mark.parametrize(
     ("more", "by_rate"), [("", True), ("coupon = 0", False), ("coupon = 0" + RATE_BID, True)]
 )
-def test_sukuk_with_coupon_zero_is_bid_in_prices_unless_a_script_bids_rates(
+def test_sukuk_without_a_set_rental_is_auctioned_by_price_unless_a_script_bids_rates(
     more: str, by_rate: bool
 ) -> None:
     series = genesis_of(load_text(SUKUK + more)).series[-1]

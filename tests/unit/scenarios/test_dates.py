@@ -107,7 +107,9 @@ def test_timetable_without_openings_has_no_days() -> None:
 @pytest.mark.parametrize(
     "written", ["2027-03-29T10:15:00", '"2027-03-29T10:15:00"', "2027-03-29 10:15", "82h15m"]
 )
-def test_date_and_compound_duration_load_like_the_decimal_hours(written: str) -> None:
+def test_fault_time_as_a_date_or_compound_duration_equals_the_same_time_in_hours(
+    written: str,
+) -> None:
     scenario = easter(f"faults[0].at={written}")
     assert scenario == easter("faults[0].at=82.25h") == load_text(resolved_toml(scenario))
 
@@ -118,7 +120,7 @@ def test_clock_time_is_scaled_to_a_compressed_day_and_follows_its_opening() -> N
     assert (scenario.faults[0].at, scenario.duration) == (66_000_000, 81_000_000)
 
 
-def test_dates_place_openings_added_holidays_and_deadlines() -> None:
+def test_dates_in_script_steps_load_like_the_equivalent_durations() -> None:
     def steps(*times: str) -> str:
         payment = f'id="p",source="a",target="b",amount="1 PKR",deadline={times[3]}'
         return script(
@@ -202,7 +204,7 @@ def test_face_value_in_major_units_loads_like_its_minor_units() -> None:
     assert holdings(f"100000.00 PKR {BOND}") == holdings(f"10000000 {BOND}")
 
 
-def test_face_value_uses_the_decimals_of_its_currency_in_a_series_named_like_another() -> None:
+def test_face_value_uses_its_own_currency_even_if_the_series_is_named_like_a_currency() -> None:
     series = (
         'genesis.series=[{id="ALL",instrument="bond",issue_date=2026-03-25,coupon=1,'
         'maturity_date=2031-03-25,denomination="1 JPY",issuer_account="mof/cash"}]'
@@ -212,7 +214,7 @@ def test_face_value_uses_the_decimals_of_its_currency_in_a_series_named_like_ano
     assert scenario == holdings("500 ALL", *settings) == load_text(resolved_toml(scenario))
 
 
-def test_decimal_point_without_a_currency_stays_minor_units_with_a_warning() -> None:
+def test_face_value_without_a_currency_is_read_as_minor_units_with_a_warning() -> None:
     reported: list[object] = []
     scenario = holdings(f"10000000.00 {BOND}", report=reported.append)
     assert scenario.genesis == holdings(f"10000000 {BOND}").genesis

@@ -43,7 +43,7 @@ def variant(folder: Path, text: str, base: str = BASE) -> str:
         ),
     ],
 )
-def test_variant_equals_its_base_with_settings(
+def test_extending_a_scenario_equals_loading_it_with_overrides(
     tmp_path: Path, text: str, settings: list[str]
 ) -> None:
     made = load(variant(tmp_path, text))
@@ -51,7 +51,7 @@ def test_variant_equals_its_base_with_settings(
     assert load_text(resolved_toml(made)) == made
 
 
-def test_number_of_validators_replaces_those_of_the_base() -> None:
+def test_validator_count_replaces_the_validators_of_the_extended_scenario() -> None:
     made = load_text('extends = "quick"\nvalidators = 5\nreplace = ["expect"]')
     assert [it.id for it in made.validators] == ["v0", "v1", "v2", "v3", "v4"]
 

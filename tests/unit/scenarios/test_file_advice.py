@@ -38,13 +38,15 @@ def refusal(folder: Path, text: str, fields: str) -> ScenarioErrors:
     return caught.value
 
 
-def test_sides_of_a_log_are_suggested_as_a_matching_pair(tmp_path: Path) -> None:
+def test_suggested_buyer_and_seller_columns_of_a_trade_log_are_a_matching_pair(
+    tmp_path: Path,
+) -> None:
     mapping = remedy(refusal(tmp_path, TRADES, LOG % "skip = []")) or ""
     columns = tomllib.loads(f"it = {mapping}")["it"]["columns"]
     assert len({it.removeprefix("buyer").removeprefix("seller") for it in columns.values()}) == 1
 
 
-def test_log_with_ids_against_names_is_warned_of(tmp_path: Path) -> None:
+def test_trade_log_with_ids_for_buyers_and_names_for_sellers_gets_a_warning(tmp_path: Path) -> None:
     mixed = 'columns = { from = "buyerMemberId", to = "sellerBrokerName" }'
     mixed += ', ignore = ["sellerMemberId", "buyerBrokerName"]'
     assert "written differently" in summary(tmp_path, TRADES, LOG % mixed)
@@ -60,7 +62,7 @@ def test_log_summary_leaves_out_rows_that_round_to_zero(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("second", [MATRIX, MATRIX.replace("Oslo", "Bern").replace("Rome", "Riga")])
-def test_one_remedy_skips_all_further_tables(tmp_path: Path, second: str) -> None:
+def test_one_suggested_option_skips_all_tables_after_the_first(tmp_path: Path, second: str) -> None:
     text = f"{MATRIX}caption\n\n## Later\n{second}caption\n"
     mapping = remedy(refusal(tmp_path, text, CITIES % '"t.markdown"'))
     assert mapping == '{ file = "t.markdown", skip = ["5-12"] }'
@@ -72,7 +74,7 @@ def test_malformed_range_of_lines_is_refused(tmp_path: Path) -> None:
     assert 'invalid entry "9-3" in skip' in str(error)
 
 
-def test_large_diagonal_cell_is_named(tmp_path: Path) -> None:
+def test_implausible_latency_from_a_city_to_itself_is_reported(tmp_path: Path) -> None:
     error = refusal(tmp_path, MATRIX.replace("| 2 |", "| 3000 |"), CITIES % '"t.markdown"')
     assert "in t.markdown, the round trip from Rome to itself is 3,000 ms" in str(error)
     read = summary(tmp_path, MATRIX.replace("| 2 |", "| 90 |"), CITIES % '"t.markdown"')
@@ -80,7 +82,7 @@ def test_large_diagonal_cell_is_named(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("amount", "unit"), [("1.5", "PKR million"), ("1.51", "PKR")])
-def test_millions_are_suggested_only_if_bids_then_fit(
+def test_unit_of_millions_is_suggested_only_if_it_makes_the_bids_valid(
     tmp_path: Path, amount: str, unit: str
 ) -> None:
     text = f"amount,price\n{amount},99\n{amount},98\n0.01,97\n"

@@ -72,7 +72,9 @@ GOOD = {
 
 @pytest.mark.parametrize("bad", ["", "null", "-5", "#REF!", "0"])
 @pytest.mark.parametrize("kind", GOOD)
-def test_any_bad_cell_is_read_or_gets_a_working_remedy(tmp_path: Path, kind: str, bad: str) -> None:
+def test_any_bad_cell_is_either_read_or_refused_with_a_suggestion_that_works(
+    tmp_path: Path, kind: str, bad: str
+) -> None:
     header, row = GOOD[kind]
     rows = [header, *(row.format(n=n) for n in (1, 2, 3))]
     rows += ["city-1,city-2,5"] if kind == "latency" else []
@@ -83,7 +85,9 @@ def test_any_bad_cell_is_read_or_gets_a_working_remedy(tmp_path: Path, kind: str
         assert re.search(r": [345] rows", summary)
 
 
-def test_many_bad_rows_are_skipped_at_once_and_not_totalled(tmp_path: Path) -> None:
+def test_one_suggested_option_skips_many_bad_rows_and_excludes_them_from_the_total(
+    tmp_path: Path,
+) -> None:
     text = "account,amount\nbank-a/cash,5\n" + ",7\nbank-b/cash,null\n" * 20
     scenario, summary, steps = followed(tmp_path, "balances", text)
     assert (holdings(scenario), steps) == ({("bank-a/cash", "PKR"): 500}, 1)
@@ -106,7 +110,9 @@ def test_headerless_token_register_keeps_its_first_row(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "text", ["1,8\n8,2\n", "from,to,ms\ncity-1,city-2,7\ncity-1,city-2,90\ncity-1,city-2,8\n"]
 )
-def test_bare_matrix_and_repeated_samples_give_the_latency(tmp_path: Path, text: str) -> None:
+def test_latency_is_read_from_an_unlabelled_matrix_and_from_repeated_samples(
+    tmp_path: Path, text: str
+) -> None:
     latency = followed(tmp_path, "latency", text)[0].network.latency
     assert isinstance(latency, MatrixLatency)
     assert {it.ms for it in latency.pairs if it.from_ != it.to} == {Decimal(8)}
@@ -124,7 +130,7 @@ def test_prices_per_thousand_are_recognised_despite_low_bids(tmp_path: Path) -> 
     assert prices == [1_020_000, 950_000, 400_000]
 
 
-def test_trades_between_unknown_parties_stay_trades(tmp_path: Path) -> None:
+def test_log_rows_between_unknown_parties_are_still_read_as_trades(tmp_path: Path) -> None:
     rows = "".join(f"09:00:00,S{n},B{n},100000,99000\n" for n in range(30))
     text = f"time,seller,buyer,Share Quantity,amount\n{rows}"
     _, summary, steps = followed(tmp_path, "log", text, f', defaults.asset = "{BOND}"')

@@ -31,7 +31,7 @@ def followed(folder: Path, field: str, text: str, mapping: str = "t.csv") -> tup
 HOLDERS = "fund_name,holder_address,balance\nAlpha,Ta1,10\nAlpha,Tb2,20\nAlpha,Tc3,30\n"
 
 
-def test_remedy_keeps_holders_apart(tmp_path: Path) -> None:
+def test_suggested_column_mapping_does_not_merge_different_holders(tmp_path: Path) -> None:
     scenario, _ = followed(tmp_path, "balances", HOLDERS)
     assert sorted(holdings(scenario).values()) == [1000, 2000, 3000]
 
@@ -41,7 +41,7 @@ def test_column_with_one_value_is_not_suggested_as_the_owner(tmp_path: Path) -> 
         imported(tmp_path, "balances", HOLDERS.replace("holder_address", "Who"))
 
 
-def test_rows_of_one_balance_are_added_and_reported(tmp_path: Path) -> None:
+def test_rows_for_the_same_account_and_asset_are_summed_and_reported(tmp_path: Path) -> None:
     text = "account,amount,note\nbank-a/cash,1,a\nbank-a/cash,2,b\n"
     scenario, summary = imported(tmp_path, "balances", text)
     assert holdings(scenario) == {("bank-a/cash", "PKR"): 300}
@@ -54,7 +54,9 @@ def test_amounts_of_different_tokens_are_not_added(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("owner", ["Member BIC", "Member name"])
-def test_new_holder_gets_both_its_bic_and_its_name(tmp_path: Path, owner: str) -> None:
+def test_new_holder_gets_its_id_from_the_bic_column_and_keeps_its_name(
+    tmp_path: Path, owner: str
+) -> None:
     text = "Member BIC,Member name,Balance\nNORDFRPP,Crédit Nord,1\nSUEDDEFFXXX,Südbank,2\n"
     mapping = f'{{ file = "t.csv", columns.owner = "{owner}", defaults.role = "dealer" }}'
     parties = imported(tmp_path, "balances", text, mapping)[0].genesis.parties
@@ -64,7 +66,7 @@ def test_new_holder_gets_both_its_bic_and_its_name(tmp_path: Path, owner: str) -
     }
 
 
-def test_bic_that_holders_share_names_none_of_them(tmp_path: Path) -> None:
+def test_holders_that_share_a_bic_stay_separate(tmp_path: Path) -> None:
     text = "Holder,BIC,Balance\nAnna,NORDFRPP,1\nBen,NORDFRPP,2\n"
     mapping = '{ file = "t.csv", defaults.role = "dealer", ignore = ["BIC"] }'
     assert len(holdings(imported(tmp_path, "balances", text, mapping)[0])) == 2
@@ -73,7 +75,9 @@ def test_bic_that_holders_share_names_none_of_them(tmp_path: Path) -> None:
 FINE = "account,amount\nbank-a/cash,1.125\nbank-b/cash,2.123456789\n"
 
 
-def test_excess_decimals_are_offered_rounding_and_no_scale(tmp_path: Path) -> None:
+def test_error_for_too_many_decimals_suggests_rounding_and_not_a_unit_of_millions(
+    tmp_path: Path,
+) -> None:
     with pytest.raises(ScenarioErrors) as raised:
         imported(tmp_path, "balances", FINE)
     assert "million" not in str(raised.value)
@@ -84,12 +88,12 @@ def test_excess_decimals_are_offered_rounding_and_no_scale(tmp_path: Path) -> No
     assert sorted(holdings(scenario).values()) == [113, 212]
 
 
-def test_bids_too_small_to_be_rounded_are_still_asked_for_their_scale(tmp_path: Path) -> None:
+def test_error_for_tiny_bids_suggests_a_unit_of_millions_and_not_rounding(tmp_path: Path) -> None:
     scenario, _ = followed(tmp_path, "bids", "Amount,Price\n1.125,98\n1.1,97\n1.2,96")
     assert [it[0] for it in bid_book(scenario)] == [112_500_000, 110_000_000, 120_000_000]
 
 
-def test_auction_results_without_amounts_are_told_to_add_them(tmp_path: Path) -> None:
+def test_error_for_a_bid_file_without_amounts_says_to_add_them(tmp_path: Path) -> None:
     with pytest.raises(ScenarioErrors, match="if the file has no amount, add it or use another"):
         imported(tmp_path, "bids", "Kind,Price\nBill,98.5\n")
 
@@ -133,7 +137,7 @@ def events(*lines: str) -> str:
     ],
     ids=range(11),
 )
-def test_calendar_with_restricted_rows_asks_which_apply(
+def test_calendar_with_holidays_for_only_some_regions_asks_which_rows_apply(
     tmp_path: Path, text: str, choice: str, days: list[int]
 ) -> None:
     with pytest.raises(ScenarioErrors, match="nothing accounts for") as raised:
@@ -157,7 +161,7 @@ def test_all_footnotes_of_a_calendar_are_skipped_by_one_remedy(tmp_path: Path) -
     assert closed(tmp_path, text, remedy(raised.value) or "") == [10, 11]
 
 
-def test_data_file_in_place_of_a_scenario_is_told_its_field() -> None:
+def test_data_file_given_as_a_scenario_is_refused_naming_the_field_it_belongs_in() -> None:
     with pytest.raises(ScenarioErrors, match=r'not a scenario.*genesis.calendar = "days.ics"'):
         load("./days.ics")
 

@@ -55,7 +55,7 @@ def test_validator_role_name_maps_to_its_ledger_role() -> None:
     assert {party.id: party.role for party in made.parties}["exchange-c"] == "vasp"
 
 
-def test_balances_and_policies_come_in_minor_units() -> None:
+def test_genesis_balances_and_policies_are_converted_to_minor_units() -> None:
     made = genesis(
         '[genesis.policies]\nprogramme_cap = "5.00 USD"\nncb_share = 0.25\n'
         'pro_rata_step = "200000.00 PKR"\ntravel_rule_threshold = "1000.00 PKR"\n'

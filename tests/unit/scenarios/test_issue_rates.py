@@ -106,7 +106,7 @@ def scenario(currency: str, workloads: list[str], *overrides: str):
 
 @pytest.mark.filterwarnings("ignore:workload")
 @pytest.mark.parametrize("case", CASES)
-def test_an_issue_gets_a_warning_exactly_if_the_ledger_lacks_a_fixing(case: str) -> None:
+def test_issuance_gets_a_warning_exactly_if_the_ledger_lacks_an_exchange_rate(case: str) -> None:
     currency, workloads, lacking = CASES[case]
     loaded = scenario(currency, workloads)
     warnings = list(rate_warnings(loaded))
@@ -142,7 +142,7 @@ def test_the_warning_names_the_issue_the_reason_and_the_remedy() -> None:
         (['expect.receipts=[{tx="AUCTION_SETTLE", code="E_FX_STALE", count=1}]'], False),
     ],
 )
-def test_opening_rates_the_age_limit_and_an_expected_refusal_count(
+def test_exchange_rate_warning_considers_opening_rates_their_age_and_expected_refusals(
     overrides: list[str], warns: bool
 ) -> None:
     assert len(list(rate_warnings(scenario("KES", [DAYS, AUCTION], *overrides)))) == warns
@@ -154,5 +154,5 @@ def test_a_step_that_expects_the_refusal_gets_no_warning() -> None:
 
 
 @pytest.mark.slow
-def test_no_shipped_scenario_lacks_a_fixing() -> None:
+def test_no_shipped_scenario_lacks_an_exchange_rate() -> None:
     assert [name for name in shipped() if list(rate_warnings(load(name)))] == []

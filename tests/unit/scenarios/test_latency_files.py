@@ -55,7 +55,7 @@ def test_incomplete_matrix_runs_and_is_stored(tmp_path: Path) -> None:
     assert build(made).run().metrics["transactions_final"] == 2
 
 
-def test_city_of_a_client_needs_its_pairs(tmp_path: Path) -> None:
+def test_latency_file_must_also_cover_the_cities_of_clients(tmp_path: Path) -> None:
     party = 'genesis.parties = [{ id = "far", role = "dealer", city = "Gulf" }]'
     with pytest.raises(ScenarioErrors, match="no latency for North - Gulf"):
         loaded(tmp_path, REGIONS.replace("GAP", "0"), "North", more=party)
@@ -71,7 +71,7 @@ def test_city_of_a_client_needs_its_pairs(tmp_path: Path) -> None:
     ],
     ids=["rows", "index-column", "markdown", "few-rows"],
 )
-def test_other_layouts_give_the_same_latency(tmp_path: Path, content: str) -> None:
+def test_latency_files_in_other_layouts_give_the_same_latency(tmp_path: Path, content: str) -> None:
     assert one_way_us(loaded(tmp_path, content, "a1", "b1"), "b1", "a1") == 10_000
 
 
@@ -82,7 +82,9 @@ def test_unit_option_applies_to_a_square_table(tmp_path: Path) -> None:
     assert one_way_us(made, "a", "b") == 10_500
 
 
-def test_zero_in_a_list_of_pairs_is_a_latency_under_schema_1(tmp_path: Path) -> None:
+def test_zero_latency_in_a_list_of_city_pairs_is_accepted_with_a_warning_under_schema_1(
+    tmp_path: Path,
+) -> None:
     made = loaded(tmp_path, "from,to,ms\na1,b1,0\n", "a1", "b1")
     assert (one_way_us(made, "a1", "b1"), len(made.warnings)) == (0, 1)
 

@@ -64,7 +64,9 @@ def test_multiple_revocations_are_planned_in_time_order() -> None:
 
 
 @pytest.mark.parametrize("kind", ["revoke-licence", "remove-validator"])
-def test_a_malformed_node_is_reported_where_validation_needs_the_plan(kind: str) -> None:
+def test_malformed_node_id_is_reported_when_the_scenario_has_an_evidence_workload(
+    kind: str,
+) -> None:
     desk = '[[workload]]\nkind = "evidence"\nfrom = "secp"\n'
     fault = f'[[faults]]\nkind = "{kind}"\nnode = "exchange-"\nat = "5s"\n'
     with pytest.raises(ScenarioErrors, match=r"faults\[0\]\.node: expected an id"):

@@ -148,7 +148,9 @@ def test_generated_log_ends_with_the_balances_of_an_independent_sum(
         assert balance(account, asset, "free") == opening[asset] + change, (account, asset)
 
 
-def test_each_row_has_its_own_outcome_although_matches_are_held_back(tmp_path: Path) -> None:
+def test_each_log_row_gets_its_own_outcome_although_trade_matches_are_delayed(
+    tmp_path: Path,
+) -> None:
     content = (
         "ref,time,from,to,amount,isin,nominal\n"
         f"trade,09:00:00,north,south,990,{BOND},1000\n"
@@ -293,7 +295,7 @@ TRADE = f"time,seller,buyer,amount,isin,quantity\n9:00,north,south,99000,{BOND},
     ],
     ids=range(15),
 )
-def test_unclear_log_is_refused_and_its_remedy_works(
+def test_ambiguous_transaction_log_is_refused_with_a_suggestion_that_works(
     tmp_path: Path, content: str, message: str, remedy: str | None
 ) -> None:
     with pytest.raises(ScenarioErrors, match=message) as raised:
@@ -389,7 +391,7 @@ def test_script_columns_fill_nested_fields_and_lists(tmp_path: Path) -> None:
         ("Zahler,Empfänger", 'buyer = "Zahler", seller = "Empfänger"'),
     ],
 )
-def test_columns_shared_by_payments_and_trades_are_read_after_one_remedy(
+def test_columns_shared_by_payments_and_trades_are_read_with_the_suggested_mapping(
     tmp_path: Path, headers: str, columns: str
 ) -> None:
     content = f"time,{headers},amount,isin,nominal\n9:00,north,south,5,,\n"
@@ -412,7 +414,7 @@ def test_payment_that_rounds_to_zero_is_left_out(tmp_path: Path) -> None:
     assert [(it.reference, it.amount) for it in rows] == [("line 3", "2 JPY")]
 
 
-def test_delay_is_measured_from_the_time_of_the_row(tmp_path: Path) -> None:
+def test_settlement_delay_is_measured_from_the_time_in_the_log_row(tmp_path: Path) -> None:
     content = "ref,time,from,to,amount,currency,isin,nominal,value date\n"
     content += "waits,9:00,north,south,1500000,EUR,,,\nfunds,12:00,east,north,600000,EUR,,,\n"
     content += "never,13:00,east,south,9000000,JPY,,,\n"

@@ -69,7 +69,7 @@ def test_every_transaction_kind_and_instrument_has_a_generator():
 
 
 @pytest.mark.parametrize("name", FEATURES)
-def test_feature_executes_the_kinds_that_it_is_registered_for(name: str):
+def test_each_market_feature_executes_the_transaction_types_that_it_declares(name: str):
     kinds = set(FEATURES[name].kinds.split())
     scenario = money(f'workload[0].features=["{name}"]')
     if kinds <= ALWAYS_REFUSED:
@@ -81,7 +81,7 @@ def test_feature_executes_the_kinds_that_it_is_registered_for(name: str):
 
 
 @pytest.mark.slow
-def test_steps_mostly_succeed_without_near_misses_and_are_often_refused_with_them():
+def test_near_misses_setting_raises_the_share_of_refused_transactions():
     def refused_percent(near_misses: str) -> int:
         scenario = money(f"workload[0].near_misses={near_misses}")
         codes = Counter(r.code for s in range(8) for r in receipts_of(replace(scenario, seed=s)))
@@ -92,7 +92,7 @@ def test_steps_mostly_succeed_without_near_misses_and_are_often_refused_with_the
 
 
 @pytest.mark.slow
-def test_no_request_is_one_that_the_ledger_leaves_unanswered():
+def test_near_misses_cause_many_kinds_of_refusal_but_never_a_signature_error():
     scenario = money("workload[0].near_misses=1", "workload[0].cycles=20")
     codes = {r.code for seed in range(8) for r in receipts_of(replace(scenario, seed=seed))}
     assert "E_SIG" not in codes
@@ -116,7 +116,7 @@ def test_feature_that_genesis_cannot_support_is_reported():
         own("cash", 'features = ["commodities"]')
 
 
-def test_days_workload_opens_the_days_instead():
+def test_market_workload_leaves_opening_the_days_to_a_days_workload_if_there_is_one():
     days = '[[workload]]\nkind = "days"\ncount = 6\npkr_per_usd = 280\nfx_after = "100ms"'
     receipts = receipts_of(own("market", "near_misses = 0", days))
     assert [r.code for r in receipts if r.type == "DAY_OPEN"] == ["OK"] * 6
@@ -138,7 +138,7 @@ def test_every_generated_step_is_read_back_from_a_script_unchanged(genesis: str 
         assert planned(spelt_out(scenario)) == planned(scenario), seed
 
 
-def test_near_miss_with_an_empty_list_is_read_back_from_a_file():
+def test_generated_step_with_an_empty_list_round_trips_through_toml():
     base = money('workload[0].features=["holidays"]', "workload[0].near_misses=1")
     text = resolved_toml(spelt_out(base))
     assert "dates = []" in text

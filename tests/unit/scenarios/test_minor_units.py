@@ -61,13 +61,13 @@ def test_latest_rules_read_iso_currencies_with_their_decimals() -> None:
     assert opening(load_text(TEXT)) == RELEASED | {"EUR": 10_000, "KWD": 7_000}
 
 
-def test_first_rules_read_later_currencies_in_minor_units_and_write_them_back() -> None:
+def test_rules_version_1_reads_newer_currencies_in_minor_units_and_round_trips_them() -> None:
     scenario = load_text(TEXT, overrides=FIRST)
     assert opening(scenario) == RELEASED
     assert load_text(resolved_toml(scenario)) == scenario
 
 
-def test_first_rules_refuse_a_fraction_of_a_minor_unit_with_its_place() -> None:
+def test_rules_version_1_refuses_a_fraction_of_a_minor_unit_and_names_the_field() -> None:
     with pytest.raises(ScenarioErrors, match=r"accounts\[0\].balance\[0\].*whole minor units"):
         load_text(TEXT.replace("100 EUR", "1.50 EUR"), overrides=FIRST)
 
@@ -89,7 +89,7 @@ def test_submit_reads_amounts_in_the_notation_of_the_chain(version: int, minor: 
         operation_of("TRANSFER", body.replace("100", "1.50"), 1)
 
 
-def test_first_rules_give_every_currency_in_a_file_two_decimals(tmp_path: Path) -> None:
+def test_rules_version_1_gives_every_currency_in_a_file_two_decimals(tmp_path: Path) -> None:
     rows = "a/file,1.50,USDT\na/file,2,JPY\na/file,3.25,KWD\na/file,40 EUR,\n"
     found = opening(with_file(tmp_path, rows, FIRST), "a/file")
     assert found == {"USDT": 150, "JPY": 200, "KWD": 325, "EUR": 40}
@@ -113,14 +113,14 @@ def warnings_of(text: str, overrides: list[str], folder: Path | None = None) -> 
     return [item for item in read if isinstance(item, str)]
 
 
-def test_scenario_that_the_release_read_in_other_units_gets_a_warning() -> None:
+def test_amount_that_an_earlier_release_read_in_other_units_gets_a_warning() -> None:
     [warning] = warnings_of(TEXT, [])
     assert 'read "100 EUR" as 1.00 EUR, in minor units; it is now 100.00 EUR' in warning
     assert warnings_of(TEXT, FIRST) == warnings_of(TEXT, ["genesis.rules_version=2"]) == []
     assert warnings_of(TEXT.replace("100 EUR", "100.50 EUR"), []) == [], "0.2.0 refused it"
 
 
-def test_file_that_the_release_read_with_two_decimals_gets_a_warning(tmp_path: Path) -> None:
+def test_file_that_an_earlier_release_read_with_two_decimals_gets_a_warning(tmp_path: Path) -> None:
     text = TEXT.replace('"100 EUR", "5 JPY", "7.00 KWD", ', "") + 'balances = "b.csv"'
     for code, count in (("JPY", 1), ("USDT", 1), ("EUR", 0)):
         rows = f"account,amount,currency\na/file,2,{code}"
@@ -143,7 +143,7 @@ def test_file_that_the_release_read_with_two_decimals_gets_a_warning(tmp_path: P
         ("account,amount\na/file,10000 EUR", ["network.loss=0.01"], 1),
     ],
 )
-def test_warning_needs_a_scenario_and_files_that_the_release_loaded(
+def test_units_warning_appears_only_for_input_that_the_earlier_release_could_load(
     tmp_path: Path, rows: str, settings: list[str], count: int
 ) -> None:
     text = TEXT.replace('"100 EUR", "5 JPY", "7.00 KWD", ', "") + 'balances = "b.csv"'

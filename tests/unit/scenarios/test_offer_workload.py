@@ -20,7 +20,9 @@ FAST = "consensus.signatures=fast"
 
 
 @pytest.mark.parametrize(("sent_by", "senders"), [("owner", 50), ("custodian", 1)])
-def test_each_investor_has_one_order_and_pages_cover_them_all(sent_by: str, senders: int) -> None:
+def test_each_investor_subscribes_once_and_the_settlement_pages_cover_all_investors(
+    sent_by: str, senders: int
+) -> None:
     scenario = loader.load(EURO, [f"{SALE}.sent_by={sent_by}", f"{SALE}.page=20"])
     keys = Keys(1, "fast")
     plan = list(submissions(scenario, make_genesis(scenario, keys), keys))
@@ -83,7 +85,7 @@ def test_the_retail_benchmark_pays_every_holder_over_several_pages(
         ("cost", lambda ctx, offer, series, face, interest_e4=None: face),
     ],
 )
-def test_wrong_scaling_lapses_or_prices_violate_offers(
+def test_offers_check_detects_mutants_of_allotment_scaling_lapses_and_prices(
     monkeypatch: pytest.MonkeyPatch, function: str, mutant: object
 ) -> None:
     monkeypatch.setattr(offer_settlement, function, mutant)

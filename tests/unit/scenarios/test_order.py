@@ -20,7 +20,7 @@ def planned(workloads, *settings):
     return list(submissions(loaded, genesis, keys)), genesis
 
 
-def test_day_openings_and_operators_steps_cut_the_plan_into_rounds():
+def test_day_openings_and_operator_steps_split_the_plan_into_ordered_rounds():
     plan, genesis = planned(
         script(
             pay("1h", "a", "b"),
@@ -41,20 +41,20 @@ def test_day_openings_and_operators_steps_cut_the_plan_into_rounds():
     ]
 
 
-def test_later_steps_of_a_trade_have_the_accounts_of_its_proposal():
+def test_later_steps_of_a_trade_are_ordered_on_the_accounts_of_its_proposal():
     plan, genesis = planned(script(*trade("9h", "10h", "20h")))
     proposal, match = (it.subjects for it in places(plan, genesis, OVERLAP_US) if it.subjects)
     assert (match.deal, set(match.accounts)) == (proposal.deal, {"a/main", "c/main"})
 
 
-def test_scripted_transfer_overlaps_until_its_account_has_other_business():
+def test_scripted_transfer_may_run_concurrently_until_its_account_has_other_steps():
     steps = pay("8h", "c", "b"), *trade("9h", "10h", "20h"), pay("11h", "c", "b")
     plan, genesis = planned(script(*steps))
     overlaps = [it.overlap_us for it in places(plan, genesis, OVERLAP_US) if it.subjects]
     assert overlaps == [OVERLAP_US, 0, 0, 0]
 
 
-def test_bulk_transfer_overlaps_unless_it_needs_a_recent_credit():
+def test_bulk_transfer_may_run_concurrently_unless_it_depends_on_a_recent_credit():
     def transfer(second, source, target):
         body = tx.Transfer(
             source=f"{source}/main", target=f"{target}/main", amount=tx.Money("EUR", 5)

@@ -69,7 +69,7 @@ def test_refused_page_is_harmless_if_a_retry_completes_the_payment() -> None:
     assert result.exit_code == ExitCode.OK
 
 
-def test_zero_opening_balance_keeps_errors_in_place_and_needs_a_known_asset() -> None:
+def test_zero_opening_balance_needs_a_known_asset_and_does_not_misplace_other_errors() -> None:
     text = TEXT.replace("309.00 USD", "0.00 EUR").replace("10000 BOND", "1 BOND")
     with pytest.raises(ScenarioErrors) as caught:
         load_text(text)

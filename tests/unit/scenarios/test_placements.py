@@ -110,7 +110,7 @@ def test_metal_is_sold_and_bought_back_at_prices_per_ounce() -> None:
         (3, "19s", '{at="23s", from="sbp", tx="REDEEM", body={series="N"}}', []),
     ],
 )
-def test_coupons_without_names_serves_a_defined_series_after_the_day_of_its_definition(
+def test_coupons_workload_pays_a_new_series_from_the_day_after_it_is_defined(
     version: int, at: str, steps: str, declared: list[int]
 ) -> None:
     workloads = 'kind="coupons", attempts=2', define(BOND, at), f'kind="script", steps=[{steps}]'
@@ -129,7 +129,9 @@ def test_coupons_without_names_serves_a_defined_series_after_the_day_of_its_defi
         ('increment="300 USD", min_order="400 USD", max_order="1000 USD"', {600, 900}),
     ],
 )
-def test_drawn_orders_are_the_sizes_that_the_offer_accepts(fields: str, dollars: set[int]) -> None:
+def test_generated_subscriptions_have_sizes_that_the_offer_accepts(
+    fields: str, dollars: set[int]
+) -> None:
     sale = SALE.replace('"ann/a", "bank/cash"', '"c"')
     loaded = scenario(define(BOND), f'{sale}, {fields}, deposit="1100 USD"')
     assert {it.amount.amount // 100 for it in bodies(loaded, "SUBSCRIBE")} == dollars
@@ -180,7 +182,9 @@ def test_wrong_placement_is_refused_at_its_field(script: str, workload: str, err
         (GOLD, f'{OFFER}, amount="9 N", price=4000', "series"),
     ],
 )
-def test_new_field_is_refused_under_rules_version_2(terms: str, workload: str, field: str) -> None:
+def test_field_of_rules_version_3_is_refused_under_version_2(
+    terms: str, workload: str, field: str
+) -> None:
     (found,) = errors(define(terms), workload, version=2)
     assert found.startswith(field)
     assert found.endswith("needs genesis.rules_version = 3")

@@ -53,11 +53,11 @@ def test_queued_trades_are_matched_or_cancelled() -> None:
     assert found == {("DVP_PROPOSE", "OK"), ("DVP_MATCH", "OK"), ("DVP_CANCEL", "OK")}
 
 
-def test_resolved_scenario_without_a_queue_does_not_name_it() -> None:
+def test_resolved_toml_omits_the_queue_field_if_it_is_not_set() -> None:
     assert "\nqueue =" not in resolved_toml(scenario(TRANSFERS))
 
 
-def test_measures_count_outcomes_waits_and_the_largest_net_debits() -> None:
+def test_queue_figures_count_outcomes_waits_and_the_largest_net_debits() -> None:
     desk, meter = Market(), QueueMeter()
     assert meter.result() is msgspec.UNSET
     desk.gridlock()  # C is 20 down, A 10 up

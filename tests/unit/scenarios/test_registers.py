@@ -43,7 +43,7 @@ X, Y = "bank-a/x", "bank-b/y"
         (f"No,Account,Balance\n1,{X},5\n2,{Y},6\n,,11", {(X, "PKR"): 500, (Y, "PKR"): 600}),
     ],
 )  # fmt: skip
-def test_register_gives_the_stated_asset_and_unit(
+def test_balance_file_is_read_in_the_asset_and_unit_that_it_states(
     tmp_path: Path, text: str, expected: dict[tuple[str, str], int]
 ) -> None:
     assert holdings(imported(tmp_path, "balances", text)[0]) == expected
@@ -70,7 +70,7 @@ def test_register_gives_the_stated_asset_and_unit(
         (f"account,asset,partition,amount\n{X},PKR,reserved,5", "free or frozen", {(X, "PKR"): 5}),
     ],
 )
-def test_unclear_register_is_refused_with_a_mapping_that_works(
+def test_ambiguous_balance_file_is_refused_with_a_column_mapping_that_works(
     tmp_path: Path, text: str, cause: str, expected: dict[tuple[str, str], int]
 ) -> None:
     with pytest.raises(ScenarioErrors, match=cause) as refusal:
@@ -177,7 +177,7 @@ def test_capitalised_cities_of_a_matrix_match_the_default_city(tmp_path: Path) -
     assert 'from = "islamabad"' in resolved_toml(scenario)
 
 
-def test_point_that_may_group_thousands_is_a_printed_default(tmp_path: Path) -> None:
+def test_ambiguous_point_in_a_number_is_read_as_a_decimal_mark_and_reported(tmp_path: Path) -> None:
     scenario, summary = imported(tmp_path, "balances", f"Account,Amount\n{X},5.500")
     assert holdings(scenario) == {(X, "PKR"): 550}
     assert 'default: the point in "5.500" is a decimal mark' in summary

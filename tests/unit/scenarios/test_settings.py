@@ -88,7 +88,7 @@ def test_empty_consensus_table_gives_the_default_parameters() -> None:
     assert settings_of(QbftOptions, Qbft()) == QbftOptions()
 
 
-def test_every_own_value_of_a_node_reaches_only_its_machine() -> None:
+def test_per_validator_hardware_settings_apply_only_to_that_validator() -> None:
     cpu, disk = (own(**{it.name: -1 for it in fields(own)}) for own in (OwnCpu, OwnDisk))
     links = {it.name for it in fields(Validator)} - {"id", "name", "role", "city", "owner"}
     links -= {"cpu", "disk"}
@@ -113,7 +113,7 @@ class SampleTable(Table, frozen=True, kw_only=True):
     pass
 
 
-def test_derived_table_reads_units_and_enforces_bounds_and_marks() -> None:
+def test_generated_settings_table_parses_units_and_rejects_invalid_or_hidden_fields() -> None:
     converter = Converter({})
     table = converter.struct(SampleTable, {"pause": "2ms", "skip": "1%", "tries": 0, "secret": 1})
     assert sorted(error.path for error in converter.errors) == ["secret", "tries"]

@@ -47,7 +47,9 @@ AMOUNTS = ("amount", "target", "denomination", "fine_units")
         (1, "2000000.00 USD", "E_SCHEMA"),
     ],
 )
-def test_bid_counts_only_in_its_series_or_that_series_currency(version, amount, code):
+def test_bid_amount_is_accepted_only_in_its_series_or_the_currency_of_that_series(
+    version, amount, code
+):
     text = f"{HEAD}genesis.rules_version = {version}{BID.replace('AMOUNT', amount)}"
     assert [receipt.code for receipt in receipts_of(load_text(text))] == ["OK", "OK", code]
 
@@ -61,7 +63,9 @@ def in_dollars(name: str, value: object) -> object:
 
 
 @pytest.mark.parametrize(("type_name", "make"), samples.ALL)
-def test_every_bare_amount_is_refused_in_another_currency(type_name, make):
+def test_every_amount_field_without_an_asset_is_refused_if_stated_in_another_currency(
+    type_name, make
+):
     desk = TracedDesk()
     sender, body, cosigners = make(desk)
     fields = write_body(body)

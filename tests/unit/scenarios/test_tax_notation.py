@@ -35,7 +35,7 @@ def test_genesis_gives_tax_in_percent(countries: str) -> None:
     assert load_text(resolved_toml(scenario)) == scenario
 
 
-def test_a_bill_has_an_issue_price_per_100() -> None:
+def test_issue_price_of_a_bill_for_tax_is_given_per_100_of_face_value() -> None:
     scenario = story(
         series=f'{BILL}, terms.tax = {{ account = "sbp/tax", issue_price = 95.5 }}',
         settings=('genesis.series[0].instrument="bill"',),

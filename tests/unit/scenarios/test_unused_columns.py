@@ -62,7 +62,7 @@ FIGURE = st.sampled_from(["", "0", "7", "1,500", "2.500", "05.03.2024", "3/4/202
 @settings(max_examples=25, deadline=None, derandomize=True)
 @pytest.mark.parametrize("kind", CLEAN)
 @given(data=st.data())
-def test_invented_columns_titles_and_notes_change_nothing_or_are_refused(
+def test_extra_columns_titles_and_notes_are_either_ignored_or_refused(
     kind: str, data: st.DataObject
 ) -> None:
     rows = [line.split(",") for line in CLEAN[kind][2].splitlines()]
@@ -88,7 +88,7 @@ def test_invented_columns_titles_and_notes_change_nothing_or_are_refused(
     place=st.integers(1, 3),
     schema=st.sampled_from([1, 2]),
 )
-def test_complete_row_with_any_name_adds_exactly_its_amount(
+def test_balance_row_with_any_account_name_adds_exactly_its_amount_to_the_total(
     name: tuple[str, str], amount: str, place: int, schema: int
 ) -> None:
     rows = [line.split(",") for line in CLEAN["balances"][2].splitlines()]
@@ -115,7 +115,9 @@ def test_unknown_column_is_refused_under_schema_2_and_a_warning_under_1(kind: st
         )
 
 
-def test_one_refusal_has_all_questions_the_rows_and_a_complete_mapping(tmp_path: Path) -> None:
+def test_single_import_error_lists_all_problems_sample_rows_and_a_complete_mapping(
+    tmp_path: Path,
+) -> None:
     text = "Inhaber;Betrag;Filiale\nAsh;1.500;Nord\nElm;2.500;Süd\n"
     with pytest.raises(ScenarioErrors) as refusal:
         imported(tmp_path, "balances", text)
@@ -129,7 +131,9 @@ def test_one_refusal_has_all_questions_the_rows_and_a_complete_mapping(tmp_path:
     assert sorted(holdings(scenario).values()) == [150_000, 250_000]
 
 
-def test_warning_is_in_the_closing_line_the_summary_and_the_stored_run(tmp_path: Path) -> None:
+def test_unread_column_warning_appears_in_the_closing_line_summary_and_stored_run(
+    tmp_path: Path,
+) -> None:
     rows = "Time,Sender,Receiver,Amount,Status\n09:30,bank-a,bank-b,1,Declined\n"
     settings = {"schema": 1, "workload[1].rows": {"file": "t.csv", "text": rows}}
     with pytest.warns(UserWarning, match="Declined"):
@@ -172,7 +176,7 @@ HOLDERS = "Holder,Custodian,Amount\nAsh,bank-a,100\nElm,bank-a,5\n"
         (HOLDERS, "skip=[40]", "beyond the last"),
     ],
 )  # fmt: skip
-def test_register_gives_this_total_or_refusal_under_both_schemas(
+def test_balance_file_gives_the_same_total_or_error_under_both_schema_versions(
     text: str, option: str, outcome: int | str, schema: int
 ) -> None:
     more = [f"schema={schema}", *([f"FILE.{option}"] if option else [])]
@@ -195,7 +199,9 @@ def test_register_gives_this_total_or_refusal_under_both_schemas(
         ("balances", f"Address,Balance\n0xab,{10**36}", "implied_decimals = 18"),
     ],
 )
-def test_first_refusal_already_has_this_option(kind: str, text: str, option: str) -> None:
+def test_first_import_error_already_suggests_the_needed_option(
+    kind: str, text: str, option: str
+) -> None:
     with pytest.raises(ScenarioErrors) as refusal:
         loaded(kind, text)
     assert option in str(remedy(refusal.value))
@@ -206,7 +212,7 @@ def test_addresses_with_a_slash_are_different_holders() -> None:
     assert len(loaded("balances", f"Account,Custodian,Amount\n{rows}").genesis.parties) == 2
 
 
-def test_mapping_with_a_placeholder_does_not_ignore_a_column_of_currencies() -> None:
+def test_suggested_mapping_does_not_ignore_a_column_of_currency_codes() -> None:
     with pytest.raises(ScenarioErrors, match=r'ignore = \["Zork"\]'):
         loaded("balances", "Account,Zork,Plugh\nbank-a/x,1,EUR\nbank-a/y,2,PKR")
 
@@ -216,7 +222,7 @@ def test_column_of_ids_is_not_proposed_as_the_amount() -> None:
         loaded("bids", "User,Price\n1001,98\n1002,97")
 
 
-def test_bids_in_another_currency_than_their_series_name_both() -> None:
+def test_error_for_bids_in_the_wrong_currency_names_both_currencies() -> None:
     with pytest.raises(ScenarioErrors, match=r"line 2, column 1: the amount is in EUR, .* in PKR"):
         loaded("bids", "Amount (EUR m),Price\n100,98")
 

@@ -143,7 +143,7 @@ def test_cell_that_would_be_misread_is_named(
         ("[$-409]#,##0\\ ;\\(#,##0\\)", "PKR", 500),
     ],
 )
-def test_number_format_gives_its_currency_and_scale(
+def test_number_format_of_a_cell_sets_its_currency_and_scale(
     tmp_path: Path, code: str, asset: str, minor: int
 ) -> None:
     assert read(tmp_path, xlsx, [X, (5, code)]) == {(X, asset): minor}

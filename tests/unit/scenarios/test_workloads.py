@@ -147,7 +147,7 @@ class TestAuction:
         assert (millions[13], millions[14]) == (800, 200)
         assert sum(millions.values()) == 10_130 - 29
 
-    def test_cut_off_and_accept_override_the_computed_auction_result(self) -> None:
+    def test_cut_off_and_accept_settings_override_the_computed_auction_result(self) -> None:
         scenario = load("sovereign-day", ["workload[1].cut_off=94.9853"])
         auction = scenario.workload[1]
         assert isinstance(auction, Auction)

@@ -43,7 +43,7 @@ def test_forwarded_requests_leave_after_the_other_messages_of_a_validator() -> N
     assert [event.message.number for event in stage.memory["b"][1:]] == [1, 2, 7, 8]
 
 
-def test_granted_turns_let_one_request_of_each_client_overtake_consensus_messages() -> None:
+def test_granting_turns_lets_one_request_per_client_overtake_consensus_messages() -> None:
     ingress = Ingress()
     for class_, sender, name in (
         (CLIENTS, 1, "a1"),

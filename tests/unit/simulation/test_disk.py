@@ -166,7 +166,7 @@ def test_unfinished_fsync_makes_nothing_durable() -> None:
     assert disk.open().log == ()
 
 
-def test_rule_25_durability_marks_point_to_the_end_of_the_last_fsync() -> None:
+def test_rule_25_superblock_records_the_length_of_each_file_at_the_last_fsync() -> None:
     disk = booted()
     sync(disk, *log(1, 2), Persist("blocks", 1))
     superblock = read_superblock(disk.image()[SUPERBLOCK], "a")
@@ -292,7 +292,7 @@ def test_files_other_than_the_vote_log_can_be_compacted() -> None:
 
 
 @pytest.mark.parametrize("area", AREAS)
-def test_rule_25_rot_flips_a_bit_of_a_durable_record(area: Area) -> None:
+def test_rule_25_bit_rot_flips_one_bit_of_a_durable_record(area: Area) -> None:
     hit = set()
     for seed in range(60):
         disk = booted()

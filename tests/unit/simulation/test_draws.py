@@ -14,7 +14,7 @@ def key(sequence: int, view: int = 0, kind: int = PREPARE, peer: int = 1) -> Key
     return (kind, peer, 0, view, sequence)
 
 
-def test_message_draws_match_golden_values() -> None:
+def test_random_values_for_a_message_match_golden_values() -> None:
     """These never change: every digest of every run hangs on them."""
     words = Draws(7).words(3, 0, (PREPARE, 3, 0, 1, 42), 0, 0, 2)
     assert [f"{word:016x}" for word in words] == GOLDEN
@@ -23,7 +23,7 @@ def test_message_draws_match_golden_values() -> None:
 GOLDEN = ["634dd52330ec9571", "9753eea41d4857b8"]
 
 
-def test_every_field_of_a_message_identity_changes_its_draw() -> None:
+def test_every_field_of_a_message_identity_changes_its_random_values() -> None:
     draws = Draws(1)
     base = draws.words(1, 2, (3, 4, 5, 6, 7), 8, 9)
     others = [
@@ -41,7 +41,7 @@ def test_every_field_of_a_message_identity_changes_its_draw() -> None:
     assert len({base, *others}) == len(others) + 1
 
 
-def test_shorter_draw_is_a_prefix_of_a_longer_one() -> None:
+def test_requesting_fewer_random_words_gives_a_prefix_of_the_longer_sequence() -> None:
     draws = Draws(1)
     assert draws.words(1, 0, (0, 0, 0, 0, 0), 0, 0, 9)[:3] == draws.words(
         1, 0, (0, 0, 0, 0, 0), 0, 0, 3
@@ -64,7 +64,7 @@ def test_occurrences_are_counted_per_broadcast_and_per_unicast_receiver() -> Non
     assert [seen.unicast(key(1), name) for name in to] == [3, 5, 3]
 
 
-def test_broadcast_to_different_receivers_shares_no_occurrence_count() -> None:
+def test_broadcast_has_no_common_occurrence_count_if_its_receivers_have_different_counts() -> None:
     seen = Occurrences()
     assert seen.broadcast(key(1), ("b", "c")) == 0
     assert seen.broadcast(key(1), ("b",)) == -1
@@ -114,7 +114,7 @@ def test_view_change_counts_are_kept_until_a_later_view_is_entered() -> None:
     assert seen.era(key(0, view=3)) == 20
 
 
-def test_named_draw_is_in_range_and_depends_on_its_name() -> None:
+def test_named_random_value_is_in_range_and_depends_on_its_name() -> None:
     draws = Draws(1)
     values = [draws.below(b"fsync/%d" % k, 10) for k in range(2000)]
     assert set(values) == set(range(10))

@@ -92,7 +92,7 @@ def test_a_partition_cuts_between_groups_both_ways_and_unnamed_validators_are_a_
     assert set(stage.world.messages().dropped_by_cause) == {"partition"}
 
 
-def test_an_asymmetric_partition_silences_the_first_group_only() -> None:
+def test_asymmetric_partition_drops_only_messages_sent_by_the_first_group() -> None:
     stage = chat("abc", [Partition(at=0, groups=(("a",), ("b", "c")), asymmetric=True)])
     assert who_hears_whom(stage, 3) == {"a": "bc", "b": "c", "c": "b"}
 
@@ -212,7 +212,7 @@ def test_properties_of_several_link_faults_combine() -> None:
 
 
 @pytest.mark.slow
-def test_losses_of_several_faults_add_up_with_the_networks() -> None:
+def test_loss_rates_of_several_faults_combine_with_the_network_loss_rate() -> None:
     def lost(faults: list[Fault], loss_ppm: int = 0) -> int:
         network = links(latency=constant(1), loss=loss_ppm)
         stage = chat("ab", faults, every_us=MS, until_us=2 * SECOND, network=network)
@@ -270,7 +270,7 @@ def test_simultaneous_fault_ends_come_before_fault_starts() -> None:
     assert [boot.now_us // MS for boot in stage.boots("a")] == [0, 300, 400]
 
 
-def test_amnesia_of_a_node_that_is_down_already_wipes_its_disk() -> None:
+def test_amnesia_crash_wipes_the_disk_of_a_node_that_is_already_down() -> None:
     def react(node: Dummy, event: Event) -> list[Effect]:
         return [Persist("log", "vote")] if len(node.memory) == 1 else []
 
@@ -338,7 +338,7 @@ def test_healed_network_behaves_like_a_fault_free_one(fault: Fault) -> None:
     assert later([fault]) == later([])
 
 
-def test_adding_a_fault_does_not_change_the_draws_of_another() -> None:
+def test_adding_a_fault_does_not_change_the_random_choices_of_another() -> None:
     network = links(latency=ExponentialLatency(mean=5000), loss=100_000)
     lossy = Link(at=0, from_="a", to="b", loss=300_000)
 

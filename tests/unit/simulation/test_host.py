@@ -54,7 +54,7 @@ def synced_times(stage: Stage) -> list[tuple[int, int]]:
 # Effects, in order
 
 
-def test_send_waits_for_every_persist_before_it_and_for_none_after() -> None:
+def test_send_waits_for_earlier_writes_to_sync_but_not_for_later_ones() -> None:
     effects: list[Effect] = [
         Send("b", ping("a", 1)),
         Persist("log", "vote"),
@@ -267,7 +267,7 @@ def test_events_queue_for_the_cpu_and_their_effects_apply_when_their_work_ends()
     assert stage.times("z") == [20 * MS + 123, 20 * MS + 246]
 
 
-def test_an_idle_cpu_takes_a_message_at_arrival_and_work_without_effects_needs_no_event() -> None:
+def test_idle_cpu_handles_a_message_on_arrival_without_an_extra_scheduler_event() -> None:
     def react(node: Dummy, event: Event) -> list[Effect]:
         return [Compute(verifications=1)] if isinstance(event, Receive) else []
 
@@ -551,7 +551,7 @@ def test_finality_latency_is_measured_from_signing() -> None:
     assert (final.at_us, final.number, final.code, final.latency_us) == (700, 4, "E_LICENCE", 700)
 
 
-def test_a_message_is_one_object_for_all_its_receivers() -> None:
+def test_all_receivers_of_a_broadcast_get_the_same_message_object() -> None:
     boot = Broadcast(("b", "c"), ping("a"))
     stage = Stage("abc", {"a": on_boot(boot)})
     stage.world.run(SECOND)

@@ -14,7 +14,7 @@ def _held(ring: KeyRing) -> list[bytes]:
     return [signer.public_key for signer in ring.held]
 
 
-def test_rule_27_both_keys_are_held_until_the_new_one_is_in_force() -> None:
+def test_rule_27_old_and_new_keys_are_both_kept_until_the_new_one_takes_effect() -> None:
     ring = KeyRing(KEYS.__getitem__)
     assert _held(ring) == PUBLIC[:1]
     ring.rotate(PUBLIC[0])
@@ -40,7 +40,7 @@ def test_rule_27_key_is_kept_when_a_later_rotation_overtakes_it() -> None:
     assert _held(ring) == PUBLIC[1:]
 
 
-def test_rule_25_only_an_unstored_key_survives_disk_loss() -> None:
+def test_rule_25_key_survives_disk_loss_only_if_it_was_not_yet_stored_on_the_disk() -> None:
     ring = KeyRing(KEYS.__getitem__)
     assert not ring.survives_amnesia()
     ring.rotate(PUBLIC[0])

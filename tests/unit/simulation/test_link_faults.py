@@ -68,7 +68,7 @@ def test_messages_released_by_a_clog_keep_at_least_their_link_latency() -> None:
     assert stage.world.network.transmission.clogs == []
 
 
-def test_messages_in_a_clog_are_in_flight() -> None:
+def test_messages_buffered_by_a_clogged_link_count_as_in_flight() -> None:
     stage = talk([Clog(at=200 * MS, from_="a")])
     counts = stage.world.messages()
     assert counts.in_flight >= 16
@@ -132,7 +132,7 @@ def test_all_mangle_faults_that_match_a_message_apply(turn: int) -> None:
     assert alone(delay, drop) == []
 
 
-def test_nth_mangle_match_is_independent_of_other_losses() -> None:
+def test_mangle_fault_hits_the_same_nth_message_even_if_earlier_ones_are_dropped() -> None:
     third = Mangle(at=0, from_="a", to="b", nth=3, delay=155 * MS)
     first = Mangle(at=0, from_="a", to="b", sequence=0, drop=True)
     kept = [entry for entry in arrivals(talk([third]), "b", "a") if entry[1]]

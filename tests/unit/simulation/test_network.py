@@ -98,7 +98,7 @@ def test_jitter_is_added_to_a_latency_distribution() -> None:
     assert near(jittered, [50_100, 51_490, 53_515, 57_000, 73_000], 2)
 
 
-def test_the_city_matrix_gives_half_the_round_trip() -> None:
+def test_one_way_latency_is_half_the_round_trip_in_the_city_matrix() -> None:
     world = World(
         WorldSettings(
             seed=1, network=links(latency="pakistan-gulf"), cpu=prices(), disk=Disk(fsync=0)
@@ -151,7 +151,7 @@ def test_longest_latency_is_that_of_the_slowest_link() -> None:
 # Chance
 
 
-def test_loss_is_about_as_configured_and_counted() -> None:
+def test_message_loss_matches_the_configured_rate_and_is_counted() -> None:
     sends = [Send("b", ping("a", number)) for number in range(COUNT)]
     stage = Stage("ab", {"a": on_boot(*sends)}, network=links(latency=constant(1), loss=200_000))
     stage.world.run(SECOND)
@@ -163,7 +163,7 @@ def test_loss_is_about_as_configured_and_counted() -> None:
 
 
 @pytest.mark.slow
-def test_duplicates_arrive_twice_with_a_latency_each() -> None:
+def test_duplicated_message_arrives_twice_with_independent_latencies() -> None:
     network = links(latency=UniformLatency(low=1000, high=9000), duplicate=100_000)
     arrivals = many(network)
     twice = [n for n in range(1, COUNT + 1) if sum(1 for _, m in arrivals if m == n) == 2]
@@ -180,7 +180,7 @@ def test_probabilities_of_zero_and_one_are_exact() -> None:
     assert len(doubled) == 2 * COUNT
 
 
-def test_reorder_adds_a_further_delay() -> None:
+def test_reordered_message_gets_an_extra_delay() -> None:
     arrivals = many(links(latency=constant(7000), reorder=250_000))
     late = [at for at, _ in arrivals if at != 7000]
     assert 900 < len(late) < 1100
@@ -243,7 +243,7 @@ RANDOM = links(latency=UniformLatency(low=1000, high=90_000), loss=300_000)
 
 
 @pytest.mark.slow
-def test_draws_depend_on_the_seed() -> None:
+def test_random_latencies_depend_on_the_seed() -> None:
     assert many(RANDOM, seed=1) == many(RANDOM, seed=1)
     assert many(RANDOM, seed=1) != many(RANDOM, seed=2)
 

@@ -153,7 +153,7 @@ def test_each_connection_delivers_a_prefix_of_its_sends_under_any_faults(
     assert min(stage.world.messages().delivered.values()) >= 0
 
 
-def test_the_ends_learn_of_a_connection_after_two_and_three_latencies() -> None:
+def test_connection_opens_after_two_latencies_at_one_end_and_three_at_the_other() -> None:
     stage = talk([], SECOND)
     assert changes(stage, "a", "b") == [(20 * MS, True)]
     assert changes(stage, "b", "a") == [(30 * MS, True)]
@@ -176,7 +176,7 @@ def test_a_long_cut_resets_both_ends_and_they_reconnect_within_the_bound(one_way
         assert 0 < up_us - 10 * SECOND <= stage.world.network.recovery_us()
 
 
-def test_a_send_that_waits_for_an_fsync_stays_out_of_the_next_connection() -> None:
+def test_send_delayed_by_an_fsync_is_not_delivered_on_a_later_connection() -> None:
     crash = Crash(node="b", at=SECOND + 50 * MS, for_=MS)
     stage = talk([crash], 3 * SECOND, fsync_us=300 * MS)
     assert connections_at(stage, "b", "a")[1][:2] == [(2, 1), (2, 2)]

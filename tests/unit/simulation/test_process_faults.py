@@ -202,7 +202,7 @@ def test_byzantine_fault_without_times_lasts_from_the_start_and_across_crashes()
     assert stage.world.faults.hostile(SECOND) == {"a"}
 
 
-def test_two_behaviours_nest_with_the_first_in_the_file_innermost() -> None:
+def test_two_byzantine_behaviours_on_one_node_apply_in_file_order() -> None:
     faults = [
         ByzantineFault(node="a", behaviour="silent", at=300 * MS),
         ByzantineFault(node="a", behaviour="equivocate", until=550 * MS),

@@ -51,7 +51,7 @@ def test_random_integer_range_includes_both_ends() -> None:
     assert {stream.between(3, 5) for _ in range(200)} == {3, 4, 5}
 
 
-def test_chance_is_parts_per_million() -> None:
+def test_chance_takes_its_probability_in_parts_per_million() -> None:
     stream = Stream(1, "chance")
     assert 2300 < sum(stream.chance(250_000) for _ in range(10_000)) < 2700
     assert not any(stream.chance(0) for _ in range(100))

@@ -52,7 +52,7 @@ class Staged:
         return [it for it in inside if it.peer.startswith("n")]
 
 
-def test_each_stage_and_its_followers_begin_when_the_stage_above_ends() -> None:
+def test_each_stage_and_its_triggered_faults_begin_when_the_previous_stage_ends() -> None:
     run = Staged(
         'kind = "stage", for = "2s", cue = "decision", count = 3, linger = "7ms"',
         'kind = "crash", node = "n4", when = { event = "stage-ended" }, for = "1ms"',
@@ -67,7 +67,7 @@ def test_each_stage_and_its_followers_begin_when_the_stage_above_ends() -> None:
     assert run.period(3) == [elected_us, elected_us + 50_000]
 
 
-def test_decision_that_a_validator_only_catches_up_with_is_no_cue() -> None:
+def test_decision_reached_by_catching_up_does_not_end_a_stage() -> None:
     run = Staged(
         'kind = "stage", for = "1500ms", isolated = ["n4"]',
         'kind = "stage", for = "1s", cue = "decision"',
@@ -77,7 +77,7 @@ def test_decision_that_a_validator_only_catches_up_with_is_no_cue() -> None:
 
 
 @pytest.mark.parametrize(("steps", "committed"), [(0, 0), (1, 1), (2, 2)])
-def test_each_step_of_the_followers_lets_the_leader_commit_one_entry(
+def test_each_step_allowed_to_the_followers_lets_the_leader_commit_one_entry(
     steps: int, committed: int
 ) -> None:
     cut = f'cue = "election", steps = {steps}, spared = ["primary"], linger = "100ms"'
@@ -88,7 +88,7 @@ def test_each_step_of_the_followers_lets_the_leader_commit_one_entry(
 
 @pytest.mark.parametrize("hold", [True, False])
 @pytest.mark.parametrize(("protocol", "transport"), [("pbft", ""), ("raft", ""), ("qbft", "tcp")])
-def test_stopped_messages_arrive_after_the_stage_only_if_held(
+def test_messages_blocked_by_a_stage_arrive_afterwards_only_with_the_hold_option(
     protocol: str, transport: str, hold: bool
 ) -> None:
     stage = f'kind = "stage", for = "450ms", isolated = ["n4"], hold = {str(hold).lower()}'
@@ -128,7 +128,7 @@ def test_contradictory_stage_is_refused(fields: str, message: str) -> None:
 
 
 @pytest.mark.slow
-def test_figure_8_of_the_manual_forks_only_with_its_bug(tmp_path: Path) -> None:
+def test_raft_figure_8_example_forks_only_with_the_mutant(tmp_path: Path) -> None:
     scenario = load(str(ROOT / "docs/examples/figure-8.toml"))
     assert all(check.ok for check in build(scenario).run().checks)
     with planted(BUGS[0], tmp_path):

@@ -75,28 +75,30 @@ def test_the_throughput_under_loss_is_near_the_mathis_formula(rtt_ms: int, loss:
 @pytest.mark.parametrize(
     ("cut_ms", "sent_ms"), [(1, 220), (221, 440), (441, 880), (881, 1760), (1761, 3520)]
 )
-def test_a_lone_lost_segment_is_probed_for_and_then_backs_off(cut_ms: int, sent_ms: int) -> None:
+def test_single_lost_segment_is_retransmitted_by_a_probe_with_back_off(
+    cut_ms: int, sent_ms: int
+) -> None:
     times_us = arrivals([(SECOND, 10)], [cut(SECOND, cut_ms * MS)])
     assert times_us == [SECOND + (sent_ms + 10) * MS]
 
 
-def test_two_lost_segments_are_probed_for_after_two_round_trips() -> None:
+def test_two_lost_segments_trigger_a_tail_loss_probe_after_two_round_trips() -> None:
     times_us = arrivals([(SECOND, 2000)], [cut(SECOND, MS)])
     assert times_us == [SECOND + (42 + 20 + 10) * MS]
 
 
-def test_a_later_message_reveals_a_loss_and_waits_for_its_repair() -> None:
+def test_message_after_a_lost_segment_waits_for_its_retransmission() -> None:
     times_us = arrivals([(SECOND, 10), (SECOND + 30 * MS, 10)], [cut(SECOND, MS)])
     assert times_us == [SECOND + (30 + 20 + 10) * MS] * 2
 
 
-def test_a_lost_acknowledgement_leaves_the_repair_to_the_probe() -> None:
+def test_lost_acknowledgement_delays_retransmission_until_the_tail_loss_probe() -> None:
     faults = [cut(SECOND, MS), cut(SECOND, 35 * MS, "b", "a")]
     times_us = arrivals([(SECOND, 10), (SECOND + 30 * MS, 10)], faults)
     assert times_us == [SECOND + (30 + 42 + 20 + 10) * MS] * 2
 
 
-def test_slow_start_doubles_ten_segments_and_restarts_after_idling() -> None:
+def test_slow_start_doubles_from_ten_segments_and_restarts_after_idle_time() -> None:
     size = 69 * MSS  # 10 + 20 + 40 segments
     times_us = arrivals([(SECOND, size), (1100 * MS, size), (9 * SECOND, size)])
     assert times_us == [1050 * MS, 1110 * MS, 9050 * MS]
@@ -107,13 +109,17 @@ GROW_TO_320 = (SECOND, 309 * MSS)
 
 
 @pytest.mark.parametrize(("segments", "took_ms"), [(80, 10), (81, 30), (200, 30)])
-def test_two_idle_timeouts_quarter_the_window_once(segments: int, took_ms: int) -> None:
+def test_two_timeouts_of_idle_time_cut_the_congestion_window_to_a_quarter(
+    segments: int, took_ms: int
+) -> None:
     times_us = arrivals([GROW_TO_320, (1600 * MS, (segments - 1) * MSS)])
     assert times_us[-1] == (1600 + took_ms) * MS
 
 
 @pytest.mark.parametrize(("segments", "took_ms"), [(87, 10), (88, 30)])
-def test_an_unused_window_shrinks_halfway_to_ten_per_timeout(segments: int, took_ms: int) -> None:
+def test_unused_congestion_window_shrinks_halfway_to_ten_segments_per_timeout(
+    segments: int, took_ms: int
+) -> None:
     trickle = [(at_ms * MS, 10) for at_ms in range(1200, 1800, 120)]  # 165 at 1.32 s, 87 at 1.56 s
     times_us = arrivals([GROW_TO_320, *trickle, (1750 * MS, (segments - 1) * MSS)])
     assert times_us[-1] == (1750 + took_ms) * MS
@@ -125,7 +131,7 @@ def test_each_segment_carries_ninety_bytes_of_headers() -> None:
     assert times_us == [SECOND + size + 3 * 90 + 10 * MS]
 
 
-def test_a_long_transfer_without_loss_fills_the_card() -> None:
+def test_long_transfer_without_loss_uses_the_full_bandwidth() -> None:
     times_us = arrivals([(MS, 100 * MSS)] * 40, bandwidth=8_000_000)
     assert times_us[-1] == pytest.approx(4000 * (MSS + 90), rel=0.02)
 
@@ -137,7 +143,7 @@ def test_a_restarted_receiver_is_reached_after_a_new_handshake() -> None:
 
 
 @pytest.mark.slow
-def test_look_ahead_and_tracing_keep_the_digest_under_loss() -> None:
+def test_cpu_lookahead_and_tracing_do_not_change_the_digest_under_tcp_loss() -> None:
     scenario = steady(16, 3)
     network = msgspec.structs.replace(scenario.network, transport="tcp", loss=30_000)
     scenario = msgspec.structs.replace(scenario, network=network)
@@ -165,7 +171,9 @@ workload = [{{ kind = "transfers", rate = "400/s", stop = "4s" }}]
     ("network", "setting"),
     [("loss = 0.05", "network.loss"), ('bandwidth = "1Mbit"', "network.bandwidth")],
 )
-def test_the_bottleneck_tells_a_window_from_a_card(network: str, setting: str) -> None:
+def test_bottleneck_distinguishes_the_tcp_window_from_the_link_bandwidth(
+    network: str, setting: str
+) -> None:
     simulation = build(load_text(WAN.format(network=network)))
     measured = Utilisation(simulation, 2 * SECOND, 4 * SECOND)
     simulation.world.run(4 * SECOND)

@@ -41,7 +41,7 @@ def restart(node) -> None:
 
 
 @pytest.mark.parametrize("status_us", [1_000, 1_000_000, 1_000_000_000])
-def test_requests_for_an_overdue_action_count_at_most_once_per_half_status_interval(
+def test_reminders_of_an_overdue_action_count_at_most_once_per_half_status_interval(
     status_us,
 ) -> None:
     def verdict(step_us: int) -> str:
@@ -64,7 +64,7 @@ def test_a_validator_has_no_duty_during_state_transfer() -> None:
     assert request_view(scene, owes_joining, "r3", "r1", "r2") == ""
 
 
-def test_restart_resets_the_count_of_requests_for_an_overdue_action() -> None:
+def test_restart_resets_the_count_of_reminders_of_an_overdue_action() -> None:
     scene = Scene()
     assert remind(scene, owes_execution, "r3", 1, times=REMINDERS - 1) == ""
     restart(scene["r3"])

@@ -43,7 +43,7 @@ def test_the_specification_encodes_each_vote_to_the_same_bytes_as_validators(sch
             assert not book.verifies("r1", (kind, *said[1:]), seal(vote, signer).signature)
 
 
-def test_a_signature_holds_for_one_statement_one_signer_and_one_epoch() -> None:
+def test_signature_is_valid_for_only_one_statement_signer_and_epoch() -> None:
     made = SCHEMES["fast"]()
     mine, others = made.signer(bytes(32)), made.signer(b"1" * 32)
     book = Signatures(CHAIN, made.verifier().verify)

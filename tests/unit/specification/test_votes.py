@@ -71,7 +71,9 @@ def test_rule_03_a_restarted_validator_may_switch_digests_only_before_it_has_vot
 
 
 @pytest.mark.parametrize(("n", "backups"), [(4, 2), (5, 3), (6, 3), (7, 4)])
-def test_rule_04_prepared_takes_q_minus_1_distinct_backups(n: int, backups: int) -> None:
+def test_rule_04_prepared_requires_quorum_minus_one_prepares_from_distinct_backups(
+    n: int, backups: int
+) -> None:
     scene = Scene(n)
     scene.proposes(0, 1, A)
     for name in scene.names[1:]:
@@ -95,7 +97,7 @@ def test_rule_04_the_primarys_prepare_never_counts() -> None:
     assert "with 1 PREPAREs" in scene.rules.prepares(scene["r1"], 0, 1, A)
 
 
-def test_rule_02_a_forged_vote_of_an_honest_one_counts_for_nothing() -> None:
+def test_rule_02_vote_forged_in_the_name_of_an_honest_validator_does_not_count() -> None:
     scene = Scene(byzantine=["r0"])
     scene.proposes(0, 1, A)
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
@@ -103,7 +105,7 @@ def test_rule_02_a_forged_vote_of_an_honest_one_counts_for_nothing() -> None:
     assert "with 1 PREPAREs" in scene.rules.prepares(scene["r1"], 0, 1, A)
 
 
-def test_rule_05_commit_takes_a_prepared_certificate_and_q_commits() -> None:
+def test_rule_05_commit_requires_a_prepared_certificate_and_a_quorum_of_commits() -> None:
     scene = Scene(byzantine=["r3"])
     scene.proposes(0, 1, A)
     for name in ("r1", "r2"):

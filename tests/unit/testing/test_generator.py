@@ -26,7 +26,9 @@ def sample():
 
 
 @pytest.mark.parametrize("trait", sweep.TRAITS)
-def test_overload_long_faults_and_lost_quorums_each_occur_in_5_to_30_percent(sample, trait):
+def test_overload_long_faults_and_lost_quorums_each_occur_in_5_to_30_percent_of_scenarios(
+    sample, trait
+):
     assert 50 <= sum(map(sweep.TRAITS[trait], sample)) <= 300
 
 
@@ -89,7 +91,7 @@ def test_sweep_option_toml_prints_the_scenario_of_a_seed(capsys):
     assert load_text(capsys.readouterr().out) == generate(3)
 
 
-def test_machine_settings_are_all_drawn_and_change_no_other_draw() -> None:
+def test_all_hardware_settings_are_randomised_without_changing_workload_or_faults() -> None:
     written = ""
     for seed in range(40):
         plain = draw_scenario(Stream(seed, "generator"))
@@ -114,7 +116,7 @@ def test_observers_reconfiguration_client_faults_and_markets_are_all_generated()
     )
 
 
-def test_besu_scenarios_have_the_preset_rules_and_room_for_a_transaction() -> None:
+def test_generated_besu_scenarios_use_the_preset_and_fit_a_transaction_into_a_block() -> None:
     preset = load("besu-restart-forks").consensus.qbft
     for seed in range(8):
         scenario = generate(seed, besu=True)

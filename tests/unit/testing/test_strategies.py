@@ -29,7 +29,7 @@ def test_schedules_have_at_most_f_byzantine_validators_and_other_faults_end(
 
 @given(schedules(4))
 @settings(max_examples=sized(10, 25))
-def test_drawn_schedule_is_recorded_as_a_scenario_that_reproduces_the_run(
+def test_generated_schedule_is_recorded_as_a_scenario_that_reproduces_the_run(
     schedule: tuple[Fault, ...],
 ) -> None:
     c = cluster(n=4)
@@ -49,7 +49,7 @@ def test_schedule_shrinks_to_the_fewest_faults_and_nodes() -> None:
 
 @given(schedules(4, most=2), orders(most=4))
 @settings(max_examples=sized(8, 20))
-def test_pbft_finalises_all_orders_under_drawn_schedules(
+def test_pbft_finalises_all_orders_under_generated_schedules(
     schedule: tuple[Fault, ...], work: list[Order]
 ) -> None:
     c = cluster(n=4)
@@ -60,7 +60,7 @@ def test_pbft_finalises_all_orders_under_drawn_schedules(
     c.check()
 
 
-def test_drawn_transactions_cover_success_and_each_kind_of_rejection() -> None:
+def test_generated_transactions_cover_success_and_each_kind_of_rejection() -> None:
     codes: set[str] = set()
 
     @given(transactions())
