@@ -16,7 +16,7 @@ from scenarios.loader import load_text
 from tests.unit.test_import_cycles import imported
 from tests.unit.test_source_rules import ROOT
 
-PAGE = (ROOT / "docs" / "internals" / "architecture.md").read_text("utf-8")
+PAGE = (ROOT / "docs/internals/architecture.md").read_text("utf-8")
 SETUP = configparser.ConfigParser()
 SETUP.read(ROOT / "setup.cfg", "utf-8")
 CRASH = """
