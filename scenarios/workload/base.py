@@ -216,5 +216,5 @@ class Workload(
 def size_problems(path: str, body: AnyBody, remedy: str) -> Iterator[ScenarioError]:
     """Report a transaction that is too large for a request; validators would ignore it."""
     if len(Transaction(body).encode()) > MAX_OPERATION_BYTES:
-        limit = f"the transaction exceeds the limit of {MAX_OPERATION_BYTES:,} bytes"
+        limit = f"exceeds the limit of {MAX_OPERATION_BYTES:,} bytes"
         yield ScenarioError(path, f"{TYPES[type(body)]} {limit}; {remedy}", only_new_runs=True)

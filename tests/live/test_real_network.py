@@ -213,7 +213,7 @@ def test_the_dashboard_kills_a_real_process(begin, tmp_path) -> None:
         person.waits(lambda text: bool(re.search(r"real time.*height [1-9]", text)), "a block")
         first = psutil.Process(person.process.pid).children()[0]
         person.press(" ")
-        person.sees("needs a simulation")
+        person.sees("only a simulation can")
         person.press("c")
         person.sees("HALTED")
         assert not first.is_running()

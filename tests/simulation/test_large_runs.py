@@ -88,7 +88,7 @@ def test_auction_table_reads_each_figure_a_fixed_number_of_times(
 @pytest.mark.parametrize(
     ("files", "message"),
     [
-        (rows.bids(3_600), r"workload\[1\].bids: AUCTION_ALLOT exceeds the 65,536 bytes"),
+        (rows.bids(3_600), r"workload\[1\].bids: AUCTION_ALLOT exceeds the limit of 65,536 bytes"),
         ({parts.SCENARIO: rows.commodity(1)[parts.SCENARIO] + "bars = 2000"}, "bars: VAULT_ATTEST"),
         (
             parts.scenario(

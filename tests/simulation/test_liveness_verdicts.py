@@ -7,8 +7,8 @@ import pytest
 from chainsim.api.exploring import explore
 from chainsim.api.findings import Observer
 from chainsim.api.sweep_plan import Plan
-from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.report import caveats, headline
+from chainsim.explore.sweep.strategies import STRATEGIES, Strategy
 from chainsim.results.verdict import verdict
 from chainsim.runs import build
 from chainsim.runs.recorded import summarise
@@ -101,7 +101,7 @@ def test_sweep_saves_and_reports_runs_that_have_no_liveness_verdict(monkeypatch,
     monkeypatch.setattr(build, "SETTLING_MESSAGES", 0)
     monkeypatch.setattr(build, "OVERTIME", 0)
     base = scenario_of(duration="21m", **OUTAGE)
-    monkeypatch.setattr(Job, "scenario_of", lambda *_: base)
+    monkeypatch.setitem(STRATEGIES, "random", Strategy(lambda *_: base))
     plan = Plan(first=0, last=1, strategy="random", out=tmp_path)
     [(_, done)] = explore([({}, base)], plan, Observer())
     assert (done.failures, done.undecided_seeds) == (0, (base.seed,))
