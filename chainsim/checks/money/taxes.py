@@ -58,7 +58,16 @@ def follow_discounts(step: Step) -> None:
         changes[posting.account, posting.asset] += posting.delta
     for (source, asset), delta in changes.items():
         if delta < 0 and books.discounts[source, asset]:
-            share = books.discounts[source, asset] * -delta // books.held(source, asset)
+            own = [
+                -it.delta
+                for it in step.receipt.postings
+                if (it.account, it.asset) == (source, asset)
+            ]
+            # Units that leave two partitions, as in a forced transfer, are rounded once for each.
+            share, held = 0, books.held(source, asset)
+            for units in own if min(own) > 0 else (-delta,):
+                share += (books.discounts[source, asset] - share) * units // held
+                held -= units
             books.discounts[source, asset] -= share
             for target in (key for key, gain in changes.items() if key[1] == asset and gain > 0):
                 books.discounts[target] += share
