@@ -25,7 +25,7 @@ def test_report_is_reproducible_and_defaults_to_the_run_folder(
     chainsim: Chainsim, process: Chainsim
 ) -> None:
     folder = recorded(chainsim)
-    done = chainsim("report", "@last")
+    done = process("report", "@last", PYTHONHASHSEED="1")
     assert (done.returncode, done.stdout) == (0, f"{folder}/report.html\n")
     assert (folder / "report.html").read_text("utf-8").startswith("<!DOCTYPE html>")
     assert "messages are drawn" in done.stderr

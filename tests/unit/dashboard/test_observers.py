@@ -182,5 +182,5 @@ def test_byzantine_count_warning_covers_later_committees() -> None:
 def test_byzantine_behaviour_is_refused_for_a_former_observer() -> None:
     app = five_member_app()
     press(app, "up", "b", "q")
-    assert "joiner began as an observer" in screen(app, 120, 40)
+    assert "joiner can't be made Byzantine" in screen(app, 120, 40)
     assert not app.run.live_faults

@@ -293,7 +293,7 @@ def test_rule_32_reports_are_capped_per_culprit(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_rule_32_a_message_that_is_too_long_is_not_decoded() -> None:
-    with pytest.raises(msgspec.DecodeError, match="at most"):
+    with pytest.raises(msgspec.DecodeError, match="exceeds the limit"):
         decode(bytes(MAX_MESSAGE_BYTES + 1))
 
 
