@@ -8,7 +8,7 @@ from typing import Final, Literal, TypeAlias, get_args
 from consensus.errors import InvalidClaim
 
 Rule = Literal["same", "grows", "at-least", "at-most"]
-"""How a value must compare with the one that is stored for its key.
+"""The comparison that a claimed value must pass against the value stored for its key.
 
 ``same`` forbids another value and ``grows`` a smaller one; both then store the new value.
 ``at-least`` forbids a smaller value and ``at-most`` a larger one; they store nothing.

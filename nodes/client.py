@@ -144,7 +144,7 @@ class Client:
         """When the budget allows the next repeated retransmission."""
         self._has_skipped = self._has_backed_off = False
         self._late_us = 0
-        """How late the last check of the oldest request was, relative to its due time."""
+        """The delay between the due time of the last check of the oldest request and that check."""
 
     @property
     def committee(self) -> Committee:

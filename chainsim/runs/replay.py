@@ -111,7 +111,7 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
     """The number of hashed trace records that matched; None if no trace was recorded."""
     difference: Difference | None
     damage: str = ""
-    """What is wrong with the folder's ``chain.sqlite``; empty if intact or not checked."""
+    """The damage to the folder's ``chain.sqlite``; empty if it is intact or wasn't checked."""
     plan: Sequence[tuple[Submission, NodeId]] = ()
     """The planned transactions of the replay, each with its client."""
 

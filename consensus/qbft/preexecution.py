@@ -17,7 +17,7 @@ OWN_BLOCK: Final[TimerKey] = ("own-block",)
 IMPORTED: Final[TimerKey] = ("imported",)
 """The key of a timer that fires once a decided block has been executed."""
 ROUND_CHANGE_EXECUTIONS: Final = 2
-"""How often a ROUND-CHANGE's block is executed: Besu does so to log it and to store it."""
+"""The number of executions of a ROUND-CHANGE's block: Besu runs it to log it and to store it."""
 
 
 class Preexecution:

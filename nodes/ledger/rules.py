@@ -1,4 +1,4 @@
-"""What each version of the ledger's rules changed, as flags with names.
+"""Named flags for the changes between the versions of the ledger's rules.
 
 Code asks for a flag, as in ``ctx.rules.banks_subscribe``, and does not compare versions. On the
 class, a flag gives the version that introduced it: ``RuleSet.banks_subscribe.since``. The column

@@ -1,4 +1,4 @@
-"""What the areas share: their scale, their verdicts, and the ``chainsim`` command."""
+"""Helpers of all acceptance areas: sample sizes, verdicts, and calls of ``chainsim``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What each version of the rules changed, and which transactions it can read.
+"""The audit's own table of rules versions: their changes, and the transactions that each reads.
 
 This is written from docs/reference/ledger.md, and shares nothing with the ledger's own table.
 """

@@ -44,7 +44,7 @@ class Question(msgspec.Struct, frozen=True):
 
     kind: Literal["balance", "receipt"]
     subject: Annotated[str, msgspec.Meta(max_length=256)]
-    """What to read: an account, or one of the party's references or request numbers."""
+    """The subject of the query: an account, or one of the party's references or request numbers."""
     nonce: Annotated[bytes, msgspec.Meta(max_length=16)]
     height: Annotated[int, msgspec.Meta(ge=0)] | None = None
     """The block height to read at; None for the validator's latest block."""
