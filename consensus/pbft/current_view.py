@@ -26,6 +26,7 @@ class CurrentView:
         core = self.core
         self._leave(record)
         core.entrance.forget(core.view - 1)
+        core.views.forget(core.slot_view)  # a crash may have made that view pending again
         core.timeouts.view_left()
         core.normal.view_left()
         core.persist(record)
