@@ -171,8 +171,8 @@ class Mempool:
         return tuple(chosen)
 
     def unproposed(self, limit: int) -> tuple[Request, ...]:
-        """Return, without selecting, every client's oldest unproposed request, then further ones up
-        to ``limit`` and a block's bytes in total."""
+        """Return each client's oldest unproposed request, and more while the total fits ``limit``
+        requests and the size of one block. None is marked as selected."""
         queues = [self._queues[client] for client in self._ready]
         chosen = [queue.waiting[queue.fresh[0]] for queue in queues]
         size = sum(map(self._size_of, chosen))

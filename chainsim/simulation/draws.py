@@ -118,7 +118,10 @@ class Occurrences:
         return len(self._broadcasts) + len(self._unicasts)
 
     def broadcast(self, key: Key, to: tuple[str, ...]) -> int:
-        """Count a broadcast and return its occurrence number; -1 if that differs by receiver."""
+        """Count a broadcast, and return how often this message was sent before.
+
+        If that number may differ between the receivers, count nothing and return -1.
+        """
         entry = self._broadcasts.get(key)
         if entry is None:
             if key in self._unicasts:

@@ -34,8 +34,8 @@ from consensus.types import NodeId, Sequence
 
 STATUS: Final[TimerKey] = ("status",)
 SILENCE: Final = 4
-"""Silent status intervals after which a peer's STATUS may show less progress than before, and after
-which a stalled replica sends its own STATUS to the whole directory."""
+"""The number of status intervals that count as a long silence. After one, a peer's STATUS is
+accepted even if it shows less progress, and a stalled replica sends its own to every known node."""
 QUESTIONS_PER_FOLLOWER: Final = 16
 """Maximum distinct unsigned STATUS messages answered per sender and half status interval."""
 BATCHES_AHEAD: Final = DEFAULT_LIMITS.batches_ahead

@@ -127,8 +127,8 @@ class Rounds:
         core.agreement.early.take()
 
     def _watch_requests(self) -> None:
-        """In a new round, keep forwarding the requests that are still unproposed (rule 3). The
-        forwarding timer stops while a replica is the proposer, and the next one may lack them."""
+        """Restart the forwarding timer in a new round (rule 3). It stops while this replica is the
+        proposer, and the new proposer may lack the requests that are still unproposed."""
         if self.restarts_forwarding and len(self.core.pool):
             self.core.requests.watch()
 

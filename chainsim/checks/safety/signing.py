@@ -5,7 +5,8 @@ for CHECKPOINTs, and per epoch and view for VIEW-CHANGEs and NEW-VIEWs, restarts
 restores the view, votes, locks, checkpoints, configuration and blocks that were durable. A
 validator whose vote log was damaged or lost never votes with the same key again, although it counts
 against f (rule 25).
-Without ``remember_round``, QBFT's promises hold from one restart to the next.
+Without ``remember_round``, a QBFT validator forgets its votes when it restarts, so only the votes
+since its last restart are compared.
 """
 
 from __future__ import annotations

@@ -18,7 +18,7 @@ from scenarios.genesis import has_assets
 from scenarios.schema import declared
 
 TIMED: Final = "swarm"
-"""Stands for the seed's own run with timed faults."""
+"""The strategy of a seed's plain run, whose faults start at drawn times."""
 AIMED: Final = "aimed"
 TWINS: Final = "twins"
 STAGES: Final = "stages"

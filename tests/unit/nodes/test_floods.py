@@ -47,7 +47,7 @@ def test_rule_32_cached_reply_is_resent_only_if_the_repeated_request_is_validly_
         assert not [e for e in effects if isinstance(e, Compute) and e.signatures]
 
 
-def test_rule_32_a_signed_request_of_another_chain_or_size_is_not_answered() -> None:
+def test_rule_32_a_signed_request_that_is_oversized_or_for_another_chain_gets_no_reply() -> None:
     world, request = executed()
     for changes in ({"chain": b"other"}, {"operation": bytes(MAX_OPERATION_BYTES + 1)}):
         changed = signed(msgspec.structs.replace(request, **changes), world.keys["c0"])
@@ -87,7 +87,7 @@ def test_rule_32_client_keeps_one_reply_per_validator_and_pending_request() -> N
     assert len(open_.views) == 1
 
 
-def test_rule_32_invalid_state_tree_path_yields_no_piece() -> None:
+def test_rule_32_no_subtree_is_returned_for_a_malformed_state_tree_path() -> None:
     tree = StateTree().update([(b"%d" % number, b"value") for number in range(100)])
     assert cut(tree, "") is not None
     for prefix in ("zz", "0z", "\x00", "G", "-", "0" * (MAX_DEPTH + 1), "٣"):
