@@ -54,7 +54,7 @@ def brief(
     else:
         stall, index = _stall(honest, violation)
         groups = causes.during_stall(stall, index, violation.node)
-        what = "the last decision, and the latest event of each kind since then"
+        what = f"the last decision, and the latest events while index {index} stays undecided"
     chosen: dict[int, Step] = {}
     shown: list[Step] = []
     for group in groups:

@@ -76,7 +76,8 @@ class View:
         return self._length == COMPLETE or effect.what not in ("timer", "cancel")
 
     def _effects(self, step: Step, indexes: set[int]) -> list[str]:
-        """Describe a step's effects; if there are too many, prefer those about log ``indexes``."""
+        """Describe a step's effects. If there are too many, prefer its last decision and those
+        about the log ``indexes``."""
         effects = filter(self._is_shown, step.effects)
         groups = groupby(
             effects, lambda it: (it.what, it.kind, it.index, it.term, it.name, it.text)
@@ -84,7 +85,9 @@ class View:
         every = [[*same] for _, same in groups]
         kept = every
         if self._length == BRIEF and len(every) > MAX_EFFECTS + 1:
-            best = sorted(every, key=lambda same: _rank(same[0], indexes))[:MAX_EFFECTS]
+            last = max((it.index for it in step.effects if it.what == "decide"), default=0)
+            wanted = {0, last, *indexes}
+            best = sorted(every, key=lambda same: _rank(same[0], wanted))[:MAX_EFFECTS]
             kept = [same for same in every if any(same is it for it in best)]
         words: list[str] = []
         for same in kept:
@@ -98,7 +101,7 @@ def _rank(item: Item, indexes: set[int]) -> tuple[bool, ...]:
     """Sorts claims first, then effects about ``indexes``; writes and unsent messages come late."""
     return (
         item.what != "claim",
-        item.index not in {0, *indexes},
+        item.index not in indexes,
         item.fate == UNSENT,
         item.what == "write",
     )

@@ -91,6 +91,7 @@ def test_timeline_of_a_stall_shows_the_last_decision_and_each_nodes_height_and_t
     height = max(node.height for node in summary.nodes)
     decided = [int(it) for it in re.findall(r"decide index=(\d+)", text)]
     assert decided[0] == height
+    assert f"while index {height + 1} stays undecided" in " ".join(text.split())
     assert re.search(r"v0 is down, reached index [1-9], waits for no timer", text)
     assert re.search(rf"v2 is up, reached index {height}, waits for \S+ \(\S+ m?s from", text)
 
@@ -107,6 +108,13 @@ def test_contradicting_claims_are_both_marked_with_the_crash_between_them(
     assert re.search(
         r"crash: v0 .* ✗·· v0 boot .* disk=\[\] → claim promised = 0 \(at-least\)$", text
     )
+
+
+def test_a_step_with_many_decisions_shows_its_last_one() -> None:
+    step = receipt(1, "v1", 1, *(Item("decide", index=index) for index in range(1, 20)))
+    text = "\n".join(view.View([step], [], 80, view.BRIEF).lines([step]))
+    assert "decide index=19" in text
+    assert "more effects" in text
 
 
 def test_only_timers_that_still_run_are_listed() -> None:

@@ -166,6 +166,12 @@ def test_bond_maturing_off_its_issue_anniversary_is_invalid(maturity: date) -> N
     assert "whole years" in term_problems(series)[0]
 
 
+@pytest.mark.parametrize(("years", "is_valid"), [(50, True), (51, False)])
+def test_a_bond_runs_at_most_fifty_years(years: int, is_valid: bool) -> None:
+    series = replace(PIB, issue_date=date(2020, 8, 31), maturity_date=date(2020 + years, 8, 31))
+    assert (term_problems(series) == []) is is_valid
+
+
 @pytest.mark.slow
 @settings(max_examples=EXAMPLES)
 @given(sukuk_terms(), st.integers(1, 300_000))

@@ -184,7 +184,7 @@ def test_wrong_digest_attack_sends_two_groups_different_batches_under_one_digest
     assert isinstance(first, PrePrepare)
     assert isinstance(second, PrePrepare)
     assert (first.digest, first.signature) == (second.digest, second.signature)
-    assert first.batch != second.batch
+    assert first.batch == BATCH != second.batch
 
 
 def test_wrong_digest_attack_alters_votes_for_proposals_of_other_leaders() -> None:
