@@ -17,6 +17,7 @@ from typing import Final
 
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
+from scenarios.files.extent import DIVISION
 from scenarios.files.header import Column
 from scenarios.files.money_words import (
     MINOR,
@@ -165,7 +166,7 @@ def _asset_and_scale(
     """Determine an amount's asset and scale (or None); ``beside`` is the unit in its cell."""
     cell, currencies = record.cells[key], options.currencies
     places = [_parsed(beside, cell), _row_unit(found, record)]
-    places += _column_units(found.headers.get(key, ""), found.units.get(key, ""), key, options)
+    places += _column_units(found, key, options, is_divided=bool(DIVISION.search(cell.format)))
     if "cr" in words(beside).split():
         places[0] = _credit_or_crore(cell, key, places, options)
     own = currencies.get(asset, asset if asset in CURRENCIES else "") if asset else ""
@@ -183,11 +184,33 @@ def _asset_and_scale(
     scale = _title_scale(found, key) if scale is None else scale
     if cell.format and not is_declined:
         shown = _format_unit(cell, key, (own,) if own else named, options)
-        named, scale = named or shown.currency, shown.scale if scale is None else scale
+        named = named or shown.currency
+        if key not in options.units or places[2].scale is None:
+            scale = _stored_scale(cell, key, scale, shown.scale, options)
     if not asset:
         asset = next((code for code in named if code in currencies), named[0] if named else usual)
     _note(options, scale, "" if named or own else asset)
     return asset, scale
+
+
+def _stored_scale(
+    cell: Entry, key: str, stated: int | None, suffix: int | None, options: Reading
+) -> int | None:
+    """The scale of a workbook's stored number. The scales that the file has ``stated``, and that
+    the number format shows as a ``suffix``, may describe a number that the format has divided."""
+    division = DIVISION.search(cell.format.partition(";")[0])
+    if division is None:
+        if stated is None and suffix and "cr" in words(cell.format).split():
+            cause = 'the number format shows "Cr", which is taken for crores'
+            options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
+        return suffix if stated is None else stated
+    if stated in (None, 1) or {stated, suffix or stated} == {1000 ** len(division[1])}:
+        options.summary.note("amounts are the stored numbers, which their format shows divided")
+        return 1
+    cause = "a number format divides the amounts, so the stated scale may not be that of the cells"
+    question = f'if the stored {cell.value} has no scale (else name it, like "thousand")'
+    options.doubt(cause, question, cell.line, units={key: "ones"})
+    return stated
 
 
 def _credit_or_crore(cell: Entry, key: str, places: list[MoneyUnit], options: Reading) -> MoneyUnit:
@@ -277,8 +300,9 @@ def _row_unit(found: Table, record: Record) -> MoneyUnit:
         raise OptionNeeded(text, cell.line, cell.column, ignore=ignore) from None
 
 
-def _column_units(header: str, unit: str, key: str, options: Reading) -> list[MoneyUnit]:
+def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool) -> list[MoneyUnit]:
     """The units stated for a column: first by the options, then by its header."""
+    header, unit = found.headers.get(key, ""), found.units.get(key, "")
     own, is_clear = _header_unit(header)
     is_credit = "cr" in words(header).split() and not own.currency  # or crores
     if key not in options.units:
@@ -293,7 +317,7 @@ def _column_units(header: str, unit: str, key: str, options: Reading) -> list[Mo
     stated = _parsed(" ".join(named), Entry("", 0, 0))
     other_scale = None not in (stated.scale, own.scale) and stated.scale != own.scale
     other_currency = stated.currency and own.currency and not {*stated.currency} & {*own.currency}
-    if is_clear and ((other_scale and not is_credit) or other_currency):
+    if is_clear and ((other_scale and not (is_credit or is_divided)) or other_currency):
         raise FileError(
             f'the header "{header}" contradicts units.{key} = "{options.units[key]}"',
             remedy=Remedy.OPTION,

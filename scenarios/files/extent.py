@@ -18,7 +18,13 @@ from scenarios.errors import WithRemedy
 
 ALONE: Final = "save the table in a file of its own"
 ERROR: Final = "#VALUE!"
-"""Stands for an error whose kind is not recorded, or a formula that was never calculated."""
+"""Stands for an error whose kind is not recorded."""
+UNCALCULATED: Final = "#UNCALCULATED!"
+"""Stands for a formula that was never calculated."""
+DIVISION: Final = re.compile(r"[0#?](,+)(?![0#?,])")
+"""The commas after the digits of a number format; each divides the shown number by 1,000."""
+_UNKNOWN_DIVISION: Final = "0" + "," * 9
+"""A number format whose divisor equals no scale, so that a stated scale raises a question."""
 
 _REFERENCE: Final = re.compile(r"([A-Za-z]+)([0-9]+)")
 _LITERAL: Final = re.compile(r'"[^"]*"|\\.|\[\$[^\]]*\]|[$¢-¥\u20a0-\u20c0]')
@@ -45,7 +51,7 @@ class Marks(msgspec.Struct):
     width: int = 0
     errors: dict[tuple[int, int], str] = {}
     formats: dict[tuple[int, int], str] = {}
-    """The number formats that contain text, such as a currency."""
+    """The number formats that contain text, such as a currency, or that divide."""
     merged: dict[int, list[tuple[int, int]]] = {}
     """Top row -> the left column and the bottom row of each merged range."""
 
@@ -58,13 +64,13 @@ class Marks(msgspec.Struct):
             raise WithRemedy(f'sheet "{self.name}" has {size}; delete stray cells, or {ALONE}')
 
     def set_format(self, row: int, column: int, code: str) -> None:
-        """Record a number format, if it contains text."""
-        if _LITERAL.search(code):
+        """Record a number format, if it contains text or divides."""
+        if _LITERAL.search(code) or DIVISION.search(code):
             self.formats[row, column] = code
 
 
 class Scanner:
-    """Follows the cells of SpreadsheetML, OpenDocument and xlsb parts; styles must come first."""
+    """Follows the cells of SpreadsheetML, OpenDocument and xlsb parts; sheets must come last."""
 
     def __init__(self, limits: Limits) -> None:
         self.sheets: Final[dict[str, Marks]] = {}
@@ -75,6 +81,10 @@ class Scanner:
         self._styles: dict[str, str] = {}
         self._cell: dict[str, str] = {}
         self._value: list[str] | None = None
+        self._placeholders = {""}
+        """The values that mean that a formula was never calculated."""
+        self._division = ""
+        """For OpenDocument, whose styles aren't traced to cells: set if any of them divides."""
 
     def scan(self, name: str, file: IO[bytes]) -> None:
         """Scan the part with the sheet ``name``. Raises ``ValueError`` if it is damaged."""
@@ -134,7 +144,11 @@ class Scanner:
             self._marks.reach(self._row, self._column)
             self._value = [] if name == "v" else None
             if name == "f":  # until its value follows
-                self._marks.errors[self._row, self._column] = ERROR
+                self._marks.errors[self._row, self._column] = UNCALCULATED
+        elif name == "calcPr" and attributes.get("fullCalcOnLoad") in ("1", "true"):
+            self._placeholders.add("0")  # the writer left the calculation to a spreadsheet program
+        elif attributes.get("number:display-factor", "1") != "1":
+            self._division = _UNKNOWN_DIVISION
         elif name == "row":
             self._row, self._column = int(attributes.get("r", self._row + 1)), 0
         elif name == "mergeCell":
@@ -161,7 +175,7 @@ class Scanner:
             return
         value, self._value = "".join(self._value), None
         place, kind = (self._row, self._column), self._cell.get("t", "n")
-        if value or kind != "n":
+        if value not in self._placeholders or kind != "n":
             self._marks.errors.pop(place, None)
         if kind == "e":
             self._marks.errors[place] = value or ERROR
@@ -195,7 +209,9 @@ class Scanner:
                 if attributes.get("calcext:value-type") == "error":
                     marks.errors[place] = ERROR
                 elif currency := attributes.get("office:currency"):
-                    marks.set_format(*place, f"[${currency}]")
+                    marks.set_format(*place, f"[${currency}]{self._division}")
+                elif "office:value" in attributes:
+                    marks.set_format(*place, self._division)
             if spanned := int(attributes.get("table:number-rows-spanned", 1)) - 1:
                 marks.merged.setdefault(self._row, []).append((left, self._row + spanned))
 

@@ -93,18 +93,21 @@ def is_unit(text: str) -> bool:
 
 @lru_cache(maxsize=256)
 def format_unit(code: str) -> MoneyUnit:
-    """The unit in a workbook's number format, such as ``[$€-407] #,##0``. Raises ``ValueError``."""
+    """The unit in a workbook's number format, such as ``[$€-407] #,##0``. Beside "Dr", "Cr" is a
+    credit and no scale. Raises ``ValueError``."""
     positive = code.partition(";")[0]
     literal = r'\[\$([^\]-]*)[^\]]*\]|"([^"]*)"|\\(.)|[_*].|\[[^\]]*\]|([$¢-¥\u20a0-\u20c0])|.'
-    unit = unit_of(re.sub(literal, lambda it: "".join(it.groups("")) or " ", positive))
+    shown, whole = (
+        re.sub(literal, lambda it: "".join(it.groups("")) or " ", part) for part in (positive, code)
+    )
+    unit = unit_of(re.sub(r"(?i)\bcr\b", "", shown) if "dr" in words(whole).split() else shown)
     place = re.search(r"\[\$[^\]-]+-(?:([0-9A-F]+)|[a-z]+-([A-Z]{2}))\]", positive)
     if place and len(unit.currency) > 1:  # the locale says which dollar or rupee it is
         country = place[2] or windows_locale.get(int(place[1], 16) & 0xFFFF, "")[-2:]
         unit = MoneyUnit(unit.scale, tuple(it for it in unit.currency if it.startswith(country)))
         if not unit.currency:
             raise ValueError(f"the currency of {country} is unknown")
-    is_divided = re.search(r"[0#],+(?![0#?,])", positive)  # the value itself has no scale
-    return MoneyUnit(None if is_divided else unit.scale, unit.currency)
+    return unit
 
 
 class Titles(msgspec.Struct):

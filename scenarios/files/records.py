@@ -9,6 +9,7 @@ from typing import Final
 
 import msgspec
 
+from scenarios.files.extent import UNCALCULATED
 from scenarios.files.formats import AmbiguousMark, AmbiguousOrder, Dates, Numbers, Unclear
 from scenarios.files.options import OptionNeeded
 from scenarios.files.sheets import Cell, FileError, Remedy, Row
@@ -16,7 +17,9 @@ from scenarios.files.sheets import Cell, FileError, Remedy, Row
 SECTION: Final = "section"
 """The name by which ``where`` and ``ignore`` refer to the headings above groups of rows."""
 
-ERRORS: Final = ("#N/A", "#VALUE!", "#REF!", "#DIV/0!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!")
+ERRORS: Final = (
+    "#N/A", "#VALUE!", "#REF!", "#DIV/0!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!", UNCALCULATED,
+)  # fmt: skip
 """The error values of spreadsheet formulas, such as #N/A."""
 NIL: Final = ("-", "\u2013", "\u2014", "nil")
 """The cell texts that mean that there is no amount."""
@@ -29,7 +32,7 @@ class Entry(msgspec.Struct, frozen=True):
     line: int
     column: int
     format: str = ""
-    """The cell's number format in a workbook, if that format contains text."""
+    """The cell's number format in a workbook, if that format contains text or divides."""
 
 
 class Record(msgspec.Struct, frozen=True):
@@ -51,6 +54,15 @@ class Record(msgspec.Struct, frozen=True):
     def at(self, index: int) -> str:
         """The text of the cell in any column; empty if the row is shorter."""
         return str(self.row[index]) if index < len(self.row) else ""
+
+    def refuse_uncalculated(self, index: int) -> None:
+        """Raises ``FileError`` if the cell in a column is a formula without a result."""
+        if self.at(index) == UNCALCULATED:
+            text = "the cell's formula was never calculated; open the workbook in a spreadsheet "
+            text += (
+                "program, recalculate all cells and save it, or write values in place of formulas"
+            )
+            raise FileError(text, self.line, index + 1, Remedy.STATED)
 
 
 class Table(msgspec.Struct, frozen=True):

@@ -87,7 +87,7 @@ class Row(msgspec.Struct, frozen=True):
     unclosed: bool = False
     """Whether the last cell opens a quotation that is never closed."""
     formats: tuple[str, ...] = ()
-    """In a workbook, the number formats with text, such as a currency, by column."""
+    """In a workbook, the number formats that divide or contain text, by column."""
     merged: tuple[int, ...] = ()
     """The indexes of the cells that are merged with the cell above, and repeat it."""
 

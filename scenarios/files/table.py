@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable
 from functools import cache
+from itertools import product
 from typing import Final
 
 from msgspec.structs import replace
@@ -70,6 +71,10 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     records = without_totals(found, columns, skipped, [it.line for it in remarks], options)
     if not records:
         raise FileError("the table has a header, but no rows", remedy=Remedy.EXPORT)
+    if not sheet.separator:
+        selecting = (n for n, it in enumerate(names) if any(same(it, k) for k in options.where))
+        for record, index in product(records, (*places, *selecting)):
+            record.refuse_uncalculated(index)
     records = _selected(records, names, options)
     filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)

@@ -34,7 +34,8 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
         if size > limits.unpacked_bytes:
             raise WithRemedy(f"the file unpacks to {size:,} bytes, which is too large; {ALONE}")
         names = _sheet_names(packed)
-        for part in sorted(packed.namelist(), key=lambda it: not it.endswith("styles.xml")):
+        settings = ("styles.xml", "workbook.xml")
+        for part in sorted(packed.namelist(), key=lambda it: not it.endswith(settings)):
             with packed.open(part) as file:
                 if part.startswith("xl/worksheets/sheet") and part.endswith(".bin"):
                     scanner.scan_binary(part, file.read())

@@ -149,6 +149,50 @@ def test_number_format_of_a_cell_sets_its_currency_and_scale(
     assert read(tmp_path, xlsx, [X, (5, code)]) == {(X, asset): minor}
 
 
+def register(folder: Path, header: str, cell: Any, options: str = "") -> int:
+    """The minor units of a workbook's only amount."""
+    xlsx(folder / "t.xlsx", [["Account", header], [X, cell]])
+    setting = f'genesis.balances={{ file = "t.xlsx"{options} }}'
+    return holdings(load_text(MARKET, overrides=[setting], folder=folder))[X, "PKR"]
+
+
+@pytest.mark.parametrize(
+    ("header", "code"),
+    [
+        ("Amount (Rs million)", "#,##0.0,,"),
+        ("Amount (Rs '000)", "#,##0,;(#,##0,)"),
+        ("Amount (Rs million)", '0.0,," m"'),
+        ("Amount", '0.00" Cr";0.00" Dr"'),
+        ("Amount", "0.00\\ \\C\\r;0.00\\ \\D\\r"),
+    ],
+)
+def test_stored_number_is_read_if_the_format_only_changes_its_look(
+    tmp_path: Path, header: str, code: str
+) -> None:
+    assert register(tmp_path, header, (1_500_000, code)) == 150_000_000
+
+
+@pytest.mark.parametrize(
+    ("header", "code"),
+    [("Amount (Rs million)", "#,##0,"), ("Amount (Rs '000)", '0," m"'), ("Amount", '0.00" Cr"')],
+)
+def test_format_with_a_doubtful_scale_is_refused_until_units_gives_that_of_the_stored_number(
+    tmp_path: Path, header: str, code: str
+) -> None:
+    with pytest.raises(ScenarioErrors, match=r"(?s)number format .* units"):
+        register(tmp_path, header, (1500, code))
+    options = ', units = { amount = "thousand" }'
+    assert register(tmp_path, header, (1500, code), options) == 150_000_000
+
+
+def test_formula_that_was_never_calculated_is_refused_even_if_bad_rows_are_skipped(
+    tmp_path: Path,
+) -> None:
+    with pytest.raises(ScenarioErrors, match=r"line 2, column 2: .* never calculated; open"):
+        register(tmp_path, "Amount", "=1+2", ', unreadable = "skip"')
+    assert read(tmp_path, xlsx, [X, 1, "PKR"], [Y, 0, "PKR"]) == {(X, "PKR"): 100}
+
+
 def test_locale_of_a_format_says_which_dollar_it_is(tmp_path: Path) -> None:
     with pytest.raises(ScenarioErrors, match="the amount is in CAD"):
         read(tmp_path, xlsx, [X, (5, "[$$-1009]#,##0.00;[Red]-0")])
