@@ -88,7 +88,7 @@ def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         code = names.currency_code(str(cell.value), directory) or str(cell.value) if cell else ""
         row: Raw = {"number": number_of(record)}
         row["amount"] = money(found, record, options, "amount", code, currency)
-        if currency and (asset := row["amount"].split()[-1]) not in (currency, series["id"]):
+        if series and (asset := row["amount"].split()[-1]) not in (currency, series["id"]):
             text = f"the amount is in {asset}, but the auction sells {series['id']}, which is in "
             text += f"{currency}; auction a series in {asset}, or convert the file to {currency}"
             raise FileError(text, record.line, record.cells["amount"].column, Remedy.STATED)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import tomllib
 import unicodedata
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from copy import copy, deepcopy
 from decimal import Decimal
 from difflib import get_close_matches
@@ -17,6 +17,8 @@ from functools import cache
 from typing import Any, Final
 
 from scenarios.data_files import data_names, data_text
+from scenarios.errors import quoted
+from scenarios.files.sheets import FileError, Remedy
 from scenarios.genesis_spec import ACCOUNT_ID, PARTY_ROLES, GenesisSpec
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 
@@ -64,7 +66,11 @@ class Directory:
             return found
 
         nodes = (*_tables(document, "validators"), *_tables(document, "observers"))
-        self.parties: Final = {node["id"]: node | {"role": "validator"} for node in nodes}
+        self.parties: Final = {  # a node's name doesn't become that of its party in the ledger
+            node["id"]: {key: it for key, it in node.items() if key != "name"}
+            | {"role": "validator"}
+            for node in nodes
+        }
         self.parties.update(merged("parties"))
         self.accounts: Final = merged("accounts")
         self.series: Final = merged("series")
@@ -80,9 +86,9 @@ class Directory:
         listed = document.get("cities")
         self._nodes, self._listed = nodes, [*map(str, listed if isinstance(listed, list) else ())]
         self._declared = list(self.parties)
-        self._parties = _index(self.parties, "name", "lei")
-        self._series = _index(self.series, "name", "isin")
-        self._accounts = _index(self.accounts)
+        self._parties = _index([*nodes, *self.parties.values()], "name", "lei")
+        self._series = _index(self.series.values(), "name", "isin")
+        self._accounts = {name_key(id_): id_ for id_ in self.accounts}
 
     @property
     def cities(self) -> set[str]:
@@ -98,14 +104,29 @@ class Directory:
         return other
 
     def party(self, name: str) -> str | None:
-        """The id of the party with this id, full name or LEI."""
+        """The id of the party with this id, full name or LEI, or whose node has this name. Raises
+        ``FileError`` if there are several."""
         if name in self.parties or self._in_crowd(name, "-"):
             return name
-        return self._parties.get(name_key(name))
+        ids = self._parties.get(name_key(name)) or self._parties.get(_joined(name), [])
+        if len(ids) > 1:
+            text = f"{quoted(name)} may be {' or '.join(ids)}; choose one beside the file's name, "
+            text += f'like names = {{ {quoted(name)} = "{ids[0]}" }}'
+            raise FileError(text, remedy=Remedy.STATED)
+        return next(iter(ids), None)
+
+    def namesake(self, party: str) -> str | None:
+        """A declared party with whose name or id that of a new firm begins, as "Kivu Bank Ltd"
+        begins with "Kivu Bank"."""
+        parts = name_key(self.parties[party].get("name", party)).split("-")
+        stems = ("-".join(parts[:count]) for count in range(len(parts) - 1, 0, -1))
+        ids = (id_ for it in stems for id_ in self._parties.get(it, ()) if id_ not in self.created)
+        return None if self.parties[party]["role"] == "investor" else next(ids, None)
 
     def security(self, name: str) -> str | None:
         """The id of the series with this id, full name or ISIN."""
-        return name if name in self.series else self._series.get(name_key(name))
+        ids = [name] if name in self.series else self._series.get(name_key(name), [])
+        return ids[0] if len(ids) == 1 else None
 
     def with_role(self, *roles: str) -> list[str]:
         """The ids of the parties with one of these ledger roles."""
@@ -126,8 +147,8 @@ class Directory:
         """Add a party to the genesis; return the id derived from its ``code``, or else its name."""
         id_ = _unused(code or name, self.parties, "party")
         party = {"id": id_, "role": role, **({"name": name} if name != id_ else {}), **fields}
-        self.parties[id_], self._parties[name_key(name)] = party, id_
-        self._parties.setdefault(name_key(id_), id_)
+        self.parties[id_], self._parties[name_key(name)] = party, [id_]
+        self._parties.setdefault(name_key(id_), [id_])
         self.created.add(id_)
         self._append("parties", party)
         return id_
@@ -180,14 +201,20 @@ class Directory:
             genesis[field].append(item)
 
 
-def _index(items: dict[str, Raw], *fields: str) -> dict[str, str]:
-    """Map normalised ids, and the values of ``fields`` that only one item has, to ids."""
-    found: dict[str, list[str]] = {}
-    for id_, item in items.items():
-        for key in {name_key(str(item[field])) for field in fields if field in item}:
-            found.setdefault(key, []).append(id_)
-    unique = {key: ids[0] for key, ids in found.items() if len(ids) == 1}
-    return unique | {name_key(id_): id_ for id_ in items}
+def _joined(name: str) -> str:
+    """Normalise a name so that "S.A." equals "SA"."""
+    return name_key(name).replace("-", "")
+
+
+def _index(items: Collection[Raw], *fields: str) -> dict[str, list[str]]:
+    """Map the normalised values of ``fields`` to the ids that have them; an id maps to itself."""
+    found: dict[str, dict[str, None]] = {}
+    for item in items:
+        for name in (str(item[field]) for field in fields if field in item):
+            for key in (name_key(name), _joined(name)):
+                found.setdefault(key, {})[item["id"]] = None
+    named = {key: list(ids) for key, ids in found.items()}
+    return named | {name_key(item["id"]): [item["id"]] for item in items}
 
 
 def _unused(name: str, taken: dict[str, Any], fallback: str) -> str:

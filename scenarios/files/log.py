@@ -99,18 +99,24 @@ def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Ta
     if options.rounding:
         rows, found = _without_zeros(rows, found, options)
     reader.summarise(rows)
-    _add_parties([row[side] for row in rows for side in _SIDES], options)
+    ids = _resolve_parties([row[side] for row in rows for side in _SIDES], options)
+    for row in rows if ids else ():
+        row.update({side: ids[row[side]] for side in _SIDES if row[side] in ids})
     return rows, found
 
 
-def _add_parties(named: list[str], options: Reading) -> None:
+def _resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
     """Add each unknown name as a party with the default role, and two empty accounts. Without
-    ``defaults.role``, the workload's validation reports the names instead."""
+    ``defaults.role``, the workload's validation reports the names instead. Return the ids for
+    the names that the genesis lacks, such as those of nodes."""
     directory, role, created = options.directory, options.defaults.get("role"), []
     known = {plain_name(id_) for id_ in directory.accounts}
     for party in directory.parties.values():
         known |= {plain_name(str(party[key])) for key in ("id", "name", "lei") if key in party}
-    for name in dict.fromkeys(named) if role or options.is_trial else ():
+    parties = {name: directory.party(name) for name in dict.fromkeys(named)}
+    unknown = [name for name in parties if plain_name(name) not in known]
+    ids = {name: id_ for name in unknown if (id_ := parties[name])}
+    for name in unknown if role or options.is_trial else ():
         if plain_name(name) in known or directory.party(name) or directory.has_account(name):
             continue
         if not role:
@@ -126,6 +132,7 @@ def _add_parties(named: list[str], options: Reading) -> None:
     if created and givers.isdisjoint(takers):
         text = f"the two sides are written differently, like {named[0]} and {named[1]}; if they "
         options.summary.note(f"warning: {text}name the same parties, choose matching columns")
+    return ids
 
 
 def _form(name: str) -> str:

@@ -149,6 +149,12 @@ def firm(cell: Entry, options: Reading, created: list[str]) -> str:
 
 
 def note_created(what: str, ids: list[str], options: Reading) -> None:
-    """Add a note to a file's summary that lists the parties created for it."""
+    """Add a note to a file's summary that lists the parties created for it, and warn of those
+    that may exist already."""
+    for id_ in ids:
+        name = options.directory.parties[id_].get("name", id_)
+        if name not in options.names and (other := options.directory.namesake(id_)):
+            text = f"{quoted(name)} became a new party beside {other}; set names = "
+            options.summary.warn(f"{text}{inline({name: other})}, or map it to itself if it is new")
     if ids:
         options.summary.note(f"{what}: {listed(map(options.directory.shown, ids))}")
