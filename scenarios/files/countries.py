@@ -8,19 +8,22 @@ from __future__ import annotations
 
 import re
 import warnings
+from collections import Counter
 from datetime import date
+from itertools import chain
 from typing import Any, Final
 
 from nodes.ledger.instruments.registry import EARLIEST_YEAR, LATEST_YEAR
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files.holidays import extent
 from scenarios.files.sheets import FileError
-from scenarios.files.summary import FileSummary
+from scenarios.files.summary import FileSummary, listed
 
 YEARS_AHEAD: Final = 30
 """The years after the first business day that a calendar covers: the life of a long bond."""
 
 _WEEKEND: Final = {5, 6}
+_SAMPLE_YEARS: Final = range(2023, 2026)
 _HALF_DAY: Final = re.compile(r"(?i)\((from |after |afternoon|half[- ]day|markets? close)")
 """The remark on a day when banks only close early, as in "Twelfth Night (from 2pm)"."""
 
@@ -51,7 +54,46 @@ def named_holidays(name: str, first_year: int, summary: FileSummary) -> list[dat
     for warning in caught:
         if warning.category is UserWarning:
             summary.note(f"warning: {warning.message}")
+    if name.startswith("country:") and not calendar.subdiv:
+        _warn_of_regions(calendar, range(first_year, first_year + 2), summary)
     return days
+
+
+def _warn_of_regions(national: Any, years: range, summary: FileSummary) -> None:
+    """Warn if regions close on further weekdays. If all do, the national calendar is right nowhere,
+    so the closing line of a run repeats the warning."""
+    further: dict[str, list[tuple[date, str]]] = {}
+    for region in national.subdivisions:
+        name = f"country:{national.country}-{region}"
+        days = sorted(_calendar(name, years).items())
+        if own := [it for it in days if it[0] not in national and it[0].weekday() not in _WEEKEND]:
+            further[name] = own
+    if not further:
+        return
+    (day, title), _ = Counter(chain(*further.values())).most_common(1)[0]
+    is_everywhere = len(further) == len(national.subdivisions)
+    text = f"{'all' if is_everywhere else 'some'} regions have further holidays, such as {day} "
+    text += f"({title}); to close on them, name a region ({listed(further, 4)})"
+    if markets := _markets_of(national):
+        text += f" or a market ({listed(markets, 4)})"
+    if is_everywhere:
+        summary.warn(text)
+    else:
+        summary.note(f"warning: {text}")
+
+
+def _markets_of(national: Any) -> list[str]:
+    """The markets that the package derives from a country. It doesn't link all of them, so without
+    any, those that are closed on all the country's holidays in a sample of years."""
+    import holidays
+
+    codes = (entry[1] for entry in holidays.registry.FINANCIAL.values())
+    markets = {f"market:{code}": getattr(holidays, code)() for code in codes}
+    parents = {name: getattr(it, "parent_entity", None) or () for name, it in markets.items()}
+    if derived := [name for name, parent in parents.items() if isinstance(national, parent)]:
+        return derived
+    days = [day for day in type(national)(years=_SAMPLE_YEARS) if day.weekday() not in _WEEKEND]
+    return [name for name, market in markets.items() if all(day in market for day in days)]
 
 
 def _calendar(name: str, years: range) -> Any:

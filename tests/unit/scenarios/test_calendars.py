@@ -148,6 +148,25 @@ def test_a_region_adds_its_holidays_and_estimated_dates_are_reported() -> None:
     assert "dates are estimated" in loaded('"country:PK"')[1]
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("code", "region", "market"),
+    [("GB", "ENG", "XLON"), ("CA", "AB", "XTSE"), ("AU", "ACT", "XASX")],
+)
+def test_country_whose_regions_all_have_more_holidays_gets_a_warning_with_its_market(
+    code: str, region: str, market: str
+) -> None:
+    (warning,) = load_text(f'{BASE}genesis.calendar = "country:{code}"').warnings or ()
+    assert f"(country:{code}-{region}, " in warning
+    assert f"(market:{market})" in warning
+    assert "regions" not in loaded(f'"country:{code}-{region}"')[1]
+
+
+def test_holidays_of_only_some_regions_are_a_warning_in_the_summary_alone() -> None:
+    assert "warning: some regions have further holidays" in loaded('"country:DE"')[1]
+    assert not load_text(f'{BASE}genesis.calendar = "country:DE"').warnings
+
+
 @pytest.mark.parametrize(
     ("country", "day"), [("SE", date(2026, 4, 30)), ("LU", date(2026, 12, 24))]
 )
