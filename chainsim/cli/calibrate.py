@@ -65,7 +65,7 @@ def command(
         costs = measure(disk)
     if loaded is not None:
         try:
-            output.write(resolved_toml(calibrated(loaded, costs)))
+            output.write_file(resolved_toml(calibrated(loaded, costs)))
         except ProcessFailed as error:
             output.note(f"Error: {error}")
             raise Exit(ExitCode.INTERNAL) from None

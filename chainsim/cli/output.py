@@ -86,6 +86,14 @@ def write(text: str) -> None:
         discard(sys.stdout)
 
 
+def write_file(text: str) -> None:
+    """Writes the content of a file to standard output, in UTF-8 whatever the locale says."""
+    reconfigure = getattr(sys.stdout, "reconfigure", None)
+    if reconfigure is not None:
+        reconfigure(encoding="utf-8", errors="replace")
+    write(text)
+
+
 def line(text: str) -> None:
     """Writes a line of plain text to standard output."""
     write(text + "\n")

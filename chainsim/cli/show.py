@@ -19,7 +19,7 @@ def command(scenario: str, overrides: tuple[str, ...], toml: bool) -> None:
     if toml:
         from scenarios.loader import resolved_toml
 
-        output.write(resolved_toml(loaded))
+        output.write_file(resolved_toml(loaded))
         return
     from chainsim.processes.local.feasibility import simulated_only
     from chainsim.terminal.scenario import ScenarioView

@@ -15,6 +15,15 @@ from matplotlib.figure import Figure
 DPI: Final = 150
 
 
+def literal(text: str) -> str:
+    """Escapes a user's text, so that Matplotlib draws it as typed.
+
+    Text between two "$" would be a formula; the setting ``text.parse_math`` doesn't cover wrapped
+    text. A legend would omit a label that begins with "_", so a zero-width space precedes it.
+    """
+    return ("\u200b" if text.startswith("_") else "") + text.replace("$", r"\$")
+
+
 def _stable_svg_ids() -> AbstractContextManager[None]:
     """Makes the element ids in SVG output deterministic."""
     return matplotlib.rc_context({"svg.hashsalt": "chainsim"})

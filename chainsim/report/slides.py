@@ -14,6 +14,7 @@ import msgspec
 from matplotlib.figure import Figure
 
 from chainsim.report import figure_files
+from chainsim.report.figure_files import literal
 from chainsim.report.names import Names
 from chainsim.report.narrative import longest_wait
 from chainsim.report.observed import read_summary, recorded_requests
@@ -66,7 +67,7 @@ def write(runs: Sequence[Run], target: Path) -> list[Path]:
     """Saves the charts as one PDF, or as one image file each; returns the paths."""
     drawn = charts(runs)
     for chart in drawn:
-        chart.figure.suptitle(chart.sentence, x=0.01, ha="left", fontsize=14, wrap=True)
+        chart.figure.suptitle(literal(chart.sentence), x=0.01, ha="left", fontsize=14, wrap=True)
     if target.suffix.lower() == ".pdf":
         figure_files.write_pages([chart.figure for chart in drawn], target)
         return [target]
@@ -96,7 +97,7 @@ def _chart(name: str, runs: Sequence[Run]) -> Chart:
 def _lines(runs: Sequence[Run], alone: str) -> Iterator[tuple[Run, dict[str, Any]]]:
     """Pairs each run with its colour, dashes and label; ``alone`` labels a single run."""
     for run, colour, dash in zip(runs, cycle(SERIES), cycle(DASHES)):
-        label = run.label if len(runs) > 1 else alone
+        label = literal(run.label) if len(runs) > 1 else alone
         yield run, {"color": colour, "linestyle": dash, "linewidth": 2.2, "label": label}
 
 
@@ -125,7 +126,7 @@ def _over_time(axes: Any, runs: Sequence[Run]) -> int:
                 until_us / SECOND_US,
                 color=SERIES[(number + 1) % len(SERIES)],
                 alpha=0.15,
-                label=Names(summary).fault(fault),
+                label=literal(Names(summary).fault(fault)),
             )
     return max(1, -(-span_us // BINS))
 

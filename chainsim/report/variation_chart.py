@@ -11,7 +11,7 @@ from matplotlib.figure import Figure
 from chainsim.planning.medians import by_point, median_figure
 from chainsim.planning.setting_labels import labels
 from chainsim.planning.variation import Row
-from chainsim.report.figure_files import write
+from chainsim.report.figure_files import literal, write
 from scenarios.metrics import METRICS
 
 SIZE: Final = (8, 6)
@@ -26,7 +26,7 @@ PANELS: Final = {
 def draw(rows: Sequence[Row], target: Path) -> None:
     """Saves the chart in the format of the file's extension, with medians over seeds."""
     points = by_point(rows)
-    tick_labels = [", ".join(values) for values in labels(list(points))]
+    tick_labels = [literal(", ".join(values)) for values in labels(list(points))]
     groups = list(points.values())
     figure = Figure(figsize=SIZE, layout="constrained")
     panels = figure.subplots(len(PANELS), 1, sharex=True)
@@ -38,7 +38,7 @@ def draw(rows: Sequence[Row], target: Path) -> None:
         axes.set_ylim(bottom=0)
         axes.grid(alpha=0.3)
         axes.legend()
-    panels[-1].set_xlabel(", ".join(setting.partition("=")[0] for setting in rows[0].point))
+    panels[-1].set_xlabel(literal(", ".join(it.partition("=")[0] for it in rows[0].point)))
     write(figure, target)
 
 

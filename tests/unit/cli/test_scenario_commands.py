@@ -120,3 +120,9 @@ def test_validate_and_run_warn_once_if_the_load_is_synchronised_with_the_block_i
         done = chainsim(*command, "quick", "--set", "consensus.signatures=fast", *settings)
         assert done.returncode == 0, done.stderr
         assert done.stderr.count("workload[0] is evenly spaced at 2/s") == 1
+
+
+def test_show_writes_toml_as_utf_8_in_any_locale() -> None:
+    arguments = ["show", "quick", "--toml", "--set", "title=Crédit Łódź"]
+    result = CliRunner(charset="cp1252").invoke(cli, arguments)
+    assert "Crédit Łódź".encode() in result.stdout_bytes

@@ -55,3 +55,13 @@ def test_slides_are_saved_as_one_pdf_or_as_reproducible_images(run: Run, tmp_pat
         assert all(image.startswith(start) for image in before)
         slides.write([run], tmp_path / f"a.{kind}")
         assert [path.read_bytes() for path in found] == before
+
+
+@pytest.mark.slow
+def test_labels_with_dollars_or_a_leading_underscore_are_drawn_as_typed(
+    run: Run, tmp_path: Path
+) -> None:
+    labels = ("US$ desk (5% seat, US$ leg)", "_base")
+    first, *_ = slides.write([run._replace(label=it) for it in labels], tmp_path / "a.svg")
+    drawn = first.read_text("utf-8").replace("\\$", "$").replace("\u200b", "")
+    assert all(f"<!-- {label} -->" in drawn for label in labels)
