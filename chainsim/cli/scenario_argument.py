@@ -26,12 +26,13 @@ def load(
     *,
     to_run: bool = False,
     files: Callable[[str], None] | None = None,
+    preview: bool = False,
 ) -> Scenario:
     """Loads a scenario by name or path. Raises ``Refused`` listing all its errors.
 
     ``overrides`` must come from the command line, since they may start an external protocol.
     ``to_run`` refuses an external protocol that the command line doesn't name. ``files`` prints the
-    summary of each data file.
+    summary of each data file, and with ``preview`` also its first rows and totals in sentences.
     """
     from chainsim.api import loading
 
@@ -41,12 +42,24 @@ def load(
     scenario = loading.load(
         argument, overrides, seed, command=command, to_run=to_run, report=read.append
     )
-    for item in read:
+    previews = _previews(scenario, read) if preview else {}
+    for index, item in enumerate(read):
         if isinstance(item, str):
             _warn_once(f"warning: {argument}: {item}")
         elif files is not None:
-            files(str(item))
+            files("\n".join((str(item), *previews.get(index, ()))))
     return _noted(scenario)
+
+
+def _previews(scenario: Scenario, read: list[FileSummary | str]) -> dict[int, Iterable[str]]:
+    """The preview of each field, by the index of the last file that was read for it."""
+    last = {item.field: index for index, item in enumerate(read) if not isinstance(item, str)}
+    if not last:
+        return {}
+    from chainsim.terminal.data_files import Preview
+
+    preview = Preview(scenario)
+    return {index: preview.of(field) for field, index in last.items()}
 
 
 def _warn_once(warning: str) -> None:

@@ -19,7 +19,7 @@ def command(files: tuple[str, ...], overrides: tuple[str, ...] = ()) -> int:
     wrong = 0
     for file in files:
         try:
-            scenario = load(file, overrides, files=output.line)
+            scenario = load(file, overrides, files=output.line, preview=True)
         except Refused as refused:
             wrong += 1
             output.note(str(refused))

@@ -31,6 +31,8 @@ _CLOCK: Final = re.compile(
     re.IGNORECASE,
 )
 _COMPACT: Final = re.compile(r"(\d{8})T(\d\d)(\d\d)(\d\d)(.*)")
+_TIMEDELTA: Final = re.compile(r"(-?[0-9]{1,18})us")
+"""A DataFrame's timedelta, as the API writes it."""
 _UNIX: Final = {"unix": 10**6, "unix-ms": 10**3, "unix-us": 1}
 _FORMATS: Final = {6: "%H%M%S", 10: "unix", 13: "unix-ms", 14: "%Y%m%d%H%M%S", 16: "unix-us"}
 """The likely ``strptime`` format of a numeric time, by its number of digits."""
@@ -121,6 +123,12 @@ class ClockTimes:
         text = cell.value if isinstance(cell.value, str) else f"{cell.value:f}"
         if len(text) > MAX_TEXT:
             raise _not_a_time(text, cell, is_exception=True)
+        if since_midnight := _TIMEDELTA.fullmatch(text):
+            text = str(timedelta(microseconds=int(since_midnight[1])))
+            if "day" in text:
+                message = f"expected a time since midnight below 24 hours, got {quoted(text)}; "
+                message += "put the day in a date column"
+                raise FileError(message, cell.line, cell.column, Remedy.STATED)
         found = _CLOCK.fullmatch(text) or _CLOCK.fullmatch(_COMPACT.sub(r"\1T\2:\3:\4\5", text))
         if found is None:
             raise _not_a_time(text, cell, is_exception=self._has_parsed)

@@ -157,7 +157,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         opening = tx.AuctionOpen(id=self.id, series=self.series, target=target, settlement_days=lag)
         yield Submission.of(self.opens, sbp, opening)
         references = {}
-        for index, (dealer, bid) in enumerate(self._bids(context)):
+        for index, (dealer, bid) in enumerate(self.placed_bids(context)):
             step = Submission.of(self.first_bid + index * self.bid_interval, dealer, bid)
             references[step.operation] = bid.reference
             yield step
@@ -191,7 +191,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         dealers = tuple(p.id for p in context.genesis.parties if p.role == "dealer")
         return self.dealers or dealers
 
-    def _bids(self, context: Context) -> Iterator[tuple[str, tx.Bid]]:
+    def placed_bids(self, context: Context) -> Iterator[tuple[str, tx.Bid]]:
+        """Each bid's dealer and transaction."""
         dealers, by_rate = self._dealers(context), self._by_rate()
         for index, bid in enumerate(log_of(self.bids)):
             dealer = bid.dealer or dealers[index % len(dealers)]
@@ -218,7 +219,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             shares |= {bid.reference: bid.amount for bid in log_of(self.bids) if bid.account}
         allotments = tuple(
             tx.Allotment(dealer, bid.reference, shares[bid.reference])
-            for dealer, bid in self._bids(context)
+            for dealer, bid in self.placed_bids(context)
             if bid.reference in shares and bid.reference not in missing
         )
         return tx.AuctionAllot(auction=self.id, allotments=allotments)
@@ -260,7 +261,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             return
         ceiling = non_competitive_ceiling(genesis, series).of(parse_amount(self.target).minor)
         accounts, owners = {account.id: account for account in genesis.accounts}, set()
-        for index, (logged, (dealer, _)) in enumerate(zip(log, self._bids(context), strict=True)):
+        for index, (logged, (dealer, _)) in enumerate(
+            zip(log, self.placed_bids(context), strict=True)
+        ):
             if not logged.account:
                 continue
             account = accounts.get(logged.account)

@@ -109,6 +109,13 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
         planned.sort(key=lambda submission: submission.at_us)
         yield from planned
 
+    def transactions(self, context: Context) -> Iterator[tuple[LogRow, tx.AnyBody]]:
+        """Each row that the run sends, with its first transaction; requires a valid workload."""
+        planner = _Planner(self, context)
+        for index, row in enumerate(self.rows):
+            if planned := planner.transaction(index):
+                yield row, planned[2]
+
     def ordering(self, context: Context) -> Ordering:
         return "overlapping"
 

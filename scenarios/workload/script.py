@@ -75,13 +75,20 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
     steps: Annotated[tuple[Step, ...], takes_file("steps")]
     """The transactions, in any order."""
 
-    def submissions(self, context: Context) -> Iterator[Submission]:
+    def transactions(self, context: Context) -> Iterator[tuple[Step, Body]]:
+        """Each step with its transaction, in the order of ``steps``; requires a valid workload."""
+
         def never(path: str, message: str) -> None:
             raise AssertionError(f"{path}: {message}")
 
-        for index, step in sorted(enumerate(self.steps), key=lambda item: item[1].at):
+        for step in self.steps:
             body = _body_of(step, context.keys, never)
             assert body is not None
+            yield step, body
+
+    def submissions(self, context: Context) -> Iterator[Submission]:
+        planned = enumerate(self.transactions(context))
+        for index, (step, body) in sorted(planned, key=lambda item: item[1][0].at):
             stated = stated_units(step.tx, step.body, context.genesis.rules_version)
             units = (*stated, *(step.units or ())) or msgspec.UNSET
             transaction = Transaction(
