@@ -17,7 +17,7 @@ from nodes.ledger.records import InstrumentName, Licence
 from nodes.ledger.records import Role as LedgerRole
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.table import Table
-from scenarios.units import Money, takes_file
+from scenarios.units import Money, Percent, takes_file
 
 LEDGER_ROLES: Final[tuple[str, ...]] = get_args(LedgerRole)
 
@@ -155,7 +155,7 @@ class FixingSpec(Table, frozen=True, kw_only=True):
 
     number: terms.CouponNumber
     """The coupon's number, from 1."""
-    rate: Decimal
+    rate: Percent
     """The reference rate in percent, without the spread."""
 
 
@@ -164,7 +164,7 @@ class CountryRateSpec(Table, frozen=True, kw_only=True):
 
     country: Country
     """The holder's country."""
-    rate: Decimal
+    rate: Percent
     """The rate in percent."""
 
 
@@ -173,9 +173,9 @@ class TaxSpec(Table, frozen=True, kw_only=True):
 
     account: AccountId
     """The tax authority's account."""
-    rate: Decimal | None = None
+    rate: Percent | None = None
     """The rate in percent for holders from countries that aren't listed. Left out: 0."""
-    countries: tuple[CountryRateSpec, ...] | dict[str, Decimal] | None = None
+    countries: tuple[CountryRateSpec, ...] | dict[str, Percent] | None = None
     """The rates that differ by country, as a list of tables or like ``{ AE = 10 }``."""
     issue_price: Decimal | None = None
     """For a series without coupons: the price per 100 at which its opening holdings were issued."""
@@ -202,7 +202,7 @@ class TermsSpec(Table, frozen=True, kw_only=True):
     """The rounding of coupons and purchase prices to minor units."""
     round_per_unit: bool | None = None
     """Whether a coupon is rounded for one denomination, not for a whole holding."""
-    spread: Decimal | None = None
+    spread: Percent | None = None
     """The percentage points that a floating coupon adds to each fixing."""
     fixings: tuple[FixingSpec, ...] | None = None
     """The fixings so far, in order of coupon number."""
@@ -237,7 +237,7 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     """The account that pays coupons and redemptions."""
     currency: str | None = None
     """The currency of coupons and redemption. Left out: that of the denomination."""
-    coupon: Decimal | None = None
+    coupon: Percent | None = None
     """The annual coupon rate in percent, for instance 7.00. A sukuk without one is bid in rates."""
     isin: str | None = None
     """The ISIN, with a valid check digit."""
@@ -313,7 +313,7 @@ class PolicySpec(Table, frozen=True, kw_only=True):
     """The smallest cash transfer between two exchanges that needs a travel-rule hash."""
     pro_rata_step: Money | None = None
     """The rounding unit of pro-rata allotments at the cut-off price."""
-    ncb_share: Decimal | None = None
+    ncb_share: Percent | None = None
     """The ceiling of a non-competitive bid, in percent of the target."""
     ncb_floor: Money | None = None
     """The lower bound of the non-competitive bid ceiling."""

@@ -9,11 +9,13 @@ import msgspec
 from msgspec import inspect
 
 from consensus.protocol import PROTOCOLS, declaration_of
+from scenarios.errors import join
 from scenarios.files.options import FileTable
 from scenarios.loader import FAMILIES
 from scenarios.schema import Consensus, Scenario
 from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions
+from scenarios.syntax.extension import BY_ID
 from scenarios.syntax.settings import with_settings
 from scenarios.table import Table
 from scenarios.units import UNITS
@@ -41,18 +43,26 @@ def json_schema() -> dict[str, Any]:
         if issubclass(cls, Steady):  # opening hours give it a default
             definitions[cls.__name__]["required"].remove("stop")
     _allow_shorthands(definitions["Scenario"])
-    _allow_extension(definitions["Scenario"])
     _describe_tuning(definitions["Consensus"]["properties"]["tuning"])
+    definitions = _as_written(definitions)
+    _allow_extension(definitions)
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "chainsim scenario",
         "$ref": refs[0]["$ref"],
-        "$defs": {name: _as_written(definitions[name]) for name in sorted(definitions)},
+        "$defs": dict(sorted(definitions.items())),
     }
 
 
-def _allow_extension(scenario: dict[str, Any]) -> None:
-    """Add the fields that the loader resolves; a scenario with a base needs no other field."""
+def _allow_extension(definitions: dict[str, Any]) -> None:
+    """Add the fields that the loader resolves. Only a scenario without a base needs all the
+    required fields, of the top level and of the tables that a variant can change."""
+    scenario = definitions["Scenario"]
+    partial = _partial(scenario, "", definitions)["properties"]
+    complete = {key: it for key, it in scenario["properties"].items() if it != partial[key]}
+    alone = {"required": scenario.pop("required"), "properties": complete}
+    scenario["anyOf"] = [alone, {"required": ["extends"]}]
+    scenario["properties"] = partial
     scenario["properties"] |= {
         "extends": {"type": "string", "description": "A scenario file or name to start from."},
         "replace": {
@@ -61,7 +71,30 @@ def _allow_extension(scenario: dict[str, Any]) -> None:
             "description": "With extends: the fields that are not inherited, like validators.",
         },
     }
-    scenario["anyOf"] = [{"required": scenario.pop("required")}, {"required": ["extends"]}]
+
+
+def _partial(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> dict[str, Any]:
+    """The schema of a variant's value at ``path``, in which merged tables require only their id.
+    Adds a definition ``PartialNAME`` for each table that differs."""
+    found = dict(schema)
+    if "$ref" in schema:
+        name = schema["$ref"].rpartition("/")[2]
+        if (table := _partial(definitions[name], path, definitions)) != definitions[name]:
+            definitions[f"Partial{name}"] = table
+            found["$ref"] = _REF.format(name=f"Partial{name}")
+    if "anyOf" in schema:
+        found["anyOf"] = [_partial(it, path, definitions) for it in schema["anyOf"]]
+        found.pop("discriminator", None)
+    if "items" in schema and path in BY_ID:
+        found["items"] = _partial(schema["items"], f"{path}[]", definitions)
+    if isinstance(values := schema.get("additionalProperties"), dict):
+        found["additionalProperties"] = _partial(values, f"{path}.*", definitions)
+    if "properties" in schema:
+        fields = schema["properties"].items()
+        found["properties"] = {k: _partial(it, join(path, k), definitions) for k, it in fields}
+    if "required" in schema:
+        found["required"] = [it for it in schema["required"] if it == "id"]
+    return found
 
 
 def _as_written(schema: Any) -> Any:
@@ -78,11 +111,11 @@ def _as_written(schema: Any) -> Any:
         default = result.pop("default", None)
         result = {"anyOf": [*options, {"type": "string"}, {"$ref": _REF.format(name="FileTable")}]}
         result |= {k: v for k, v in (("description", description), ("default", default)) if v}
-    if "x-unit" in result:
-        result["type"] = result.pop("x-unit")
     if result.get("format") == "decimal":
         del result["format"]
         result["type"] = "number"
+    if "x-unit" in result:
+        result["type"] = result.pop("x-unit")
     if len(result.get("anyOf", ())) == 1:
         result = result.pop("anyOf")[0] | result
     return result

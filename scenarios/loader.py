@@ -38,8 +38,9 @@ from scenarios.schema import Calendar, Scenario, declared
 from scenarios.sources import Source, check_depth, read_text
 from scenarios.syntax import overrides as setting
 from scenarios.syntax import shorthands
-from scenarios.syntax.conversion import Converter, Families
+from scenarios.syntax.conversion import Converter, Families, struct_type
 from scenarios.syntax.earlier_amounts import EarlierReading
+from scenarios.syntax.field_remedies import Homes, homes_of
 from scenarios.syntax.minor_units import (
     from_minor,
     minor_codes,
@@ -50,6 +51,7 @@ from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.issue_rates import rate_warnings
+from scenarios.validation.overridden import override_warnings
 from scenarios.validation.rules import problems
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.log import Log
@@ -71,6 +73,8 @@ __all__ = [
 MAX_USUAL_LOSS_PPM: Final = 200_000
 
 FAMILIES: Final[Families] = {Fault: FAULTS, Workload: WORKLOADS}
+
+_HOMES: Final[Homes] = {**homes_of(struct_type(Scenario)), "extends": [""], "replace": [""]}
 
 MANY_INTERVALS: Final = 1_000_000
 """The length of a run, in status intervals, from which it is slow unless idle time is skipped."""
@@ -142,22 +146,28 @@ def load_text(
     notation = Notation(document)
     errors += notation.rewrite_bodies()
     notation.add_default_times()
-    converter = Converter(FAMILIES, notation.plain)
+    # A top-level key that the file already has there was not misplaced.
+    homes = {key: it for key, it in _HOMES.items() if it[0] or key not in parsed.top_level}
+    converter = Converter(FAMILIES, notation.plain, homes)
     scenario = converter.struct(Scenario, document)
     paths = [f"{error.path}." for error in unread]
     errors += [e for e in converter.errors if not any(t.startswith(f"{e.path}.") for t in paths)]
+    conflicts: list[ScenarioError] = []
     if isinstance(scenario, Scenario):
         errors += notation.problems(scenario)
-        errors += problems(scenario, {error.path for error in errors})
+        conflicts = problems(scenario, {error.path for error in errors})
+        errors += conflicts
     errors = [placement.located(it) for it in located(errors) if not (stored and it.only_new_runs)]
     if errors:
-        raise ScenarioErrors(source, _with_lines(errors, parsed, settings))
+        raise ScenarioErrors(source, _with_lines(errors, parsed, settings, set(conflicts)))
     assert isinstance(scenario, Scenario)
     if report is not None:
         _add_remarks(scenario, read)
         found = earlier.warning(), _loss_warning(document, scenario), _idle_warning(scenario)
         read += filter(None, found)
-        read += (*notation.warnings(scenario), *code_warnings(document))
+        imported = [it.field for it in read if isinstance(it, FileSummary)]
+        read += (*notation.warnings(scenario, imported), *code_warnings(document))
+        read += (*parsed.warnings, *override_warnings(scenario, parsed))
         read += (*lock_warnings(scenario), *rate_warnings(scenario))
         for item in read:
             report(item)
@@ -252,14 +262,21 @@ def brief_toml(scenario: Scenario) -> str:
 
 
 def _with_lines(
-    errors: list[ScenarioError], parsed: Source, settings: list[str]
+    errors: list[ScenarioError], parsed: Source, settings: list[str], conflicts: set[ScenarioError]
 ) -> list[ScenarioError]:
-    """Deduplicate errors, add their line numbers and sort them in file order."""
+    """Deduplicate errors, add their line numbers and sort them in file order. ``conflicts`` are
+    the errors across fields, which a variant can cause in a base that is valid by itself."""
     changed = [setting.partition("=")[0].strip() for setting in settings]
     located = []
     for error in dict.fromkeys(errors):
         from_file = not any(_touches(error.path, path) for path in changed)
-        located.append(parsed.located(error) if from_file and error.line is None else error)
+        found = parsed.located(error) if from_file and error.line is None else error
+        if found.file and error in conflicts:
+            field = error.path.partition("[")[0]
+            text = f"{found.message} It" if found.message.endswith("?") else f"{found.message}; it"
+            text += f' is inherited: override it, or drop it with replace = ["{field}"]'
+            found = msgspec.structs.replace(found, message=text)
+        located.append(found)
     return sorted(located, key=lambda error: (error.file, error.line or 0))
 
 

@@ -9,8 +9,9 @@ scenario contains only the rewritten values, so no later stage knows these notat
 from __future__ import annotations
 
 import datetime
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
+from decimal import Decimal
 from functools import cached_property
 from typing import Any, Final
 
@@ -45,6 +46,7 @@ from scenarios.units import (
     places_of,
     show_amount,
     show_duration,
+    without_percent_sign,
 )
 from scenarios.validation.genesis import cheap_keys
 from scenarios.workload import WORKLOADS, Workload
@@ -52,6 +54,9 @@ from scenarios.workload.bodies import convert_amounts, convert_fields, read_body
 from scenarios.workload.script import Script, Step
 
 Raw = dict[str, Any]
+
+_IN_PERCENT: Final = ("coupon_e4", "spread_e4", "rate_e4", "cutoff_e4")
+"""The fields of transactions that are in percent, except for the exchange rate of FX_FIX."""
 
 
 class Notation:
@@ -64,11 +69,18 @@ class Notation:
         """(series, stated currency) -> the path of the first face value with that pair."""
         self._decimals: Final[dict[str, tuple[str, str]]] = {}
         """Series -> the path and text of its first amount in minor units with a decimal point."""
+        self._fractions: Final[dict[str, Decimal]] = {}
+        """Path -> a number of percent so small that it was probably meant as a fraction."""
 
     def plain(self, unit: str, value: Any, path: str) -> Any:
         """Rewrite ``value`` in the notation that ``UNITS[unit]`` parses. Raises ``UnitError``."""
         if unit == "time" and (moment := parse_moment(value)) is not None:
             return show_duration(self._time_of(moment, path))
+        if unit == "percent":
+            is_number = isinstance(value, Decimal) and value.is_finite()
+            if is_number and 0 < value.copy_abs() < _smallest_usual_percent(path):
+                self._fractions[path] = value
+            return without_percent_sign(value)
         if unit == "money" and isinstance(value, str):
             if (face := parse_face(value, self._tokens)) is not None:
                 amount, currency = face
@@ -85,7 +97,8 @@ class Notation:
         errors = []
 
         def convert(path: str, name: str, type_: inspect.Type, value: Any) -> Any:
-            unit = unit_of(type_, name)
+            is_percent = name in _IN_PERCENT and step["tx"] != "FX_FIX"
+            unit = "percent" if is_percent else unit_of(type_, name)
             try:
                 return self.plain(unit, value, path)
             except UnitError as error:
@@ -114,8 +127,16 @@ class Notation:
                 what = f"is in {currency}, not {stated}" if currency else "has no face value"
                 yield ScenarioError(path, f"{series} {what}")
 
-    def warnings(self, scenario: Scenario) -> Iterator[str]:
-        """Describe the amounts of a valid scenario that look like major units, but are minor."""
+    def warnings(self, scenario: Scenario, imported: Collection[str]) -> Iterator[str]:
+        """Describe the numbers of a valid scenario that were probably meant in another unit.
+        ``imported`` are the paths of the arrays that were read from data files."""
+        rows = tuple(f"{it}[" for it in imported)
+        for path, value in self._fractions.items():
+            if not path.startswith(rows):
+                yield (
+                    f'{path} = {value} means {value} %; write "{(value * 100).normalize():f}%" if '
+                    f'you meant a fraction, or "{value}%" to confirm it'
+                )
         for series, (path, number) in self._decimals.items():
             currency = (
                 "" if series in self._tokens else _series_currencies(scenario).get(series, "")
@@ -157,6 +178,13 @@ class Notation:
             return None
         regular = Timetable(dates.first, dates.closed, dates.day_us)
         return _read_timetable(self._document, regular.time_of)
+
+
+def _smallest_usual_percent(path: str) -> Decimal:
+    """The percentage below which the field at ``path`` more likely contains a fraction."""
+    if ".tax." in path:
+        return Decimal(1)
+    return Decimal("0.05" if path.endswith((".spread", ".ncb_share")) else "0.25")
 
 
 def written(scenario: Scenario, *, brief: bool = False) -> Raw:

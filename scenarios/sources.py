@@ -17,6 +17,7 @@ from scenarios.files.references import data_file_advice, move_files
 from scenarios.syntax import shorthands
 from scenarios.syntax.extension import Extension
 from scenarios.syntax.line_numbers import key_lines, line_of
+from scenarios.syntax.toml_remedies import explained
 
 MAX_BYTES: Final = 25_000_000
 """The maximum size of a scenario file; enough to inline the largest transaction table."""
@@ -24,12 +25,12 @@ MAX_LOG_BYTES: Final = 400_000_000
 """The maximum size of the stored scenario of a run that replays a log."""
 
 MAX_DEPTH: Final = 64
+_TOO_DEEP: Final = f"tables and arrays are nested too deeply (at most {MAX_DEPTH} levels)"
 _KEY: Final = r"""(?:[\w-]++|"[^"\n]*+"|'[^'\n]*+')"""
 _DEEP_KEY: Final = re.compile(
     rf"""(?:^|[{{,])[ \t\[]*+(?:{_KEY}[ \t]*+\.[ \t]*+){{{MAX_DEPTH}}}""",
     re.MULTILINE,
 )
-_TOML_LINE: Final = re.compile(r"^(.*) \(at line ([0-9]+), column ([0-9]+)\)$", re.DOTALL)
 MAX_BASES: Final = 10
 """The maximum length of a chain of files that extend one another."""
 
@@ -38,40 +39,57 @@ class Source:
     """The parsed ``document`` of a scenario's text, merged over its bases. Raises
     ``ScenarioErrors``."""
 
-    def __init__(self, text: str, name: str, folder: Path, depth: int = 0) -> None:
-        self._text, self._name = text.removeprefix("\ufeff"), name
+    def __init__(self, text: str, name: str, folder: Path, variants: tuple[Path, ...] = ()) -> None:
+        """``variants`` are the files that extend this one, the outermost first."""
+        self._text, self.name = text.removeprefix("\ufeff"), name
+        self.depth: Final = len(variants)
         self._base: Source | None = None
-        self._mixed: list[str] = []
+        self._extension = Extension([])
+        self.warnings: list[str] = []
+        """Doubts about the merge of this file and its bases."""
         self.document = _parse(self._text, name)
         check_depth(self.document, name)
+        self.top_level: Final = {k for k, it in self.document.items() if not isinstance(it, dict)}
+        """The keys that this file itself sets at the top level, other than tables."""
         if "extends" in self.document:
-            self._extend(folder, depth)
+            self._extend(folder, (*variants, (folder / Path(name).name).resolve()))
+        elif "replace" in self.document:
+            self._refuse(ScenarioError("replace", "there is no base; add extends, or remove this"))
         shorthands.expand_validator_count(self.document)
+        self.node_ids: Final = shorthands.node_ids(self.document)
+        """The validators and observers, before any variant or override changes them."""
 
-    def _extend(self, folder: Path, depth: int) -> None:
+    def _extend(self, folder: Path, chain: tuple[Path, ...]) -> None:
         named, replaced = self.document.pop("extends"), self.document.pop("replace", [])
         if not isinstance(named, str):
-            self._refuse(ScenarioError("extends", "expected a file, or a shipped scenario's name"))
+            text = 'expected one file or shipped scenario, like "base.toml" or "quick"'
+            self._refuse(ScenarioError("extends", text))
         if not isinstance(replaced, list) or not all(isinstance(it, str) for it in replaced):
             self._refuse(ScenarioError("replace", 'expected a list of fields, like ["validators"]'))
-        if depth >= MAX_BASES:
-            text = f"the files extend one another in a circle, or more than {MAX_BASES} deep"
-            self._refuse(ScenarioError("extends", text))
         path = (folder / named).absolute() if "/" in named or named.endswith(".toml") else None
+        stem = Path(named).stem
+        hint = f'; for the shipped scenario, write "{stem}"' if path and stem in shipped() else ""
         try:
             text = read_text(str(path or named))
         except ScenarioErrors as found:
-            self._refuse(ScenarioError("extends", f"{named}: {found.errors[0].message}"))
-        self._base = Source(text, named, path.parent if path else folder, depth + 1)
+            self._refuse(ScenarioError("extends", f"{named}: {found.errors[0].message}{hint}"))
+        if path and path.resolve() in chain:
+            circle = " -> ".join(it.name for it in (*chain[chain.index(path.resolve()) :], path))
+            text = f"the files extend one another in a circle ({circle}); remove one extends"
+            self._refuse(ScenarioError("extends", text + hint))
+        if len(chain) > MAX_BASES:
+            text = f"a scenario can have at most {MAX_BASES} bases in a row; merge some of them"
+            self._refuse(ScenarioError("extends", text))
+        self._base = Source(text, named, path.parent if path else folder, chain)
         move_files(self._base.document, Path(named).parent)
-        extension = Extension(replaced)
+        self._extension = extension = Extension(replaced)
         self.document = extension.merged(self._base.document, self.document)
         if extension.errors:
             self._refuse(*extension.errors)
-        self._mixed = extension.mixed
+        self.warnings = [*(f"in {named}, {it}" for it in self._base.warnings), *extension.warnings]
 
     def _refuse(self, *errors: ScenarioError) -> NoReturn:
-        raise ScenarioErrors(self._name, map(self.located, errors))
+        raise ScenarioErrors(self.name, map(self.located, errors))
 
     @cached_property
     def _lines(self) -> dict[str, int]:
@@ -82,16 +100,19 @@ class Source:
         _, source, line = self._origin(error.path)
         if source is self or line is None:
             return msgspec.structs.replace(error, line=line)
-        return msgspec.structs.replace(error, line=line, file=source._name)  # noqa: SLF001
+        return msgspec.structs.replace(error, line=line, file=source.name)
+
+    def defining(self, path: str) -> Source:
+        """The file, this one or a base, that gives the value at ``path``."""
+        return self._origin(path)[1] if self._base else self
 
     def _origin(self, path: str) -> tuple[int, Source, int | None]:
-        """Find the file that defines most of ``path``; return (matched length, source, line)."""
-        if any(path.startswith(f"{it}[") for it in self._mixed):
-            return len(path), self, None
-        steps = [it.start() for it in re.finditer(r"[.\[]|$", path)]
-        known = max((end for end in steps if path[:end] in self._lines), default=0)
-        own = known, self, line_of(path, self._lines)
-        if self._base is None or ("[" in path and known >= path.index("[")):  # a replaced array
+        """Find the file that defines most of ``path``; return (matched steps, source, line)."""
+        own_path = self._extension.own_path(path)
+        ends = [it.start() for it in re.finditer(r"[.\[]|$", own_path)]
+        known = sum(own_path[:end] in self._lines for end in ends)
+        own = known, self, line_of(own_path, self._lines)
+        if self._base is None or not self._extension.inherits(path):
             return own
         return max(own, self._base._origin(path), key=lambda it: it[0])  # noqa: SLF001
 
@@ -99,7 +120,7 @@ class Source:
 def check_depth(document: dict[str, Any], source: str) -> None:
     """Raises ``ScenarioErrors`` if a document is nested too deeply."""
     if _depth(document) > MAX_DEPTH:
-        _fail(source, f"tables and arrays are nested too deeply (at most {MAX_DEPTH} levels)")
+        _fail(source, _TOO_DEEP)
 
 
 def read_text(argument: str) -> str:
@@ -119,7 +140,8 @@ def read_text(argument: str) -> str:
         _fail(argument, f"can't read the file: {reason}")
     limit = MAX_LOG_BYTES if b"\n[[workload.rows]]\n" in data[:MAX_BYTES] else MAX_BYTES
     if len(data) > limit:
-        _fail(argument, f"{len(data)} bytes is too large for a scenario (at most {limit})")
+        size = f"{len(data):,} bytes is too large for a scenario (at most {limit:,})"
+        _fail(argument, f"{size}; move its long lists into data files")
     from scenarios.files.sheets import FileError, unicode_text
 
     try:
@@ -134,22 +156,16 @@ def _fail(source: str, message: str, line: int | None = None) -> NoReturn:
 
 def _parse(text: str, source: str) -> dict[str, Any]:
     if deep := _DEEP_KEY.search(text):  # tomllib needs memory quadratic in a key's length
-        _fail(source, "a key is nested too deeply", text.count("\n", 0, deep.start()) + 1)
+        _fail(source, _TOO_DEEP, text.count("\n", 0, deep.start()) + 1)
     try:
         # TOML allows CRLF; a lone CR is an error that tomllib reports.
         return tomllib.loads(text, parse_float=Decimal)
     except tomllib.TOMLDecodeError as error:
-        found = _TOML_LINE.match(str(error))
-        if found is None:  # "at end of document"
-            _fail(source, f"not valid TOML: {error}", text.count("\n") + 1)
-        else:
-            where = f"not valid TOML: {found[1]} (column {found[3]})"
-            _fail(source, where, int(found[2]))
+        _fail(source, *explained(text, error))
     except RecursionError:
-        _fail(source, "not valid TOML: nested too deeply")
-    except (ValueError, ArithmeticError) as error:
-        # Impossible dates, and integers with thousands of digits.
-        _fail(source, f"not valid TOML: {error}")
+        _fail(source, _TOO_DEEP)
+    except (ValueError, ArithmeticError):  # thousands of digits, or a huge exponent
+        _fail(source, "not valid TOML: a number is too large (at most 10^18)")
 
 
 def _depth(document: dict[str, Any]) -> int:

@@ -16,6 +16,7 @@ Rate            "50/s" "10/m" "0.5/h"                events per hour
 Bandwidth       "100Mbit" "1Gbit" "64kbit/s"         bits per second
 Probability     0.05 "5%"                            parts per million, 0 to 10**6
 Factor          2.5                                  parts per million, 0 or more
+Percent         8.5 "8.5%"                           the number of percent
 Money           "1000000.00 PKR"                     the same text in canonical form
                 or "1000.00 PHP RTB-31"
 ==============  ===================================  =============================
@@ -107,7 +108,7 @@ _EXACT: Final = Context(prec=100, traps=[Inexact, InvalidOperation, Overflow])
 
 def _whole(number: Decimal, scale: int, finest: str) -> int:
     if number.copy_abs() > _LARGEST:  # abs() would round, and overflow
-        raise UnitError("the value is too large")
+        raise UnitError("the value is too large (at most 10^18)")
     try:
         return int(_EXACT.to_integral_exact(_EXACT.multiply(number, Decimal(scale))))
     except Inexact as error:
@@ -286,6 +287,21 @@ def parse_factor(value: Any) -> int:
     return _whole(number, PPM, "a millionth")
 
 
+_PERCENT_WANTED: Final = 'a percentage, like 8.5 or "8.5%"'
+
+
+def without_percent_sign(value: Any) -> Any:
+    """The number in a text such as ``"8.5%"``; any other value stays as it is."""
+    found = _PERCENT.fullmatch(value.strip()) if isinstance(value, str) else None
+    return Decimal(found[1]) if found else value
+
+
+def _parse_percent(value: Any) -> Any:
+    number = without_percent_sign(value)
+    _number(number, _PERCENT_WANTED)
+    return number
+
+
 def ten_thousandths(value: str | int | Decimal) -> int:
     """Convert a number to units of 10^-4. Raises ``UnitError`` unless that is exact."""
     try:
@@ -403,9 +419,12 @@ UNITS: Final[dict[str, Unit]] = {
     "bandwidth": Unit(_BANDWIDTH_WANTED, parse_bandwidth, show_bandwidth),
     "probability": Unit(_PROBABILITY_WANTED, parse_probability, show_ppm),
     "factor": Unit(_FACTOR_WANTED, parse_factor, show_ppm),
+    "percent": Unit(_PERCENT_WANTED, _parse_percent, Decimal),
     "money": Unit(_MONEY_WANTED, _canonical_money, str),
 }
 """The units by name, as referenced by a type's ``Meta.extra["unit"]``."""
+NUMERIC_UNITS: Final = ("probability", "factor", "percent")
+"""The units that can be written as a plain number."""
 
 
 def _text(unit: str, pattern: re.Pattern[str], example: str) -> msgspec.Meta:
@@ -413,8 +432,9 @@ def _text(unit: str, pattern: re.Pattern[str], example: str) -> msgspec.Meta:
     return msgspec.Meta(extra={"unit": unit}, extra_json_schema=schema)
 
 
-def _numeric(unit: str, **bounds: Any) -> msgspec.Meta:
-    return msgspec.Meta(extra={"unit": unit}, extra_json_schema={"x-unit": "number", **bounds})
+def _number_or_percentage(unit: str, **bounds: int) -> msgspec.Meta:
+    schema = {"x-unit": ["number", "string"], **bounds, "pattern": f"^{_PERCENT.pattern}$"}
+    return msgspec.Meta(extra={"unit": unit}, extra_json_schema=schema)
 
 
 def takes_file(use: str) -> msgspec.Meta:
@@ -429,17 +449,10 @@ Time = Annotated[int, _text("time", _TIME, "2s")]
 Hours = Annotated[str, _text("hours", _HOURS, "09:00-15:00")]
 Rate = Annotated[int, _text("rate", _RATE, "50/s")]
 Bandwidth = Annotated[int, _text("bandwidth", _BANDWIDTH, "100Mbit")]
-Probability = Annotated[
+Probability = Annotated[int, _number_or_percentage("probability", minimum=0, maximum=1)]
+Percent = Annotated[Decimal, _number_or_percentage("percent")]
+Factor = Annotated[
     int,
-    msgspec.Meta(
-        extra={"unit": "probability"},
-        extra_json_schema={
-            "x-unit": ["number", "string"],
-            "minimum": 0,
-            "maximum": 1,
-            "pattern": f"^{_PERCENT.pattern}$",
-        },
-    ),
+    msgspec.Meta(extra={"unit": "factor"}, extra_json_schema={"x-unit": "number", "minimum": 0}),
 ]
-Factor = Annotated[int, _numeric("factor", minimum=0)]
 Money = Annotated[str, _text("money", _ANY_MONEY, "1000000.00 PKR")]

@@ -17,8 +17,9 @@ import msgspec
 from msgspec import inspect
 
 from scenarios.errors import ScenarioError, did_you_mean, join, kind_of, nearest, quoted
+from scenarios.syntax import field_remedies as remedies
 from scenarios.syntax.type_names import CHOICES, bounds, wanted
-from scenarios.units import UNITS, UnitError
+from scenarios.units import NUMERIC_UNITS, UNITS, UnitError
 
 Families = Mapping[type, Mapping[str, type]]
 """Base class of tagged tables -> its members by the value of the tag field."""
@@ -34,6 +35,7 @@ class _Failed:
 
 
 FAILED: Final = _Failed()
+_UNQUOTE: Final = "; write it without quotes"
 _SCALARS: Final = frozenset((str, int, bool, float, type(None), datetime.date))
 
 
@@ -67,11 +69,15 @@ class Converter:
     """
 
     def __init__(
-        self, families: Families, plain: Plain = lambda _unit, value, _path: value
+        self,
+        families: Families,
+        plain: Plain = lambda _unit, value, _path: value,
+        homes: remedies.Homes | None = None,
     ) -> None:
         self.errors: list[ScenarioError] = []
         self._families = families
         self._plain = plain
+        self._homes = homes or {}
 
     def reject(self, path: str, message: str) -> Any:
         """Record an error and return the ``FAILED`` placeholder."""
@@ -84,7 +90,8 @@ class Converter:
         if family is not None:
             return self._member(family, value, path)
         if not isinstance(value, dict):
-            return self.reject(path, f"expected a table, got {kind_of(value)}")
+            remedy = remedies.for_table(_fields_by_name(cls), value, path)
+            return self.reject(path, f"expected a table, got {kind_of(value)}{remedy}")
         return self._fields(cls, value, path, skip="")
 
     def _member(self, family: Mapping[str, type], value: Any, path: str) -> Any:
@@ -105,9 +112,10 @@ class Converter:
         validation can continue."""
         errors_before = len(self.errors)
         known = _fields_by_name(cls)
-        for key in table:
+        for key, given in table.items():
             if key not in known and key != skip:
-                self.reject(join(path, key), f"unknown field{did_you_mean(key, known)}")
+                remedy = remedies.for_unknown_key(key, given, known, self._homes)
+                self.reject(join(path, key), f"unknown field{remedy}")
         values: dict[str, Any] = {}
         prefix = f"{path}." if path else ""
         for key, field in known.items():
@@ -134,7 +142,8 @@ class Converter:
             try:
                 return UNITS[unit].parse(self._plain(unit, value, path))
             except UnitError as error:
-                return self.reject(path, f"{error}, got {quoted(value)}")
+                is_number = unit in NUMERIC_UNITS and remedies.unquoted(value) is not None
+                return self.reject(path, f"{error}, got {quoted(value)}{_UNQUOTE * is_number}")
         if isinstance(type_, inspect.UnionType):
             return self._union(type_, value, path)
         if isinstance(type_, inspect.StructType):
@@ -152,7 +161,13 @@ class Converter:
 
     def _described(self, type_: inspect.Metadata, value: Any, path: str) -> Any:
         """Convert an annotated value; errors quote the type's description instead of its regex."""
-        words = (type_.extra_json_schema or {}).get("description")
+        schema = type_.extra_json_schema or {}
+        if "x-file" in schema and isinstance(value, dict) and not _fits(type_.type, value):
+            header = f"start each entry with [[{remedies.header(path)}]]"
+            return self.reject(
+                path, f'the table names no data file; add file = "NAME", or {header}'
+            )
+        words = schema.get("description")
         if words is None or not isinstance(value, str):
             return self.value(type_.type, value, path)
         if _scalar_problem(type_.type, value):
@@ -161,7 +176,8 @@ class Converter:
 
     def _array(self, item: inspect.Type, value: Any, path: str) -> Any:
         if not isinstance(value, list):
-            return self.reject(path, f"expected an array, got {kind_of(value)}")
+            remedy = remedies.for_array(item, value, path)
+            return self.reject(path, f"expected an array, got {kind_of(value)}{remedy}")
         return tuple(self.value(item, v, f"{path}[{i}]") for i, v in enumerate(value))
 
     def _mapping(self, item: inspect.Type, value: Any, path: str) -> Any:
@@ -220,6 +236,8 @@ def _fits(type_: inspect.Type, value: Any) -> bool:
     """Whether a value has the right shape for a type, such as a table for a struct."""
     if isinstance(type_, inspect.Metadata):
         return _fits(type_.type, value) or (type_.extra or {}).get("unit") is not None
+    if isinstance(type_, inspect.UnionType):
+        return any(_fits(it, value) for it in type_.types if not isinstance(it, inspect.NoneType))
     if isinstance(type_, inspect.StructType | inspect.DictType):
         return isinstance(value, dict)
     if isinstance(type_, inspect.VarTupleType | inspect.ListType):
@@ -238,7 +256,9 @@ def _scalar_problem(type_: inspect.Type, value: Any) -> str:
     if _is_scalar(type_, value):
         return ""
     hint = ""
-    if isinstance(type_, inspect.LiteralType) and isinstance(value, str):
+    if _is_scalar(type_, remedies.unquoted(value)):
+        hint = _UNQUOTE
+    elif isinstance(type_, inspect.LiteralType) and isinstance(value, str):
         hint = nearest(value, map(str, type_.values))
     return f"expected {wanted(type_)}, got {quoted(value)}{hint}"
 
@@ -267,7 +287,7 @@ def _is_scalar(type_: inspect.Type, value: Any) -> bool:
 
 def _string_problem(type_: inspect.StrType, value: Any) -> str:
     if not isinstance(value, str):
-        return f"expected a string, got {kind_of(value)}"
+        return f"expected a string, got {kind_of(value)}{remedies.for_string(value)}"
     if type_.max_length is not None and len(value) > type_.max_length:
         return f"expected at most {type_.max_length} characters, got {len(value)}"
     if type_.min_length is not None and len(value) < type_.min_length:

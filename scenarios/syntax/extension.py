@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from typing import Any, Final
 
-from scenarios.errors import ScenarioError, did_you_mean, join
+from scenarios.errors import ScenarioError, did_you_mean, join, nearest
+from scenarios.files.references import is_file
+from scenarios.syntax.toml_remedies import WHOLE_ARRAY
 
 BY_ID: Final = (
     "validators", "observers", "genesis.parties", "genesis.accounts", "genesis.crowds",
     "genesis.series", "genesis.assets",
 )  # fmt: skip
 """The arrays whose entries are merged by their ``id``."""
+
+_ENTRY: Final = re.compile(r"[^\[]+\[[0-9]+\]")
+_SERIAL: Final = re.compile(r"[0-9]+|(?<=-)[a-z]\b")
+"""Matches the part in which the ids of a group differ on purpose: v3, bank-a."""
 
 
 class Extension:
@@ -21,8 +29,21 @@ class Extension:
         self._replaced: Final = replaced
         self._inherited: Final[set[str]] = set()
         self.errors: Final[list[ScenarioError]] = []
-        self.mixed: Final[list[str]] = []
-        """The arrays that mix entries of base and extension, which changes their indexes."""
+        self.warnings: Final[list[str]] = []
+        self._own: Final[set[str]] = set(replaced)
+        """The paths in the merged document whose values take nothing from the base."""
+        self._entries: Final[dict[str, str]] = {}
+        """For entries merged by id: merged path -> path in the variant, or "" if it has none."""
+
+    def inherits(self, path: str) -> bool:
+        """Whether the value at a path of the merged document can come from the base."""
+        return not any(path[: it.start()] in self._own for it in re.finditer(r"[.\[]|$", path))
+
+    def own_path(self, path: str) -> str:
+        """The variant's path for a path of the merged document, whose indexes may differ."""
+        entry = _ENTRY.match(path)
+        own = self._entries.get(entry[0]) if entry else None
+        return path if entry is None or own is None else own and own + path[entry.end() :]
 
     def merged(self, base: dict[str, Any], own: dict[str, Any]) -> dict[str, Any]:
         """The merged document. Problems are added to ``errors``."""
@@ -41,30 +62,67 @@ class Extension:
             if key not in base or place in self._replaced:
                 found |= {key: own[key]} if key in own else {}
             else:
-                unchanged = {} if isinstance(base[key], dict) else base[key]
-                found[key] = self._value(base[key], own.get(key, unchanged), place)
+                is_merged = key in own or isinstance(base[key], dict)
+                found[key] = (
+                    self._value(base[key], own.get(key, {}), place) if is_merged else base[key]
+                )
         return found
 
     def _value(self, base: Any, own: Any, path: str) -> Any:
+        if is_file(base) and isinstance(own, dict) and "file" not in own:
+            base = {"file": base}  # the variant gives options for the base's data file
         if isinstance(base, dict) and isinstance(own, dict):
-            is_other = any(key in own and own[key] != base.get(key) for key in ("kind", "file"))
-            return own if is_other else self._table(base, own, path)
-        if path not in BY_ID or own is base or not own or not (_has_ids(base) and _has_ids(own)):
-            return own
+            if all(own.get(key, base.get(key)) == base.get(key) for key in ("kind", "file")):
+                return self._table(base, own, path)
+        elif path in BY_ID and own and _has_ids(base) and _has_ids(own):
+            return self._by_id(base, own, path)
+        elif isinstance(base, list) and _changes_entries(own, path):
+            remedy = f"{WHOLE_ARRAY}, which replaces that of the base"
+            if path in BY_ID:
+                remedy = f'name the entry by its id, like {path} = [{{ id = "ID", KEY = VALUE }}]'
+            self.errors.append(ScenarioError(path, f"{remedy}, or use --set '{path}[0].KEY=VALUE'"))
+        self._own.add(path)
+        return own
+
+    def _by_id(self, base: list[Any], own: list[Any], path: str) -> list[Any]:
         entries = {it["id"]: it for it in base}
         unchanged = [it["id"] for it in own if it.items() <= entries.get(it["id"], {}).items()]
         if unchanged and entries.keys() - {it["id"] for it in own}:
             text = f'"{unchanged[0]}" changes nothing, and the other entries stay; list only '
             text += f'changes, or add replace = ["{path}"] to have just these'
             self.errors.append(ScenarioError(path, text))
-        self.mixed.append(path)
-        added = []
-        for entry in own:
-            if entry["id"] in entries:
-                entries[entry["id"]] = self._table(entries[entry["id"]], entry, f"{path}[]")
-            else:
-                added.append(entry)
-        return [*entries.values(), *added]
+        changes = {it["id"]: index for index, it in enumerate(own)}
+        untouched = [it for it in entries if it not in changes]
+        merged = []
+        for index, id_ in enumerate(entries | changes):
+            place = f"{path}[{index}]"
+            self._entries[place] = f"{path}[{changes[id_]}]" if id_ in changes else ""
+            change = own[changes[id_]] if id_ in changes else {}
+            if id_ not in entries and (hint := _spelling_hint(id_, untouched)):
+                self.warnings.append(f'{path}: "{id_}" is not in the base, so it is added{hint}')
+            merged.append(self._table(entries.get(id_, {}), change, place))
+        return merged
+
+
+def _changes_entries(value: Any, path: str) -> bool:
+    """Whether a variant's value is meant to change single entries of an array of its base."""
+    if isinstance(value, dict):
+        return any(key.isdecimal() for key in value)
+    is_tagged = path in ("faults", "workload") and isinstance(value, list)
+    return is_tagged and any(isinstance(it, dict) and "kind" not in it for it in value)
+
+
+def _spelling_hint(new: str, ids: list[str]) -> str:
+    """A hint at the id of which ``new`` is probably a misspelling, or ""."""
+    if any(_SERIAL.sub("#", it) == _SERIAL.sub("#", new) for it in ids):
+        return ""
+    letters = Counter(new.lower())
+    # Close ids differ in the order of their letters, and by at most one letter on each side.
+    pairs = ((it, Counter(it.lower())) for it in ids)
+    close = [
+        it for it, other in pairs if max((letters - other).total(), (other - letters).total()) < 2
+    ]
+    return nearest(new, close)
 
 
 def _has_ids(value: Any) -> bool:

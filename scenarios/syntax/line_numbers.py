@@ -45,6 +45,8 @@ class _Scan:
             if last and array:
                 self._counts[path] = self._counts.get(path, -1) + 1
                 self.note(path, line)
+            elif not last:
+                self.note(path, line)
             if path in self._counts:
                 path = f"{path}[{self._counts[path]}]"
         self._prefix = path
@@ -54,8 +56,10 @@ class _Scan:
         if mark == "=":
             base = str(self._stack[-1][0]) if self._stack else self._prefix
             keys = [part.strip("\"'") for part in self._key.split(".")]
-            self._path = ".".join(part for part in (base, *keys) if part)
-            self.note(self._path, line)
+            self._path = base
+            for key in keys:
+                self._path = f"{self._path}.{key}" if self._path else key
+                self.note(self._path, line)
             self._key = ""
         elif mark in "[{":
             if self._stack and self._stack[-1][1] != -1:

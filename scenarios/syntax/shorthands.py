@@ -8,6 +8,7 @@ from typing import Any, Final
 import msgspec
 
 from scenarios.errors import ScenarioError, quoted
+from scenarios.syntax.field_remedies import unquoted
 
 MAX_VALIDATORS: Final = 1000
 DEFAULT_NODE_CITY: Final = "islamabad"
@@ -28,6 +29,12 @@ def default_to_clients(document: dict[str, Any]) -> None:
     is_plain = kinds and all(kind == "requests" for kind in kinds)
     if is_plain and isinstance(genesis := document.setdefault("genesis", {}), dict):
         genesis.setdefault("include", "clients")
+
+
+def node_ids(document: dict[str, Any]) -> list[Any]:
+    """The ids of the validators and observers of an unvalidated document."""
+    nodes = (*_items(document, dict, "validators"), *_items(document, dict, "observers"))
+    return [node.get("id") for node in nodes]
 
 
 def city_key(name: str) -> str:
@@ -93,7 +100,10 @@ class CityPlacement:
         if found is not None and int(found[1]) in self._placed:
             place = int(found[1]) % len(self._cities)
             return msgspec.structs.replace(error, path=f"cities[{place}]")
-        if error.path != "validators" or isinstance(self._given, list | None):
+        if error.path != "validators" or isinstance(self._given, list):
             return error
         wanted = f"expected [[validators]] tables, or a count from 1 to {MAX_VALIDATORS}"
-        return ScenarioError(error.path, f"{wanted}, got {quoted(self._given)}")
+        if self._given is None:
+            return ScenarioError(error.path, f"missing; {wanted}")
+        hint = " in quotes; remove them" if type(unquoted(self._given)) is int else ""
+        return ScenarioError(error.path, f"{wanted}, got {quoted(self._given)}{hint}")

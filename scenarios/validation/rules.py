@@ -59,13 +59,13 @@ MAX_CITIES: Final = 50
 def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[ScenarioError]:
     """All cross-field errors of a scenario. An invalid genesis skips the checks that need it.
 
-    ``invalid`` are the paths of the values that failed conversion.
+    ``invalid`` are the paths of the values that failed conversion; they get no second error.
     """
     scenario = _with_stand_ins(scenario)
     keys = cheap_keys(scenario)
     genesis, genesis_problems = checked_genesis(scenario, keys)
     matrix = _matrix(scenario)
-    return [
+    found = [
         *_validators(scenario),
         *_cities(scenario),
         *_latency(scenario),
@@ -82,6 +82,7 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
         *expect_problems(scenario, genesis),
         *reliability_problems(scenario, matrix.cities if matrix else None, invalid),
     ]
+    return [error for error in found if error.path not in invalid]
 
 
 def _with_stand_ins(scenario: Scenario) -> Scenario:
@@ -124,7 +125,12 @@ def _matrix(scenario: Scenario) -> CityMatrix | None:
 
 
 def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
-    yield from unknown("network.latency", "city matrix", scenario.network.latency, matrix_names())
+    latency = scenario.network.latency
+    if isinstance(latency, str) and latency[:1].isdecimal():
+        table = f'{{ kind = "constant", value = {quoted(latency)} }}'
+        yield ScenarioError("network.latency", f"for one latency on all links, write {table}")
+    else:
+        yield from unknown("network.latency", "city matrix", latency, matrix_names())
     matrix = _matrix(scenario)
     if matrix is None:
         return
@@ -259,7 +265,7 @@ def _times(scenario: Scenario) -> Iterator[ScenarioError]:
             value = getattr(fault, name)
             if isinstance(value, int) and value > scenario.duration:
                 yield ScenarioError(
-                    f"{path}.{name}", "this time is after the end of the run (duration)"
+                    f"{path}.{name}", "this time is after the end of the run; raise duration"
                 )
 
 

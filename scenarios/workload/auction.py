@@ -37,6 +37,7 @@ from scenarios.units import (
     Decimals,
     Duration,
     Money,
+    Percent,
     Time,
     UnitError,
     parse_amount,
@@ -73,7 +74,7 @@ class BidSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """The bid's reference number. Left out: its position in the list."""
     dealer: PartyId | None = None
     """The bidding dealer. Left out: assigned round-robin."""
-    rate: Decimal | None = None
+    rate: Percent | None = None
     """In place of a price: the yield or coupon rate in percent, if the series is bid in those."""
     account: AccountId | None = None
     """In place of a price: the account of the dealer's client, for a non-competitive bid."""
@@ -130,7 +131,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     """The account from which a dealer pays, after ``DEALER/``."""
     securities: str = "bonds"
     """The account that receives the securities, after ``DEALER/``."""
-    cut_off: Decimal | None = None
+    cut_off: Percent | None = None
     """The lowest clean price per 100, or highest rate, that is accepted. Left out: the best bids
     are taken up to the target."""
     accept: Money | None = None

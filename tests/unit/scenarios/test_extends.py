@@ -75,11 +75,61 @@ def test_data_files_of_a_chain_of_bases_are_found(tmp_path: Path) -> None:
         ("\ncpu.cores = 0", BASE, r"cpu.cores: .* \(line 3\)"),
         ('validators = [{ id = "b" }]', BASE, r'add replace = \["validators"\]'),
         ('replace = ["fault"]', BASE, 'did you mean "faults"'),
-        ("", 'extends = "../own.toml"', "in a circle"),
+        ("", 'extends = "../own.toml"', r"circle \(own.toml -> base.toml -> own.toml\); remove"),
+        ('faults.0.for = "1s"', BASE, r"write the whole array.* \(line 2\)"),
+        ('[[faults]]\nfor = "1s"', BASE, r"write the whole array.* \(line 2\)"),
+        ('[faults]\nkind = "crash"', BASE, r"double brackets \(line 2\)"),
+        ('validators = [{ id = "b", role = "x" }]', BASE, r"validators.1..role: .* \(line 2\)"),
+        (
+            'validators = [{ id = "a", role = "other" }]',
+            BASE.replace('"bank"', '"bank", name = 1'),
+            r"validators.0..name: .* \(line 3 of common/base.toml\)",
+        ),
+        ('duration = "1ms"', BASE, r'replace = \["faults"\] \(line 6 of common/base.toml\)'),
         ("", 'extends = "absent.toml"', "extends: absent.toml: can't read"),
     ],
-    ids=range(6),
+    ids=range(12),
 )
 def test_error_names_its_file_and_line(tmp_path: Path, text: str, base: str, message: str) -> None:
     with pytest.raises(ScenarioErrors, match=message):
         load(variant(tmp_path, text, base))
+
+
+MARKET = """name = "base"
+duration = "10s"
+validators = [{ id = "mof" }, { id = "sbp" }, { id = "pvara" }, { id = "bank-a" }]
+genesis = { include = "market", balances = "held.csv" }
+faults = [{ kind = "crash", node = "sbp", at = "1s" }]
+"""
+
+
+def market_variant(folder: Path, text: str) -> str:
+    file = variant(folder, text, MARKET)
+    (folder / "common/held.csv").write_text("account,amount\nbank-a/cash,12.50\n", encoding="utf-8")
+    return file
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ('validators = [{ id = "spb", city = "dubai" }]', 'did you mean "sbp"?'),
+        ('validators = [{ id = "pvra" }]', 'did you mean "pvara"?'),
+        ('validators = [{ id = "bank-b" }, { id = "secp" }]', ""),
+        ("validators = 7", 'faults[0].node: "sbp" was a node'),
+        ('validators = 7\nfaults = [{ kind = "crash", node = "sbp", at = "1s" }]', ""),
+        ('genesis.accounts = [{ id = "bank-a/cash", balance = ["9 PKR"] }]', "has no effect"),
+        ('genesis.accounts = [{ id = "bank-b/cash", balance = ["9 PKR"] }]', ""),
+    ],
+    ids=range(7),
+)
+def test_variant_warns_only_of_a_change_that_misses_its_aim(
+    tmp_path: Path, text: str, expected: str
+) -> None:
+    read: list[object] = []
+    load(market_variant(tmp_path, text), report=read.append)
+    assert [expected in it for it in read if isinstance(it, str)] == [True] * bool(expected)
+
+
+def test_variant_gives_options_to_the_data_file_of_its_base(tmp_path: Path) -> None:
+    made = load(market_variant(tmp_path, 'genesis.balances.units = { amount = "million" }'))
+    assert [it.amount for it in made.genesis.balances] == ["12500000.00 PKR"]

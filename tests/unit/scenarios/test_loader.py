@@ -180,7 +180,7 @@ def test_cities_are_assigned_round_robin_to_unplaced_validators() -> None:
     ("cities", "wrong"),
     [
         ('["karachi","duba"]', ['cities[1]: unknown city "duba"; did you mean "dubai"?']),
-        ('["karachi",3]', ["cities[1]: expected a string, got an integer"]),
+        ('["karachi",3]', ['cities[1]: expected a string, got an integer; put it in quotes: "3"']),
     ],
 )
 def test_invalid_entry_in_cities_is_reported_once(cities: str, wrong: list[str]) -> None:

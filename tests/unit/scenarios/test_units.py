@@ -117,7 +117,7 @@ def test_any_input_parses_or_raises_unit_error(value: Any, unit: str) -> None:
     except UnitError:
         return
     else:
-        assert isinstance(kept, int | str)
+        assert isinstance(kept, int | str | Decimal)
         assert UNITS[unit].parse(UNITS[unit].show(kept)) == kept
 
 

@@ -1,0 +1,79 @@
+"""Remedies for a key in the wrong table, and for a value of the wrong shape.
+
+Each ``for_`` function returns the end of an error message, beginning with "; ", or else "".
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+from decimal import Decimal
+from typing import Any
+
+from msgspec import inspect
+
+from scenarios.errors import join, nearest, quoted
+
+Homes = Mapping[str, list[str]]
+"""Field name -> the paths of the tables that have such a field; "" is the top level."""
+
+
+def homes_of(root: inspect.StructType) -> Homes:
+    """The tables of each field name, outside arrays, with the outermost first."""
+    homes: dict[str, list[str]] = {}
+    tables = [("", root)]
+    for path, table in tables:
+        for field in table.fields:
+            homes.setdefault(field.encode_name, []).append(path)
+            members = getattr(field.type, "types", [field.type])
+            inner = (it for it in members if isinstance(it, inspect.StructType))
+            tables += [(join(path, field.encode_name), it) for it in inner]
+    return homes
+
+
+def for_unknown_key(key: str, value: Any, known: Collection[str], homes: Homes) -> str:
+    """Name the table in which ``key`` belongs, and the nearest or else all ``known`` fields."""
+    near = nearest(key, known)
+    hint = near or f"; known: {', '.join(sorted(known))}"
+    if "" in homes.get(key, ()):
+        return f"; for the top-level {key}, move the line above the first [header]{hint}"
+    if key in homes:
+        return f"; {key} is a field of {' and '.join(f'[{it}]' for it in homes[key])}{near}"
+    if isinstance(value, dict) and len(value.keys() & known) > 1:
+        return "; remove this header, and write its keys one level up"
+    return hint
+
+
+def for_array(item: inspect.Type, value: Any, path: str) -> str:
+    """Say how to write ``value`` as an array of ``item``."""
+    if not isinstance(item, inspect.StructType):
+        return "" if isinstance(value, dict) else f"; put it in brackets: [{quoted(value)}]"
+    return f"; start each entry with [[{header(path)}]], in double brackets"
+
+
+def for_table(fields: Collection[str], value: Any, path: str) -> str:
+    """Say how to write ``value`` as a table with ``fields``."""
+    if isinstance(value, list) and not path.endswith("]"):
+        return f"; write [{header(path)}], in single brackets"
+    return f"; write {{ key = value }} with the keys {', '.join(fields)}" if fields else ""
+
+
+def for_string(value: Any) -> str:
+    """Say how to write ``value`` as a string."""
+    if isinstance(value, list):
+        return "; give one value, without brackets"
+    return "" if isinstance(value, dict) else f'; put it in quotes: "{quoted(value)}"'
+
+
+def unquoted(value: Any) -> bool | int | Decimal | None:
+    """The number or boolean that a string would be without its quotes, if any."""
+    if not isinstance(value, str):
+        return None
+    if found := re.fullmatch(r"-?[0-9]{1,30}(\.[0-9]{1,30})?", value):
+        return Decimal(value) if found[1] else int(value)
+    return {"true": True, "false": False}.get(value)
+
+
+def header(path: str) -> str:
+    """The name in the TOML header of the table at ``path``, which has no indexes."""
+    return re.sub(r"\[[0-9]+\]", "", path)

@@ -1,0 +1,30 @@
+"""Warns of values that lose their meaning because another part of the scenario overrides them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from scenarios.plan.clients import fault_selectors
+from scenarios.schema import Scenario
+from scenarios.sources import Source
+
+
+def override_warnings(scenario: Scenario, source: Source) -> Iterator[str]:
+    """Describe the faults that lost their node, and the opening balances without effect."""
+    nodes = {node.id for node in (*scenario.validators, *scenario.observers)}
+    for path, name in fault_selectors(scenario):
+        if name not in nodes and name in source.defining(path).node_ids:
+            yield (
+                f'{path}: "{name}" was a node where this fault was written, but the nodes were '
+                "replaced, so the fault hits only that party's client; write the faults again"
+            )
+    listed = {row.account for row in scenario.genesis.balances}
+    for index, account in enumerate(scenario.genesis.accounts):
+        path = f"genesis.accounts[{index}].balance"
+        if account.balance is None or account.id not in listed:
+            continue
+        if source.defining(path).depth <= source.defining("genesis.balances").depth:
+            yield (
+                f'{path} has no effect, because genesis.balances also lists "{account.id}"; '
+                "change the amount there, or leave that row out"
+            )
