@@ -10,12 +10,12 @@ from msgspec import inspect
 
 from consensus.protocol import PROTOCOLS, declaration_of
 from scenarios.errors import join
+from scenarios.extension import BY_ID
 from scenarios.files.options import FileTable
 from scenarios.loader import FAMILIES
 from scenarios.schema import Consensus, Scenario
 from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions
-from scenarios.syntax.extension import BY_ID
 from scenarios.syntax.settings import with_settings
 from scenarios.table import Table
 from scenarios.units import UNITS

@@ -94,7 +94,7 @@ class Notation:
 
     def rewrite_bodies(self) -> list[ScenarioError]:
         """Rewrite the bodies of script steps, which have the ledger's types, in place."""
-        errors = []
+        errors: list[ScenarioError] = []
 
         def convert(path: str, name: str, type_: inspect.Type, value: Any) -> Any:
             is_percent = name in _IN_PERCENT and step["tx"] != "FX_FIX"

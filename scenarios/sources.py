@@ -13,9 +13,9 @@ import msgspec
 
 from scenarios.data_files import shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
+from scenarios.extension import Extension
 from scenarios.files.references import data_file_advice, move_files
 from scenarios.syntax import shorthands
-from scenarios.syntax.extension import Extension
 from scenarios.syntax.line_numbers import key_lines, line_of
 from scenarios.syntax.toml_remedies import explained
 
