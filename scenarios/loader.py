@@ -32,6 +32,7 @@ from scenarios.genesis import (
     rules_version,
 )
 from scenarios.notation import Notation, written
+from scenarios.overridden import override_warnings
 from scenarios.plan.submissions import context_of
 from scenarios.qbft_spec import expand_preset
 from scenarios.schema import Calendar, Scenario, declared
@@ -51,7 +52,6 @@ from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.issue_rates import rate_warnings
-from scenarios.validation.overridden import override_warnings
 from scenarios.validation.rules import problems
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.log import Log

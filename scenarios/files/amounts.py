@@ -251,8 +251,8 @@ def readable_numbers(found: Table, cells: Iterable[Entry]) -> Iterator[Decimal]:
 def _refuse_undivided(cell: Entry) -> None:
     """Raises ``OptionNeeded`` to suggest ``implied_decimals`` for an oversized whole number."""
     if str(cell.value).isdigit() and len(str(cell.value)) <= 45:
-        text = f"the value is too large, got {quoted(str(cell.value))}; look up the decimals of "
-        text += "its token; if it has the usual 18"
+        text = f"the value is too large, got {quoted(str(cell.value))}; the limit is 10^17 minor "
+        text += "units; look up the decimals of its token; if it has the usual 18"
         raise OptionNeeded(text, cell.line, cell.column, implied_decimals=18, rounding="down")
 
 

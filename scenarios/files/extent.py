@@ -61,6 +61,7 @@ class Marks(msgspec.Struct):
         rows, columns, cells, *_ = self.limits
         if self.height > rows or self.width > columns or self.height * self.width > cells:
             size = f"{self.height:,} rows and {self.width:,} columns"
+            size += f" (at most {rows:,} rows, {columns:,} columns and {cells:,} cells)"
             raise WithRemedy(f'sheet "{self.name}" has {size}; delete stray cells, or {ALONE}')
 
     def set_format(self, row: int, column: int, code: str) -> None:
@@ -130,7 +131,7 @@ class Scanner:
         self._elements += 1
         most = max(4 * self._limits.cells, 100_000)
         if self._elements + int(attributes.get("uniqueCount", 0)) > most:
-            raise WithRemedy(f"the file has too many cells; {ALONE}")
+            raise WithRemedy(f"the file has more than {most:,} cells and labels; {ALONE}")
         name = tag.rpartition(":")[2]
         self._listed += name == "sheet" or tag == "table:table"
         if self._listed > self._limits.sheets:

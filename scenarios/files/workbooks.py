@@ -32,7 +32,8 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
     with ZipFile(BytesIO(data)) as packed:
         size = sum(part.file_size for part in packed.infolist())
         if size > limits.unpacked_bytes:
-            raise WithRemedy(f"the file unpacks to {size:,} bytes, which is too large; {ALONE}")
+            text = f"the file unpacks to {size:,} bytes, which is too large"
+            raise WithRemedy(f"{text} (at most {limits.unpacked_bytes:,}); {ALONE}")
         names = _sheet_names(packed)
         settings = ("styles.xml", "workbook.xml")
         for part in sorted(packed.namelist(), key=lambda it: not it.endswith(settings)):

@@ -21,7 +21,8 @@ class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
 
     def _senders(self, context: Context) -> tuple[str, ...]:
         genesis = context.genesis
-        others = (it.id for it in genesis.parties if it.id not in genesis.committee)
+        voters = {it.id for it in genesis.validators}  # none, in an invalid scenario
+        others = (it.id for it in genesis.parties if it.id not in voters)
         return self.senders or tuple(id_ for id_ in others if id_ not in context.attackers)
 
     def submissions(self, context: Context) -> Iterator[Submission]:

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from chainsim.cli import entry
-from scenarios.loader import shipped, shipped_text
+from scenarios.loader import ScenarioErrors, load, shipped, shipped_text
 from scenarios.rng import Stream
 from scenarios.syntax.toml_writer import to_toml
 from tests.properties.test_scenario_files import places
@@ -56,6 +56,11 @@ def check(name: str, file: Path, count: int | None = None) -> None:
 def test_sample_of_wrong_keys_is_valid_or_refused(tmp_path: Path) -> None:
     for name in shipped():
         check(name, tmp_path / "wrong.toml", count=1)
+
+
+def test_market_without_validators_is_refused() -> None:
+    with pytest.raises(ScenarioErrors, match="at least one validator"):
+        load("explore-money", ["validators=[]"])
 
 
 @pytest.mark.acceptance

@@ -91,7 +91,8 @@ def order_of(folder: Folder, type_name: str, body: Any, reference: Any = None) -
     version, tokens = folder.spec.genesis.rules_version, tokens_of(folder.spec.genesis)
     operation = _encode(type_name, fields, version, tokens, folder.began_us, warnings)
     if reference and len(operation) > MAX_OPERATION_BYTES - _REFERENCE_BYTES:
-        raise Unusable(f"--body is too large to add a reference: it has {len(operation):,} bytes")
+        size = f"{len(operation):,} bytes (at most {MAX_OPERATION_BYTES - _REFERENCE_BYTES:,})"
+        raise Unusable(f"--body is too large to add a reference: it has {size}")
     return Order(operation, reference or "", written, tuple(warnings), relative)
 
 

@@ -43,7 +43,8 @@ class Participants:
         owners = {account.owner for account in genesis.accounts}
         parties = [party for party in genesis.parties if party.id not in excluded]
         idle = [p.id for p in parties if p.role == "investor" and p.id not in owners]
-        self.idle: Final = [i for i in idle if i not in signers and i not in genesis.committee]
+        voters = {it.id for it in genesis.validators}  # none, in an invalid scenario
+        self.idle: Final = [i for i in idle if i not in signers and i not in voters]
         """Investors without an account, which nothing else uses, so that their keys may change."""
         self.parties: Final = {party.id: party for party in parties if party.id not in idle}
         self.unspent: Final[dict[tuple[str, str], int]] = {}

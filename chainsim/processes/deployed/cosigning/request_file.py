@@ -163,7 +163,10 @@ class RequestFile:
         approvals = replace(self.terms, signatures=signatures)
         operation = replace(self.transaction, approvals=approvals).encode()
         if len(operation) > MAX_OPERATION_BYTES or len(signatures) > MAX_COSIGNATURES:
-            raise Unusable(f"{self.path}: with its signatures, the transaction is too large")
+            raise Unusable(
+                f"{self.path}: with its signatures, the transaction is too large "
+                f"(at most {MAX_OPERATION_BYTES:,} bytes and {MAX_COSIGNATURES} signatures)"
+            )
         return operation
 
     def _check_time(self) -> None:
