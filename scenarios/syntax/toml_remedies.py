@@ -29,12 +29,14 @@ _BY_MESSAGE: Final = {
 _BY_LINE: Final = {
     "[“”„‘’«»]": 'replace the curly quotes with straight ones, like "text"',  # noqa: RUF001
     r"[^\S \t]|[\u200b\ufeff]": "the line has an invisible character; type its spaces again",
-    r"^\s*(//|;|--|/\*)": "a comment starts with #",
+    r"^\s*(;|--)|(^|\s)/[/*]": "a comment starts with #",
     r"^[\w\s.-]+\[[0-9]+\][^=]*=": f"{WHOLE_ARRAY}, or use --set",
-    r'(^|[{,])\s*(- )?([\w.-]+|"_*")\s*:(?![0-9]{2})|^\s*{': "write key = value, not YAML or JSON",
+    r'(^|[{,])\s*(- )?([\w.-]+|"_*")\s*:(?![0-9]{2})|^{\s*$': "write key = value, not YAML or JSON",
     r"^\s*[\w.-]+ +[\w -]+=": "a key has no spaces; join its words with _",
     r"=\s*$": "give a value after =, or remove the line",
-    r";\s*$": "remove the semicolon",
+    r"^[^\[{]*=[^\[{]*[;,]\s*$": "remove the comma or semicolon at the end of the line",
+    r'=\s*(\(|{\s*"_*"\s*[,}])': 'write an array in square brackets, like ["a", "b"]',
+    r"""^[^=\[{]*=\s*[A-Za-z].*[,'"]""": "put the whole text in double quotes",
     r",\s*}": "remove the comma before }",
     r"""^(?:[^"']|"_*")*["'](?!_*")""": 'close the quote on this line; longer text takes """',
     r"{[^}]*$": "a { table } must end on its line; for more lines, use a [header] or [[header]]",

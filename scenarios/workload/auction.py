@@ -391,7 +391,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             seconds = f"{last_bid // 1_000_000}.{last_bid % 1_000_000 // 1000:03d} s"
             yield ScenarioError("closes", f"expected a time later than the last bid, {seconds}")
         if self.settles > context.duration_us:
-            yield ScenarioError("settles", "this time is after the end of the run (duration)")
+            yield ScenarioError("settles", "this time is after the end of the run; raise duration")
         days = next((it for it in context.workloads if isinstance(it, Days)), None)
         if self.settlement_days and days and whole(days) and context.day_us:
             number = (self.opens - days.start) // context.day_us + self.settlement_days

@@ -49,7 +49,7 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
         if self.fx_after >= context.day_us:
             yield ScenarioError("fx_after", "expected a time shorter than calendar.day")
         if self.start >= context.duration_us:
-            yield ScenarioError("start", "this time is after the end of the run (duration)")
+            yield ScenarioError("start", "this time is after the end of the run; raise duration")
         rates = {} if self.pkr_per_usd is None else {"pkr_per_usd": self.pkr_per_usd}
         for code, rate in (self.per_usd or {}).items():
             yield from unknown("per_usd", "currency", code, context.genesis.currencies)

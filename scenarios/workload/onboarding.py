@@ -84,5 +84,5 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
             yield ScenarioError("", "genesis has no exchange that is still applying for a licence")
         if self.start + 8 * self.step > context.duration_us:
             yield ScenarioError(
-                "step", "the last step would come after the end of the run (duration)"
+                "step", "the last step would come after the end of the run; raise duration"
             )

@@ -146,7 +146,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 yield from unknown(path, "party", party, parties)
             if whole(step.at) and step.at > context.duration_us:
                 yield ScenarioError(
-                    f"{base}.at", "this time is after the end of the run (duration)"
+                    f"{base}.at", "this time is after the end of the run; raise duration"
                 )
             yield from unknown(f"{base}.expect_code", "code", step.expect_code, CODES)
             if whole(step.tx):

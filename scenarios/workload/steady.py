@@ -86,7 +86,7 @@ class Steady(Workload, frozen=True, kw_only=True):
         elif self.start >= self.stop:
             yield ScenarioError("stop", "expected a time later than `start`")
         elif self.stop > context.duration_us:
-            yield ScenarioError("stop", "this time is after the end of the run (duration)")
+            yield ScenarioError("stop", "this time is after the end of the run; raise duration")
         if (count := clipped.steady_count(hours)) > MAX_SUBMISSIONS:
             planned = f"{show_rate(self.rate)} until stop comes to {count:,} submissions"
             yield ScenarioError(

@@ -87,7 +87,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
         if self.start >= self.stop:
             yield ScenarioError("stop", "expected a time later than `start`")
         elif self.stop > context.duration_us:
-            yield ScenarioError("stop", "later than the end of the run (duration)")
+            yield ScenarioError("stop", "later than the end of the run; raise duration")
         elif self.stop - self.start > MAX_DAYS * context.day_us:
             remedy = "stop earlier, or make calendar.day longer"
             yield ScenarioError("stop", f"more than {MAX_DAYS} business days: {remedy}")
