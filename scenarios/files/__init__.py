@@ -4,7 +4,7 @@
 ``table`` find the columns and records, and the readers in ``kinds`` convert them to scenario
 values, with units from ``amounts`` and names from ``directory``. ``totals`` accounts for the rows
 that are left out, and ``unused`` for the columns. A reader records its work in a ``FileSummary``,
-and raises ``OptionNeeded`` where an option would help; ``remedies`` collects these in one message.
+and raises ``OptionNeeded`` where an option would help; ``questions`` collects these in one message.
 ``references`` and ``substitution`` insert the values before validation. They thus get the same
 checks as inline ones, and a resolved scenario no longer depends on the files.
 """

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from decimal import ROUND_DOWN, ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal
 from functools import lru_cache
+from math import prod
 from typing import Final
 
 from nodes.ledger.records import MAX_AMOUNT
@@ -47,8 +48,6 @@ FACE_VALUE: Final = (
     "face value", "face amount", "nominal", "nominal amount", "nominal value", "par value",
     "par amount", "amount face value",
 )  # fmt: skip
-CASH_HINTS: Final = "amount amt balance value cash betrag saldo montant solde importe importo valor"
-AMOUNT_HINTS: Final = f"{CASH_HINTS} bestand nennwert encours shares unit units"
 UNIT_COLUMN: Final = Column("unit", ("unit", "scale", "multiplier"), required=False, fits=is_unit)
 
 _NO_UNIT: Final = MoneyUnit()
@@ -153,9 +152,7 @@ def _converted(
             message += f"; {decimals_advice(asset)}"
             message += f"; with genesis.rules_version = 1, files give {asset} two decimals"
         elif is_too_fine and not options.rounding:
-            if scale is None and _may_be_millions(found, key, decimals):
-                message += f'; only if they are in millions, add units = {{ {key} = "million" }}'
-            message += "; to round each amount and see the total difference"
+            message += "; give the amounts' scale in units or, to round each of them"
             raise OptionNeeded(message, cell.line, cell.column, rounding="half-even") from None
         raise FileError(message, cell.line, cell.column) from None
 
@@ -263,15 +260,6 @@ def _is_whole(number: Decimal, decimals: int) -> bool:
     return excess <= 0 or not any(digits[-excess:])
 
 
-def _may_be_millions(found: Table, key: str, decimals: int) -> bool:
-    """Whether a column's amounts are small and precise enough to be meant as millions."""
-    try:
-        numbers = [found.number(it)[0] for it in found.column(key)]
-    except FileError:
-        return False
-    return all(number < 10**6 and _is_whole(number, decimals + 6) for number in numbers)
-
-
 def _note(options: Reading, scale: int | None, assumed: str) -> None:
     summary = options.summary
     if scale is None:
@@ -313,8 +301,11 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
             text = f'the unit in "{header}" is unclear; if it is millions ("ones" for no scale)'
             raise OptionNeeded(text, units={key: "million"})
         return [_parsed(unit, Entry("", 0, 0))]
-    named = (it for it in options.units[key].split() if it not in options.decimals)
-    stated = _parsed(" ".join(named), Entry("", 0, 0))
+    named = [it for it in options.units[key].split() if it not in options.decimals]
+    factors = [it for it in named if re.fullmatch("[1-9][0-9]{0,12}", it)]  # one bond's face value
+    stated = _parsed(" ".join(it for it in named if it not in factors), Entry("", 0, 0))
+    if factors:
+        stated = MoneyUnit(prod(map(int, factors)) * (stated.scale or 1), stated.currency)
     other_scale = None not in (stated.scale, own.scale) and stated.scale != own.scale
     other_currency = stated.currency and own.currency and not {*stated.currency} & {*own.currency}
     if is_clear and ((other_scale and not (is_credit or is_divided)) or other_currency):

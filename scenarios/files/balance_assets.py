@@ -6,13 +6,17 @@ import re
 from typing import Final
 
 from scenarios.files import names
-from scenarios.files.amounts import CASH_HINTS, in_notation
+from scenarios.files.amounts import in_notation
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import SECTION, Entry, Record, Table
 from scenarios.files.sheets import FileError, words
 from scenarios.units import CURRENCIES
 
 _FACE_VALUE: Final = re.compile(r"\b(face|nominal\w*|par|nennwert|shares)\b")
+_CASH: Final = re.compile(
+    r"\b(amount|amt|balance|value|cash|betrag|saldo|montant|solde|importe|importo|valor)\b"
+)
+"""The headers that the option ``columns`` may name as the amount without naming an asset."""
 _OF_SECURITIES: Final = re.compile(r"maturity|coupon|tenor|isin|securit(y|ies) (name|desc)")
 
 
@@ -83,7 +87,7 @@ class Assets:
         elif (self._has_column or self._headed) and not has_unit:
             cause, likely = "the row names no asset", likely[-1:]
         else:
-            is_cash = {*words(header).split()} & {*CASH_HINTS.split()} or has_unit
+            is_cash = _CASH.search(words(header)) or has_unit
             if "amount" in self._options.columns and not (is_cash or "amount" in self._found.units):
                 cause = f'"{header}" names no asset, and is taken for {likely[-1]}'
                 self._options.doubt(cause, "if so", defaults={"asset": likely[-1]})

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from decimal import Decimal
 from typing import Final
 
 import msgspec
 
 from scenarios.files import names, table
-from scenarios.files.amounts import AMOUNT_HINTS, FACE_VALUE, UNIT_COLUMN, money
+from scenarios.files.amounts import FACE_VALUE, UNIT_COLUMN, money
 from scenarios.files.balance_assets import Assets
 from scenarios.files.directory import Raw
 from scenarios.files.header import Column, find
@@ -20,23 +21,22 @@ from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.summary import listed
 from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.units import CURRENCIES, parse_amount
+from scenarios.units import CURRENCIES, UnitError, parse_amount, places_of
 
 COLUMNS: Final = (
     Column("account", ("account", "account id", "account name", "account no", "account number",
                        "securities account", "a c no", "ips account"), alternative="owner",
-           hints="konto depot compte cuenta conto address wallet", ranked=True, varies=True),
+           ranked=True),
     Column("amount", ("amount", "balance", "opening balance", "holding", "holdings", "quantity",
-                      *FACE_VALUE), numeric=True, units=MONEY, summed=True, hints=AMOUNT_HINTS),
+                      *FACE_VALUE), numeric=True, units=MONEY, summed=True),
     *names.ASSET_COLUMNS,
     Column("owner", ("owner", "party", "holder", "holder name", "account holder", "investor",
                      "investor name", "beneficial owner", "name of investor", "name of holder",
                      "owner name"),
-           required=False, ranked=True, varies=True,
-           hints="inhaber titulaire titular client holder shareholder name"),
+           required=False, ranked=True, meaning="the holder"),
     Column("custodian", ("custodian", "custodian bank", "custodian name"), required=False,
            ranked=True),
-    Column("partition", ("partition",), required=False),
+    Column("partition", ("partition",), required=False, meaning="free or frozen"),
     Column("role", (), required=False),
     UNIT_COLUMN,
 )  # fmt: skip
@@ -75,6 +75,7 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         return holder | {"amount": amount} | _freeze(record, options)
 
     rows, found = converted(found, row, options)
+    _check_denominations(rows, found, options)
     balances = Counter((it["account"], it["amount"].split()[-1], "frozen_by" in it) for it in rows)
     if added := [f"{key[0]} ({count:,} rows)" for key, count in balances.items() if count > 1]:
         options.summary.note(f"rows added to one balance: {listed(added)}")
@@ -83,6 +84,27 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     names.note_created("new holders", holders.owners, options)
     names.note_created("new custodians", holders.custodians, options)
     return rows, found
+
+
+def _check_denominations(rows: list[Raw], found: Table, options: Reading) -> None:
+    """Raises ``OptionNeeded`` for a face value that is no multiple of its series' denomination."""
+    tokens = options.decimals
+    for row, record in zip(rows, found.records, strict=True):
+        held = parse_amount(row["amount"], tokens)
+        series = options.directory.series.get(held.asset)
+        if series is None or "metal" in series:
+            continue
+        try:
+            step = parse_amount(series.get("denomination"), tokens).minor
+        except UnitError:
+            continue  # reported by the validation
+        if step > 0 and held.minor % step:
+            code = options.currencies[held.asset]
+            size, face = (Decimal(it).scaleb(-places_of(code, tokens)) for it in (step, held.minor))
+            text = f"{face:,f} {code} is not a multiple of {size:,f} {code}, the denomination of "
+            text += f"{held.asset}; correct the amounts or the denomination, or, if the column "
+            place, unit = (record.line, record.cells["amount"].column), f"{size.normalize():f}"
+            raise OptionNeeded(f"{text}counts bonds", *place, units={"amount": unit})
 
 
 class _Holders:

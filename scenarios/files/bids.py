@@ -10,7 +10,6 @@ from typing import Final
 
 from scenarios.files import names, table
 from scenarios.files.amounts import (
-    AMOUNT_HINTS,
     FACE_VALUE,
     UNIT_COLUMN,
     money,
@@ -43,16 +42,15 @@ COLUMNS: Final = (
                       "sr", "#", "id", "bid id"), required=False),
     Column("amount", ("amount", "bid amount", "volume", "bid volume", "quantity", "amount offered",
                       "offered amount", "amount bid", "amount tendered", "bid amount face value",
-                      *FACE_VALUE), numeric=True, units=MONEY, summed=True, hints=AMOUNT_HINTS),
+                      *FACE_VALUE), numeric=True, units=MONEY, summed=True),
     Column("price", ("price", "bid price", "clean price", "offered price", "price offered"),
-           numeric=True, units=_PERCENT, alternative="rate",
-           hints="kurs prix cours precio prezzo"),
+           numeric=True, units=_PERCENT, alternative="rate", meaning="per 100"),
     Column("rate", ("yield", "bid yield", "rate", "bid rate", "ytm", "yield to maturity",
                     "rental rate"), required=False, numeric=True, units=_PER_YEAR,
-           hints="rendite taux rendement tasa", ranked=True),
+           meaning="the yield, in %", ranked=True),
     Column("dealer", ("dealer", "bidder", "primary dealer", "participant", "institution", "bank",
                       "dealer name", "bidder name", "bank name", "name of bidder"),
-           required=False, ranked=True, hints="dealer bidder bieter"),
+           required=False, ranked=True),
     Column("type", ("bid type", "type of bid"), required=False),
     *names.ASSET_COLUMNS,
     UNIT_COLUMN,

@@ -2,61 +2,29 @@
 
 from __future__ import annotations
 
-import re
-from collections import Counter
-from collections.abc import Callable, Collection, Iterable
-from difflib import SequenceMatcher
+from collections.abc import Iterable
 from itertools import combinations
 from typing import Final
 
 import msgspec
 
 from scenarios.errors import did_you_mean, nearest, quoted
-from scenarios.files.formats import written
-from scenarios.files.headerless import bare_rows, header_needed, kind_of, numbered
+from scenarios.files.headerless import bare_sheet, kind_of, numbered, with_header
+from scenarios.files.meanings import commonest, meanings_needed
 from scenarios.files.options import OptionNeeded, Reading, SkippedLines
+from scenarios.files.records import Column
 from scenarios.files.sheets import MAX_TEXT, Cell, FileError, Remedy, Row, Sheet, same, words
-from scenarios.files.summary import listed
-from scenarios.syntax.toml_writer import inline
-from scenarios.units import CURRENCIES
+
+__all__ = ["DEEPEST_HEADER", "Column", "Header", "Places", "cells_below", "find", "match"]
 
 DEEPEST_HEADER: Final = 60
 """The number of leading rows searched for a header."""
 
 SAMPLED_ROWS: Final = 1000
-"""The number of rows that are sampled to test a suggested column mapping."""
-
-PLACEHOLDER: Final = "HEADER"
-"""Stands in a suggested mapping for a column that the user has to choose."""
-
-_FIGURES: Final = re.compile(r"[\d.,' -]+")
+"""The number of rows from which the values of a column are sampled."""
 
 Places = dict[int, tuple[str, str]]
 """Maps a column index to the column's (key, unit)."""
-
-
-class Column(msgspec.Struct, frozen=True):
-    """An expected column, with the header names and unit words accepted for it."""
-
-    key: str
-    names: tuple[str, ...]
-    required: bool = True
-    numeric: bool = False
-    units: Collection[str] = ()
-    alternative: str = ""
-    """The key of a column that can take the place of this required one."""
-    summed: bool = False
-    """Whether a row of totals holds the sum of this column."""
-    hints: str = ""
-    """Words that suggest a header for a mapping, but don't suffice to read its column."""
-    ranked: bool = False
-    """Whether ``names`` is in order of preference, so that two matching headers are no error."""
-    varies: bool = False
-    """Whether the column's values differ between rows; if so, a constant one isn't suggested."""
-    opposite: str = ""
-    """For a party column, the key of the counterparty's column; both are suggested together."""
-    fits: Callable[[str], bool] | None = None
-    """A test that the cells must pass if the column's header has several meanings."""
 
 
 class Header(msgspec.Struct, frozen=True):
@@ -72,11 +40,12 @@ class Header(msgspec.Struct, frozen=True):
         """The cells of the header row."""
         return self.sheet.rows[self.index].cells if self.index >= 0 else ()
 
-
-def mirrored(one: Cell, other: Cell) -> bool:
-    """Whether two headers differ in exactly one word, like "Buyer code" and "Seller code"."""
-    left, right = words(one).split(), words(other).split()
-    return len(left) == len(right) and sum(a != b for a, b in zip(left, right, strict=True)) == 1
+    @property
+    def names(self) -> list[str]:
+        """The name by which options refer to each column: its header, or else "column N"."""
+        width = max(len(row.cells) for row in self.sheet.rows)
+        texts = [str(it)[:MAX_TEXT] for it in self.title] + [""] * (width - len(self.title))
+        return [it or f"column {n + 1}" for n, it in enumerate(texts)]
 
 
 def match(header: Cell, columns: Iterable[Column]) -> tuple[Column, str] | None:
@@ -113,7 +82,7 @@ def find(
             )
     sheets, skipped = list(sheets), SkippedLines(options)
     best: list[Header] = []
-    likeliest: tuple[tuple[int, int], Header | None] = ((-1, 0), None)
+    others: list[Header] = []
     for sheet in sheets:
         for index, row in enumerate(sheet.rows[:DEEPEST_HEADER]):
             if row.line in skipped:
@@ -125,11 +94,14 @@ def find(
                     raise clash
                 best.append(header)
                 break
-            if (rank := _rank_as_header(header, columns)) > likeliest[0]:
-                likeliest = rank, header
+            others.append(header)
     if not best:
-        _refuse_bare(sheets, columns, options)
-        raise _no_header(likeliest[1], columns, options)
+        if not others:
+            raise FileError("is empty", remedy=Remedy.EXPORT)
+        likeliest = max(others, key=lambda it: _rank_as_header(it, options))
+        raise _without_header(sheets, columns, options) or _lacking_columns(
+            likeliest, columns, options
+        )
     best.sort(key=lambda header: -len(header.places))
     if len(best) > 1 and best[0].sheet.name and best[0].sheet.name != best[1].sheet.name:
         names = " and ".join(f'"{header.sheet.name}"' for header in best[:2])
@@ -138,30 +110,30 @@ def find(
     return best[0]
 
 
-def _rank_as_header(header: Header, columns: tuple[Column, ...]) -> tuple[int, int]:
-    """Score a row as a header: (recognised columns, less 1 if it has numbers; text cells)."""
-    texts = [it for it in header.title if it != "" and not _FIGURES.fullmatch(str(it))]
-    if len(texts) < 2 or str(texts[0]).startswith("# "):
-        return 0, min(len(texts), 1)
-    hinted = sum(any(_is_hinted(str(it)[:MAX_TEXT], column) for it in texts) for column in columns)
-    has_figures = len(texts) < sum(it != "" for it in header.title)
-    return max(0, len(header.places) + hinted - has_figures), len(texts)
+def _rank_as_header(header: Header, options: Reading) -> tuple[bool, int, float, int]:
+    """Score a row as a header, by the options that name it and its texts with cells below them."""
+    row, *below = header.sheet.rows[header.index : header.index + 4]
+    filled = {n for it in below for n, cell in enumerate(it.cells) if cell != ""}
+    heads = [it for n, it in enumerate(row.cells) if it != "" and n in filled]
+    texts = 0 if row.text.startswith("# ") else sum(kind_of(it) == "text" for it in heads)
+    mapped = sum(key in options.columns for key, _ in header.places.values())
+    return not row.line, mapped, texts + len(header.places) / 2 if len(heads) > 1 else 0, len(heads)
 
 
-def _refuse_bare(sheets: list[Sheet], columns: tuple[Column, ...], options: Reading) -> None:
-    """Raises ``FileError`` if the file begins with data in place of a header."""
-    rows = bare_rows(sheets)
-    if not rows or any(match(cell, columns) for row in rows for cell in row.cells):
-        return
-    needed = [it for it in columns if it.required and it.key not in options.defaults]
-    wanted = {
-        it.names[0]: "number" if it.numeric else "time" if it.key in ("time", "date") else "text"
-        for it in needed
-    }
-    text = "has no header; name its columns by position: header = "
-    text += f"{inline(numbered(rows[0]))}, with {', '.join(wanted)} in their places; "
-    text += "if it lacks these columns, use another file"
-    raise header_needed(rows, wanted) or FileError(text, rows[0].line, remedy=Remedy.STATED)
+def _without_header(
+    sheets: list[Sheet], columns: tuple[Column, ...], options: Reading
+) -> FileError | None:
+    """The question about a file that begins with data in place of a header; else None."""
+    sheet = bare_sheet(sheets)
+    if sheet is None or any(match(it, columns) for row in sheet.rows[:20] for it in row.cells):
+        return None
+    names = numbered(sheet.rows[0])
+    error = _lacking_columns(Header(with_header(sheet, tuple(names)), 0, {}), columns, options)
+    if isinstance(error, OptionNeeded):
+        error.certain = {"header": names}
+        error.examples = [it | error.certain for it in error.examples]
+        error.details.insert(0, "the file begins with data, so it has no header")
+    return error
 
 
 def _check_keys(columns: tuple[Column, ...], options: Reading) -> None:
@@ -211,21 +183,22 @@ def _places(
                     del places[taken.pop(key)]
             if key in taken:
                 first = row.cells[taken[key]]
-                is_hinted = _is_hinted(cell, found[0]) and not _is_hinted(first, found[0])
-                if mate := options.columns.get(found[0].opposite):
-                    is_hinted = mirrored(cell, str(mate)) and not mirrored(first, str(mate))
-                which, chosen = ("second", number) if is_hinted else ("first", taken[key])
-                text = f'"{first}" and "{cell}" may both be the {key}; to read the {which}'
-                remedy = {key: reference(row, chosen)}
-                clash = clash or OptionNeeded(text, row.line, number + 1, columns=remedy)
+                text = f'"{first}" and "{cell}" may both be the {key}; to read the first'
+                remedy = {key: reference(row, taken[key])}
+                question = OptionNeeded(text, row.line, number + 1, columns=remedy)
+                both = (taken[key], number)
+                question.details = [
+                    commonest(str(row.cells[n]), _sample(sheet, index, n)) for n in both
+                ]
+                clash = clash or question
                 continue
             taken[key] = number
             places[number] = (key, found[1])
     return places, clash
 
 
-def _is_hinted(header: Cell, column: Column) -> bool:
-    return not {*words(header).split()}.isdisjoint(column.hints.split())
+def _sample(sheet: Sheet, index: int, number: int) -> list[str]:
+    return [str(it)[:MAX_TEXT] for it in cells_below(sheet, index, number)]
 
 
 def cells_below(sheet: Sheet, index: int, number: int) -> list[Cell]:
@@ -250,6 +223,8 @@ def _mapped(row: Row, columns: tuple[Column, ...], options: Reading) -> Places:
         else:
             found = [n for n, cell in enumerate(row.cells) if cell == name]
             found = found or [n for n, cell in enumerate(row.cells) if same(cell, name)]
+            untitled = (n for n, it in enumerate(row.cells) if it == "" and not is_title)
+            found = found or [n for n in untitled if name == f"column {n + 1}"]
         if len(found) > 1:
             text = f'several columns are called "{name}"; to read the first'
             raise OptionNeeded(text, row.line, found[1] + 1, columns={key: found[0] + 1})
@@ -268,108 +243,31 @@ def reference(row: Row, number: int) -> str | int:
     return str(cell) if cell != "" and row.cells.count(cell) == 1 else number + 1
 
 
-def _no_header(header: Header | None, columns: tuple[Column, ...], options: Reading) -> FileError:
-    if header is None:
-        return FileError("is empty", remedy=Remedy.EXPORT)
-    row = header.sheet.rows[header.index]
-    seen = {n: str(cell)[:MAX_TEXT] for n, cell in enumerate(row.cells) if cell != ""}
+def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Reading) -> FileError:
+    """The error for a header without some required columns, or one that an option names."""
+    line, names = header.sheet.rows[header.index].line, header.names
     lacking = _lacking(header, columns, options)
-    shown = f"the header is taken to be: {', '.join(seen.values())[:200]}"
+    shown = f"the header is taken to be: {', '.join(names)[:200]}"
     if lacking[0] in options.columns:
         name = str(options.columns[lacking[0]])
-        text = f'no column "{name}"{nearest(name, seen.values())}; {shown}'
-        return FileError(text, row.line, remedy=Remedy.OPTION)
-    wanted = [column for column in columns if column.key in lacking]
-    hint = nearest(
-        wanted[0].names[0], (words(it) for n, it in seen.items() if n not in header.places)
-    )
-    text = f"no column for {', '.join(lacking)}{hint}; {shown}"
-    remedy = (
-        {} if any(map(_FIGURES.fullmatch, seen.values())) else _proposal(header, wanted, columns)
-    )
-    absent = [it.key for it in wanted if not remedy.keys() & {it.key, it.alternative}]
-    if not absent:
-        return OptionNeeded(f"{text}; if these are the right columns", row.line, columns=remedy)
-    free = [n for n in seen if n not in header.places and reference(row, n) not in remedy.values()]
-    text += f"; if the file has no {', '.join(absent)}, add it or use another file; otherwise, "
-    text += f"with your column in place of {PLACEHOLDER}, which overrides ignore, and if "
-    text += "the others don't matter"
-    remedy |= dict.fromkeys(absent, PLACEHOLDER)
-    below = {n: cells_below(header.sheet, header.index, n) for n in free}
-    ignore = [seen[n] for n in free if not _may_name_assets(seen[n], below[n], columns, options)]
-    error = OptionNeeded(text, row.line, columns=remedy, ignore=ignore)
-    error.details = [commonest(seen[n], below[n]) for n in free]
-    return error
-
-
-def _may_name_assets(
-    header: str, cells: list[Cell], columns: tuple[Column, ...], options: Reading
-) -> bool:
-    """Whether an unread column may name assets, so that ``ignore`` must not be suggested for it."""
-    assets = (it for it in columns if it.key in ("asset", "currency"))
-    known = (it in options.currencies or it in CURRENCIES for it in cells)
-    return any(_is_hinted(header, it) for it in assets) or any(known)
-
-
-def commonest(header: str, cells: Iterable[Cell]) -> str:
-    """Describe a column by its header and its commonest values, with their counts."""
-    counts = Counter(str(it) for it in cells).most_common()
-    values = (f"{quoted(it) if it else 'empty'} ({count:,})" for it, count in counts)
-    return f"{quoted(header)}: {listed(values, 5)}"
-
-
-def _proposal(
-    header: Header, wanted: list[Column], columns: tuple[Column, ...]
-) -> dict[str, str | int]:
-    """For each required column, the most similar header, if any. Cell values can only rule a column
-    out, so a column of user ids is never taken for amounts."""
-    row = header.sheet.rows[header.index]
-    taken = [n for n, (key, _) in header.places.items() if key != "date"]  # it may have the times
-    free = [n for n, it in enumerate(row.cells) if n not in taken and 0 < len(str(it)) <= MAX_TEXT]
-    cells = {n: cells_below(header.sheet, header.index, n) for n in free}
-    numeric = [n for n in free if 2 * sum(map(_is_number, cells[n])) >= max(1, len(cells[n]))]
-    constant = [n for n in free if len(cells[n]) > 2 and len(set(cells[n])) == 1]
-    pairs = [
-        (_likeness(words(row.cells[n]), it), column.key, it.key, n)
-        for column in wanted
-        for it in (column, *(other for other in columns if other.key == column.alternative))
-        for n in free
-        if (n in numeric or not it.numeric) and not (it.varies and n in constant)
-    ]
-    sizes = {n: len(set(it)) for n, it in cells.items()}  # regions tell rows apart, not providers
-    opposites = {column.key: column.opposite for column in columns}
-    sides = [(key, n) for likeness, _, key, n in pairs if likeness and opposites[key]]
-    chosen: dict[str, tuple[str, int]] = {}
-
-    def is_matched(key: str, number: int) -> bool:
-        """Whether a column's header mirrors the counterparty's, as "Buyer" mirrors "Seller"."""
-        settled = [*chosen.values(), *((it, n) for n, (it, _) in header.places.items())]
-        mates = [n for it, n in settled if it == opposites[key]]
-        mates = mates or [n for it, n in sides if it == opposites[key]]
-        return any(mirrored(row.cells[number], row.cells[n]) for n in mates)
-
-    pairs = [pair for pair in pairs if pair[0]]
-    while pairs := [pair for pair in pairs if pair[1] not in chosen and pair[3] in free]:
-        _, purpose, key, number = max(
-            pairs, key=lambda it: (is_matched(*it[2:]), it[0], sizes[it[3]])
-        )
-        chosen[purpose] = key, number
-        free.remove(number)
-    return {key: reference(row, number) for key, number in chosen.values()}
-
-
-def _is_number(cell: Cell) -> bool:
-    is_date = re.fullmatch(r"\d\d?\.\d\d?\.\d{2,4}", str(cell))
-    number = None if is_date else written(str(cell))
-    return number is not None and not re.match(r"[^\W\d]+\d", str(cell))
-
-
-def _likeness(name: str, column: Column) -> float:
-    ratio = max((SequenceMatcher(None, name, known).ratio() for known in column.names), default=0)
-    has_name = any(f" {it} " in f" {name} " for it in column.names)
-    has_unit = any(word in column.units and word not in ("in", "of") for word in name.split())
-    return (
-        (ratio if ratio > 0.75 else 0)
-        + (has_name or 0.75 * _is_hinted(name, column))
-        + has_unit / 2
-    )
+        text = f'no column "{name}"{nearest(name, names)}; {shown}'
+        return FileError(text, line, remedy=Remedy.OPTION)
+    read = {n: key for n, (key, _) in header.places.items()}
+    if "time" in lacking:  # a column of dates may have the times too
+        read = {n: key for n, key in read.items() if key != "date" or key in options.columns}
+    samples = {
+        name: cells
+        for n, name in enumerate(names)
+        if n not in read and (cells := _sample(header.sheet, header.index, n))
+    }
+    text = f"no column for {', '.join(lacking)}"
+    if len(samples) < len(lacking):
+        text += f"; {shown}; add what is missing, or use another file"
+        return FileError(text, line, remedy=Remedy.STATED)
+    settled = {it for it in samples if options.ignores(it) or it in options.where}
+    if len(samples) - len(settled) >= len(lacking):
+        samples = {name: cells for name, cells in samples.items() if name not in settled}
+    text += "".join(f"; {quoted(names[n])} is the {key}" for n, key in read.items())
+    fields = [it for it in columns if it.key not in options.columns]
+    wanted = [it for it in columns if it.key in lacking]
+    return meanings_needed(f"{text}; say what these columns mean", samples, fields, wanted, line)

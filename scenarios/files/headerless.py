@@ -1,13 +1,12 @@
-"""Recognises a table without a header, and suggests names for its columns."""
+"""Recognises a table without a header, and classifies cells by their form."""
 
 from __future__ import annotations
 
 import datetime
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
-from scenarios.files.options import OptionNeeded
 from scenarios.files.sheets import MAX_TEXT, Cell, Row, Sheet
 
 _NUMBER: Final = re.compile(r"(?i)[^\w.,]*\d[\d.,' ]*(e[+-]?\d+)?\W*")
@@ -32,37 +31,14 @@ def numbered(row: Row) -> list[str]:
     return [f"column {number + 1}" for number in range(len(row.cells))]
 
 
-def bare_rows(sheets: Iterable[Sheet]) -> tuple[Row, ...]:
-    """The first rows of the widest sheet, if it begins with data; otherwise none."""
-    starts = (sheet.rows[:_SAMPLED] for sheet in sheets if len(sheet.rows) > 1)
-    rows = max(starts, key=lambda it: min(len(it[0].cells), len(it[1].cells)), default=())
-    kinds = [list(map(kind_of, row.cells)) for row in rows]
-    is_data = rows and rows[0].line and {*kinds[0]} != {"text"} and kinds[0] in kinds[1:]
-    return rows if is_data else ()
-
-
-def header_needed(rows: tuple[Row, ...], wanted: Mapping[str, str]) -> OptionNeeded | None:
-    """An error that suggests a ``header`` for a file without one, matching columns by the kind of
-    their values; None if the match is impossible or ambiguous."""
-    first = rows[0]
-    names = numbered(first)
-    free = [
-        n for n, cell in enumerate(first.cells) if cell != "" and not counts_rows(_column(rows, n))
-    ]
-    for name, kind in wanted.items():
-        number = next((n for n in free if kind_of(first.cells[n]) == kind), None)
-        if number is None:
-            return None
-        free.remove(number)
-        names[number] = name
-    if "number" in wanted.values() and any(kind_of(first.cells[n]) == "number" for n in free):
+def bare_sheet(sheets: Iterable[Sheet]) -> Sheet | None:
+    """The widest sheet, if it begins with data; otherwise None."""
+    tables = (it for it in sheets if len(it.rows) > 1)
+    sheet = max(tables, key=lambda it: min(len(row.cells) for row in it.rows[:2]), default=None)
+    if sheet is None or not sheet.rows[0].line:
         return None
-    text = "has no header, because it begins with data; name its columns by position with header; "
-    return OptionNeeded(f"{text}if this order is right", first.line, header=names)
-
-
-def _column(rows: tuple[Row, ...], index: int) -> list[str]:
-    return [str(row.cells[index]) for row in rows if index < len(row.cells)]
+    first, *others = (list(map(kind_of, row.cells)) for row in sheet.rows[:_SAMPLED])
+    return sheet if {*first} != {"text"} and first in others else None
 
 
 def counts_rows(cells: Sequence[str]) -> bool:

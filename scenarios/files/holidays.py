@@ -26,12 +26,13 @@ Days = list[tuple[datetime.date, int]]
 """Holiday dates, each with its line number in the source file."""
 
 _COLUMNS: Final = (
+    Column("date", ("date", "dates", "holiday date", "start date", "start", "from", "from date")),
     Column(
-        "date",
-        ("date", "dates", "holiday date", "start date", "start", "from", "from date"),
-        hints="datum data fecha holiday holidays",
+        "until",
+        ("end date", "end", "to", "until", "to date"),
+        required=False,
+        meaning="its last day",
     ),
-    Column("until", ("end date", "end", "to", "until", "to date"), required=False),
 )
 _OF_KIND: Final = re.compile(r"\b(types?|typ|tipo|kind|category|status|class)\b")
 _NAMES: Final = (

@@ -24,6 +24,7 @@ from scenarios.files.recurrence import LAST_YEAR, Timing, Zones, listed
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.summary import listed as first_few
 from scenarios.files.unused import question
+from scenarios.syntax.toml_writer import inline
 
 __all__ = ["ICALENDAR", "LAST_YEAR", "from_icalendar"]
 
@@ -225,7 +226,12 @@ class _Reader:
                 regions.check_choice(name, cells, chosen[name], options)
             elif len(set(cells)) > 1 and not options.ignores(name):
                 unused[name] = cells
-        question(unused, options)
+        remark = "; these may name regions (SUMMARY stands for the brackets in the events' titles)"
+        if name := next(iter(unused), ""):
+            region = next(iter(regions.regions_in(unused[name])), "REGION")
+            remark += f'; "only {region}", like where = {inline({name: region})}, keeps the '
+            remark += "holidays of that region and those of all regions"
+        question(unused, options, (), remark)
 
     def _why_open(self, event: Any, line: int) -> str:
         """Why an event leaves the market open; "" if it doesn't. Raises ``FileError``."""

@@ -12,11 +12,12 @@ from msgspec.structs import replace
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files import names, table
-from scenarios.files.amounts import AMOUNT_HINTS, UNIT_COLUMN, money
+from scenarios.files.amounts import UNIT_COLUMN, money
 from scenarios.files.clock_times import HEADER_ZONES, ClockTimes
 from scenarios.files.header import Column, find
+from scenarios.files.meanings import commonest
 from scenarios.files.money_words import MONEY
-from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.options import OPEN, OptionNeeded, Reading
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
@@ -54,24 +55,24 @@ _TIMES: Final = (
 )  # fmt: skip
 
 COLUMNS: Final = (
-    Column("time", _TIMES, units=(*HEADER_ZONES, "local"), hints="date uhrzeit zeit heure hora"),
-    Column("from", (*_SIDES["from"], *_OWN), alternative="seller", hints="transfer orig zahler",
-           opposite="to"),
+    Column("time", _TIMES, units=(*HEADER_ZONES, "local")),
+    Column("from", (*_SIDES["from"], *_OWN), alternative="seller", meaning="pays or delivers"),
     Column("to", (*_SIDES["to"], *_named("counterparty")), alternative="buyer",
-           hints="transfer dest empfänger", opposite="from"),
+           meaning="receives"),
     Column("amount", ("amount", "value", "payment amount", "settlement amount", "cash amount",
                       "cash", "consideration", "net amount"),
-           numeric=True, units=MONEY, alternative="price", summed=True, hints=AMOUNT_HINTS),
-    Column("seller", _SELLERS, required=False, opposite="buyer"),
-    Column("buyer", _named("buyer", "buying"), required=False, opposite="seller"),
-    Column("side", ("side", "buy sell", "direction", "dr cr", "debit credit"), required=False),
+           numeric=True, units=MONEY, alternative="price", summed=True),
+    Column("seller", _SELLERS, required=False),
+    Column("buyer", _named("buyer", "buying"), required=False),
+    Column("side", ("side", "buy sell", "direction", "dr cr", "debit credit"), required=False,
+           meaning='add names = { VALUE = "debit" } where from pays, "credit" where it is paid'),
     Column("quantity", ("quantity", "qty", "nominal", "nominal amount", "nominal value", "face",
                         "face value", "face amount", "par", "par amount", "par value"),
-           required=False, numeric=True, units=MONEY, hints="quantity qty shares"),
+           required=False, numeric=True, units=MONEY, meaning="of securities"),
     Column("price", ("price", "clean price", "dirty price", "trade price"), required=False,
            numeric=True, units=("clean", "dirty", "%", "per", "100")),
     Column("date", ("date", "business date", "business day", "trade date", "transaction date",
-                    "payment date"), required=False, hints="datum tag fecha"),
+                    "payment date"), required=False),
     Column("settlement_date", ("settlement date", "value date", "settle date", "isd",
                                "intended settlement date"), required=False),
     Column("zone", ("zone", "time zone", "timezone", "tz", "utc offset"), required=False),
@@ -128,19 +129,7 @@ def _resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
             directory.add_account(f"{id_}/{options.parent.get(option, usual)}", owner=id_)
     what = "new parties, without funds (genesis.balances gives some)"
     names.note_created(what, created, options)
-    givers, takers = ({*map(_form, {*named[side::2]})} for side in (0, 1))
-    if created and givers.isdisjoint(takers):
-        text = f"the two sides are written differently, like {named[0]} and {named[1]}; if they "
-        options.summary.note(f"warning: {text}name the same parties, choose matching columns")
     return ids
-
-
-def _form(name: str) -> str:
-    """Classify a party's name as a number, a code or words."""
-    if name.isdigit():
-        return "number"
-    is_code = " " not in name and (name.isupper() or any(map(str.isdigit, name)))
-    return "code" if is_code else "words"
 
 
 def _table(sheets: list[Sheet], options: Reading) -> Table:
@@ -325,7 +314,7 @@ class _Reader:
             if "quantity" in headers and "asset" in cells:
                 raise FileError("the row has a seller, but its quantity is missing", record.line)
             text = "the row has a seller, but its quantity is missing; for trades, name its column "
-            text += 'with columns.quantity = "HEADER"; only if no securities move, and it is a '
+            text += "with columns.quantity; only if no securities move, and it is a "
             text += "payment by "
             text += f'"{headers.get(other, other)}"'
             sides = {"from": other, "to": one, one: one, other: other}
@@ -343,10 +332,24 @@ class _Reader:
             cell = record.required("side")
             side = words(names.renamed(cell, self._options))
             if side not in _GIVES | _TAKES:
-                text = f"expected buy, sell, debit or credit, got {quoted(cell.value)}; for a debit"
-                raise OptionNeeded(text, cell.line, cell.column, names={str(cell.value): "debit"})
+                raise self._sides_needed(cell)
             pair = pair if side in _GIVES else pair[::-1]
         return names.renamed(pair[0], self._options), names.renamed(pair[1], self._options)
+
+    def _sides_needed(self, cell: Entry) -> OptionNeeded:
+        """The question about all the unknown labels in the column ``side``."""
+        cells, party = self._found.column("side"), quoted(self._found.headers.get("from", "from"))
+        labels = {str(it.value): names.renamed(it, self._options) for it in cells}
+        unknown = [it for it, side in labels.items() if words(side) not in _GIVES | _TAKES]
+        text = f'unknown sides; answer "debit" where {party} pays or delivers, and "credit" where '
+        question = OptionNeeded(
+            f"{text}it receives", cell.line, cell.column, names=dict.fromkeys(unknown[:20], OPEN)
+        )
+        question.details = [
+            commonest(self._found.headers.get("side", "side"), (str(it.value) for it in cells))
+        ]
+        question.examples = [{"names": dict.fromkeys(unknown, "debit")}]
+        return question
 
     def _columns(self, sides: dict[str, str]) -> dict[str, str | int]:
         """A suggested ``columns`` option that reassigns the party columns as ``sides`` says."""

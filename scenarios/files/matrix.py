@@ -24,7 +24,7 @@ from scenarios.files import table
 from scenarios.files.directory import Raw
 from scenarios.files.formats import written
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, cells_below, find
-from scenarios.files.headerless import bare_rows, kind_of
+from scenarios.files.headerless import bare_sheet, kind_of
 from scenarios.files.options import OF_TABLES, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted, skipping
@@ -63,18 +63,8 @@ _UNMEASURED: Final = re.compile(r"(?i)[-\u2013\u2014?x]*|#?n/?a|nan|null|none|in
 _TIMES: Final = ("latency", "delay", "time", "value", "mean", "average", "avg", "median")
 
 _COLUMNS: Final = (
-    Column(
-        "from",
-        ("from", "source", "origin", "a", "from city", "city a", "source city"),
-        hints="src orig sender",
-        opposite="to",
-    ),
-    Column(
-        "to",
-        ("to", "target", "destination", "b", "to city", "city b", "target city"),
-        hints="dst dest receiver",
-        opposite="from",
-    ),
+    Column("from", ("from", "source", "origin", "a", "from city", "city a", "source city")),
+    Column("to", ("to", "target", "destination", "b", "to city", "city b", "target city")),
     Column(
         "latency",
         ("ms", *_TIMES, *MEASURED, *(f"{how} {name}" for how in MEASURED for name in _TIMES)),
@@ -91,6 +81,7 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
         Sheet(it.name, tuple(row for row in it.rows if row.line not in skipped), it.separator)
         for it in sheets
     ]
+    sheets = _split_at_spaces(sheets[0]) or sheets
     short = [sheet for sheet in sheets if len(sheet.rows) <= MAX_COLUMNS + DEEPEST_HEADER]
     _refuse_bare(short)
     found = (detect(sheet) for detect in (_square, _unnamed) for sheet in short)
@@ -113,6 +104,18 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
     return {"kind": "matrix", "measured": measured, "pairs": pairs}
 
 
+def _split_at_spaces(sheet: Sheet) -> list[Sheet]:
+    """The sheet split at spaces, if it has one column and that gives rows of the same width."""
+    rows = [it for it in sheet.rows if not it.line or not it.text.startswith("#")]
+    if any(len(it.cells) > 1 for it in rows if it.line):
+        return []
+    rows = [Row(it.line, tuple(it.text.split())) if it.line else it for it in rows]
+    notes = (it for it in sheet.rows if it.line and it.text.startswith("#"))
+    widths = {len(it.cells) for it in rows}
+    ordered = tuple(sorted((*rows, *notes), key=lambda it: it.line))
+    return [Sheet(sheet.name, ordered, " ")] if len(widths) == 1 and min(widths) > 1 else []
+
+
 def _warn_of_diagonal(pairs: list[Raw], options: Reading) -> None:
     """Warn of cities whose latency to themselves exceeds their median latency to others."""
     own = {it["from"]: it["ms"] for it in pairs if it["from"] == it["to"]}
@@ -130,9 +133,8 @@ def _warn_of_diagonal(pairs: list[Raw], options: Reading) -> None:
 def _refuse_bare(sheets: list[Sheet]) -> None:
     """Raises ``OptionNeeded`` for a latency matrix that has only numbers and no city names."""
     for sheet in sheets:
-        rows = bare_rows([sheet])
-        cells = [cell for cell in rows[0].cells if cell != ""] if rows else []
-        if len(cells) == len(sheet.rows) and all(kind_of(it) == "number" for it in cells):
+        cells = [cell for cell in sheet.rows[0].cells if cell != ""] if bare_sheet([sheet]) else []
+        if cells and len(cells) == len(sheet.rows) and all(kind_of(it) == "number" for it in cells):
             text = "has no header, so its cities have no names; with yours in place of these"
             raise OptionNeeded(text, header=[f"city-{n + 1}" for n in range(len(cells))])
 

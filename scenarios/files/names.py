@@ -27,11 +27,10 @@ ISIN: Final = re.compile(r"\b[A-Z]{2}[A-Z0-9]{9}[0-9]\b")
 ASSET_KEYS: Final[tuple[str, ...]] = ("isin", "asset", "currency")
 ASSET_COLUMNS: Final = (
     Column("asset", ("asset", "series", "security", "instrument", "security id", "bond"),
-           required=False, hints="token coin symbol ticker asset"),
+           required=False, meaning="a currency or security"),
     Column("isin", ("isin", "isin code", "isin no", "isin number", "security isin", "cusip"),
            required=False),
-    Column("currency", ("currency", "ccy", "currency code", "curr", "cur"), required=False,
-           hints="currency ccy währung devise moneda"),
+    Column("currency", ("currency", "ccy", "currency code", "curr", "cur"), required=False),
 )  # fmt: skip
 
 

@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
-from typing import Annotated, Any, Final, Literal, TypeVar
+from collections.abc import Mapping
+from typing import Annotated, Any, Final, Literal
 
 import msgspec
+from msgspec.structs import asdict, replace
 
 from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark
 from scenarios.files.sheets import FileError, Remedy, same
 from scenarios.files.summary import FileSummary
 from scenarios.syntax.earlier_amounts import EarlierReading
+
+OPEN: Final = "?"
+"""Stands in an option for an answer that the user has yet to give."""
+IGNORE: Final = "ignore"
 
 
 class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -66,15 +71,17 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     """The number of an amount's last digits that are decimals, such as 18 for many tokens."""
     repeated: Literal["median"] | None = None
     """For latencies: how to combine the measurements of one pair. Left out: they are refused."""
+    meanings: dict[str, str] = {}
+    """The meaning of each column, by header: a field, "ignore", or "only VALUE" to select rows."""
+    lines: dict[str, Literal["total", "record"]] = {}
+    """Whether a row that may be a total is one, by line: ``{ 14 = "total" }``."""
 
 
 OF_TABLES: Final = (
     "sheet", "encoding", "header", "skip", "ignore", "where", "blanks", "columns", "defaults",
-    "unreadable",
+    "unreadable", "meanings", "lines",
 )  # fmt: skip
 """The options that every kind of table takes."""
-
-T = TypeVar("T", bound=FileTable)
 
 
 class Reading(FileTable, frozen=True, kw_only=True):
@@ -103,6 +110,37 @@ class Reading(FileTable, frozen=True, kw_only=True):
         if self.is_strict:
             raise OptionNeeded(f"{cause}; {question}", line, **remedy)
         self.summary.warn(cause)
+
+    def resolved(self) -> Reading:
+        """A copy in which ``columns``, ``ignore``, ``where`` and ``skip`` say what ``meanings`` and
+        ``lines`` do. Raises ``FileError`` if two columns have the same meaning."""
+        columns, ignore, where = dict(self.columns), list(self.ignore), dict(self.where)
+        for header, meaning in self.meanings.items():
+            if meaning == IGNORE:
+                ignore.append(header)
+            elif meaning.startswith("only "):
+                where[header] = meaning.removeprefix("only ")
+            elif columns.setdefault(meaning, header) != header:
+                text = f'both "{columns[meaning]}" and "{header}" are given as the {meaning}'
+                raise FileError(text, remedy=Remedy.OPTION)
+        totals = (int(n) if n.isdecimal() else n for n, it in self.lines.items() if it == "total")
+        skip = tuple(dict.fromkeys((*self.skip, *totals)))
+        return replace(
+            self, columns=columns, ignore=tuple(ignore), where=where, skip=skip, meanings={}
+        )
+
+    def assuming(self, answers: Mapping[str, Any]) -> Reading:
+        """A copy for a trial with example ``answers``, which replace earlier uses of a column."""
+        given, answers = asdict(self.resolved()), answered(answers)
+        moved = (*answers.get("columns", {}).values(), *answers.get("meanings", ()))
+        fields = answers.get("meanings", {}).values()
+        given["columns"] = {
+            key: it for key, it in given["columns"].items() if it not in moved and key not in fields
+        }
+        for key, unit in answers.get("units", {}).items():  # a scale may follow a currency
+            both = f"{self.units.get(key, '')} {unit}".split()
+            answers["units"][key] = " ".join(dict.fromkeys(both))
+        return Reading(**merged(given, answers)).resolved()
 
     def ignores(self, header: str) -> bool:
         """Whether the option ``ignore`` names a column."""
@@ -137,28 +175,43 @@ class SkippedLines:
 
 
 class OptionNeeded(FileError):
-    """An error that a file option would resolve. The loader appends the suggested ``options`` to
-    the message, so it should lead up to them: "…; to read its first tenor"."""
+    """A question that a file's ``options`` would answer. Their values are examples, or "?" if there
+    is none. They are appended to the message, so it should lead up to them: "…; if it is clean"."""
 
     def __init__(self, message: str, line: int = 0, column: int = 0, **options: Any) -> None:
         super().__init__(message, line, column, Remedy.STATED)
         self.options = options
-        self.details: Sequence[str] = ()
+        self.certain: dict[str, Any] = {}
+        """The options that the question presupposes."""
+        self.examples: list[dict[str, Any]] = [options]
+        """The answers with which trials look for further questions."""
+        self.details: list[str] = []
         """Further lines that help to choose, such as the values of columns."""
 
-    def added_to(self, options: T) -> T:
-        """A copy of ``options`` with the options that this error suggests merged in."""
-        moved = self.options.get("columns", {}).values()  # these columns lose their earlier fields
-        merged: dict[str, Any] = {
-            "columns": {key: it for key, it in options.columns.items() if it not in moved}
-        }
-        for name, value in self.options.items():
-            given = merged.get(name, getattr(options, name))
-            if name == "units":  # one question may be about the scale, and another the currency
-                both = {key: f"{given.get(key, '')} {it}".split() for key, it in value.items()}
-                merged[name] = given | {k: " ".join(dict.fromkeys(it)) for k, it in both.items()}
-            elif isinstance(value, dict):
-                merged[name] = given | value
-            else:
-                merged[name] = (*given, *value) if isinstance(value, list) else value
-        return msgspec.structs.replace(options, **merged)
+
+def answered(options: Mapping[str, Any], *, is_open: bool = False) -> dict[str, Any]:
+    """The options without their "?" entries or, with ``is_open``, only those entries."""
+    found = {}
+    for name, value in options.items():
+        if isinstance(value, dict):
+            kept: Any = {key: it for key, it in value.items() if (it == OPEN) == is_open}
+        elif isinstance(value, list):
+            kept = [it for it in value if (it == OPEN) == is_open]
+        else:
+            kept = value if (value == OPEN) == is_open else []
+        if kept not in ([], {}):
+            found[name] = kept
+    return found
+
+
+def merged(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any]:
+    """The options with ``more`` added to their tables and arrays."""
+    found = dict(options)
+    for name, value in more.items():
+        if isinstance(value, dict):
+            found[name] = found.get(name, {}) | value
+        elif isinstance(value, list) and name != "header":
+            found[name] = tuple(dict.fromkeys((*found.get(name, ()), *value)))
+        else:
+            found[name] = tuple(value) if name == "header" else value
+    return found

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from decimal import Decimal
 from typing import Final
 
@@ -23,6 +23,26 @@ ERRORS: Final = (
 """The error values of spreadsheet formulas, such as #N/A."""
 NIL: Final = ("-", "\u2013", "\u2014", "nil")
 """The cell texts that mean that there is no amount."""
+
+
+class Column(msgspec.Struct, frozen=True):
+    """An expected column, with the header names and unit words accepted for it."""
+
+    key: str
+    names: tuple[str, ...]
+    required: bool = True
+    numeric: bool = False
+    units: Collection[str] = ()
+    alternative: str = ""
+    """The key of a column that can take the place of this required one."""
+    summed: bool = False
+    """Whether a row of totals holds the sum of this column."""
+    meaning: str = ""
+    """Explains the field where a question lists it as a choice."""
+    ranked: bool = False
+    """Whether ``names`` is in order of preference, so that two matching headers are no error."""
+    fits: Callable[[str], bool] | None = None
+    """A test that the cells must pass if the column's header has several meanings."""
 
 
 class Entry(msgspec.Struct, frozen=True):

@@ -72,7 +72,8 @@ def applies(cell: str, wanted: str) -> bool:
     )
 
 
-def _regions(cells: Iterable[str]) -> list[str]:
+def regions_in(cells: Iterable[str]) -> list[str]:
+    """The regions that the cells name, each once."""
     parts = (part for cell in dict.fromkeys(cells) for part in _EXCEPT.split(cell))
     items = (item for part in parts for item in _items(part))
     return list(dict.fromkeys(it for it in items if not _EVERYWHERE.fullmatch(words(it))))
@@ -83,11 +84,11 @@ def check_choice(header: str, cells: Collection[str], wanted: str, options: Read
     parts = {part for cell in set(cells) for part in _EXCEPT.split(cell)}
     for region in wanted.split("|"):
         if not _EVERYWHERE.fullmatch(words(region)) and not any(_lists(p, region) for p in parts):
-            hint = did_you_mean(region, _regions(cells))
+            hint = did_you_mean(region, regions_in(cells))
             raise FileError(f'no holiday has {header} = "{region}"{hint}', remedy=Remedy.OPTION)
     others = [cell for cell in cells if not applies(cell, wanted)]
     text = f'{len(cells) - len(others):,} of {len(cells):,} holidays apply in {header} = "{wanted}"'
-    options.summary.note(text + (f"; left out: {listed(_regions(others))}" if others else ""))
+    options.summary.note(text + (f"; left out: {listed(regions_in(others))}" if others else ""))
 
 
 def question_general(header: str, rows: list[tuple[str, date]], options: Reading) -> None:

@@ -25,9 +25,10 @@ from scenarios.files.icalendar import ICALENDAR, from_icalendar
 from scenarios.files.kinds import KINDS, OPTIONS, Content, Place, of_days
 from scenarios.files.log import SIZE as LOG_SIZE
 from scenarios.files.matrix import SIZE as LATENCY_SIZE
-from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines
+from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines, answered
+from scenarios.files.questions import refusal
 from scenarios.files.references import Located, is_country_or_market, is_file
-from scenarios.files.remedies import explained, refusal, skipping
+from scenarios.files.remedies import explained, skipping
 from scenarios.files.sheets import WORKBOOK, FileError, Remedy, Sheet, decoded, file_bytes, sheets
 from scenarios.files.summary import FileSummary, Report
 from scenarios.genesis import USUAL_START
@@ -75,7 +76,7 @@ def _located(origins: Origins, errors: list[ScenarioError]) -> list[ScenarioErro
             else:
                 text = f"{cause.message}; no row is valid: correct the file, its units or the "
                 cause = FileError(f"{text}scenario", cause.line, cause.column, Remedy.STATED)
-        result.append(ScenarioError(path, explained(cause, origins[path][0], path), error.line))
+        result.append(ScenarioError(path, explained(cause, origins[path][0]), error.line))
     return result
 
 
@@ -132,10 +133,13 @@ def fill(
 
     def content(named: Any, path: str, use: str, parent: dict[str, Any]) -> Content:
         """Read one data file; return a placeholder value if the file is refused."""
-        if (options := _options(named, path, errors)) is not None:
+        named = {"file": named} if isinstance(named, str) else named
+        if (options := _options(answered(named), path, errors)) is not None:
             summary = FileSummary(file=options.file, field=path, decimals=context.decimals)
             reading = replace(context, **asdict(options), parent=parent, summary=summary)
-            if (found := _content(use, reading, folder, errors)) is not None:
+            if (
+                found := _content(use, reading, answered(named, is_open=True), folder, errors)
+            ) is not None:
                 report(summary)
                 origins[path] = (options, found.places)
                 return found
@@ -189,8 +193,6 @@ def _first_year(document: dict[str, Any]) -> int:
 
 
 def _options(named: Any, path: str, errors: list[ScenarioError]) -> FileTable | None:
-    if isinstance(named, str):
-        return FileTable(file=named)
     converter = Converter({})
     options = converter.struct(FileTable, named, path)
     errors += converter.errors
@@ -198,19 +200,26 @@ def _options(named: Any, path: str, errors: list[ScenarioError]) -> FileTable | 
 
 
 def _content(
-    use: str, options: Reading, folder: Path, errors: list[ScenarioError]
+    use: str,
+    options: Reading,
+    unanswered: dict[str, Any],
+    folder: Path,
+    errors: list[ScenarioError],
 ) -> Content | None:
-    """Read a data file; if that fails, add a single error for the whole file to ``errors``."""
+    """Read a data file; if that fails, or an option is ``unanswered``, add a single error for the
+    whole file to ``errors``."""
     untouched = replace(options, directory=options.directory.detached())
     try:
-        read = _reader(use, options, folder)
+        read = _reader(use, options.resolved(), folder)
     except FileError as error:
-        lines = [explained(error, options, options.summary.field)]
+        lines = [explained(error, options)]
     else:
         try:
-            return read(options)
+            if not unanswered:
+                return read(options.resolved())
+            lines = refusal(untouched, None, unanswered, read)
         except FileError as error:
-            lines = refusal(error, untouched, lambda it: read(it).value)
+            lines = refusal(untouched, error, unanswered, read)
     message = "\n".join(map(printable, lines))
     errors.append(ScenarioError(options.summary.field, message, has_lines=True))
     return None

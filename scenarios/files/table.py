@@ -21,7 +21,6 @@ from scenarios.files.options import OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import ERRORS, SECTION, Entry, Record, Table
 from scenarios.files.sheets import (
     MAX_ROWS,
-    MAX_TEXT,
     Cell,
     FileError,
     Remedy,
@@ -31,7 +30,7 @@ from scenarios.files.sheets import (
     words,
 )
 from scenarios.files.summary import listed
-from scenarios.files.totals import without_totals
+from scenarios.files.totals import question_sum, without_totals
 
 MAX_REMARK: Final = 5_000
 """The maximum length of a title or note."""
@@ -41,7 +40,7 @@ _NOTE: Final = re.compile(r"(sources?|notes?) ?:.*|(\*|# )\D*", re.IGNORECASE)
 
 def read(header: Header, columns: tuple[Column, ...], options: Reading, size: int = 1) -> Table:
     """Parse the rows below a header: at most ``size * MAX_ROWS`` records. Raises ``FileError``."""
-    sheet, places, title = header.sheet, header.places, header.title
+    sheet, places = header.sheet, header.places
     skip = SkippedLines(options)
     rows = [row for row in sheet.rows[header.index + 1 :] if row.line not in skip]
     units = {key: unit for key, unit in places.values() if unit}
@@ -55,9 +54,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     records = _records(header, rows, columns, options, remarks)
     if len(records) > size * MAX_ROWS:
         raise FileError(f"the table has more than {size * MAX_ROWS:,} rows", remedy=Remedy.SIZE)
-    width = max(len(row.cells) for row in sheet.rows)
-    names = [str(title[n])[:MAX_TEXT] if n < len(title) else "" for n in range(width)]
-    names = [name or f"column {n + 1}" for n, name in enumerate(names)]
+    names = header.names
     found = Table(
         records=tuple(records),
         units=units | {key: words(unit) for key, unit in options.units.items()},
@@ -75,14 +72,12 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
         selecting = (n for n, it in enumerate(names) if any(same(it, k) for k in options.where))
         for record, index in product(records, (*places, *selecting)):
             record.refuse_uncalculated(index)
+    has_totals = len(records) < len(found.records) or "total" in options.lines.values()
     records = _selected(records, names, options)
+    if not has_totals:
+        question_sum(replace(found, records=tuple(records)), columns, options)
     filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)
-    shown = (title, *(record.row for record in records[:3]))
-    options.summary.sample = [" | ".join(map(str, it)) for it in shown if it]
-    if any(it.names for it in columns):
-        fields = (f"{key} from {quoted(it)}" for key, it in found.headers.items())
-        options.summary.sample.append(f"({', '.join(fields)})")
     unread = {n: names[n] for n in sorted(filled) if n not in places}
     return replace(found, records=tuple(records), unread=unread)
 

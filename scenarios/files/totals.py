@@ -1,7 +1,8 @@
 """Separates totals and averages from the records of a table.
 
 A label such as "Total" only makes a row a candidate. A candidate that fills the columns of a record
-is a record. Any other must equal the sum of its rows, or the file is refused.
+is a record. Any other must equal the sum of its rows, or the file is refused. A first or last row
+that equals the sum of all others is a question, whatever its label.
 """
 
 from __future__ import annotations
@@ -12,18 +13,18 @@ from collections import defaultdict
 from collections.abc import Callable
 from decimal import Decimal
 from functools import partial
-from itertools import accumulate
+from itertools import accumulate, starmap
 from typing import Final, Literal
 
 from scenarios.errors import quoted
 from scenarios.files.formats import written
 from scenarios.files.header import Column
+from scenarios.files.headerless import kind_of
 from scenarios.files.money_words import unit_of
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, Record, Table
-from scenarios.files.sheets import MAX_TEXT, FileError, words
+from scenarios.files.sheets import FileError, words
 from scenarios.files.summary import listed
-from scenarios.syntax.toml_writer import inline
 
 _OF: Final = r"( (of|all|bids?|amounts?|balances?|offered|price|yield|rate))*"
 _SUM: Final = r"(sub[ -]?|grand )?totals?|sum|summe|gesamt|insgesamt|totale|totaal"
@@ -32,6 +33,7 @@ _STATISTIC: Final = re.compile(f"((weighted )?average|mean|cut off){_OF}")
 _LABEL: Final = re.compile(rf"(?i)(?<![\w/-])({_SUM}|average|mean|cut.off)(?![\w/]|-\w)")
 _IN_TOTALS_TOO: Final = ("amount", "asset", "isin", "currency", "unit")
 """The fields that total rows fill too, and that therefore can't distinguish them from records."""
+_ANSWERS: Final = 'if it is no total, answer "record"; to leave it out'
 
 
 class _Sums:
@@ -119,7 +121,7 @@ def without_totals(
     }
     if unsure := [line for line, it in verdicts.items() if it == "likely total"]:
         text = f"taken for totals or averages: {listed(quoted(labels[it]) for it in unsure)}"
-        options.doubt(text, _remedy(labels[unsure[0]]), unsure[0], skip=unsure)
+        options.doubt(text, _ANSWERS, unsure[0], lines={str(it): "total" for it in unsure})
     if dropped := [line for line, it in verdicts.items() if it != "record"]:
         options.summary.note(f"skipped as totals: line {listed(dropped)}")
     return [it for it in found.records if verdicts.get(it.line, "record") == "record"]
@@ -142,8 +144,7 @@ def _judged(
     if not count:
         _question_difference(record, label, total, ledgers[0], options)
     elif count == 1 and not (has_gap or ledgers[0].closes_group(record)):  # likely a coincidence
-        text = f"{quoted(label)} may be a total; {_remedy(label)}"
-        raise OptionNeeded(text, record.line, skip=[record.line])
+        raise _total_or_record(f"{quoted(label)} may be a total", record)
     return "total" if has_gap or is_plain or not count else "likely total"
 
 
@@ -151,8 +152,8 @@ def _question_complete(record: Record, label: str, sums: _Sums, options: Reading
     """Report a row that looks like a complete record, but equals the sum of other rows."""
     count = sums.rows_of(record)
     if count and _TOTAL.fullmatch(words(label)):
-        text = f"{quoted(label)} is the sum of its rows, but also a complete row; {_remedy(label)}"
-        raise OptionNeeded(text, record.line, skip=[record.line])
+        text = f"{quoted(label)} is the sum of its rows, but also a complete row"
+        raise _total_or_record(text, record)
     if count > 1:
         options.summary.warn(f"{quoted(label)} is read as a row, but equals the sum of other rows")
 
@@ -167,13 +168,43 @@ def _question_difference(
     text += f"{expected:,f}, a difference of {total - expected:+,f}"
     last_digit = Decimal(1).scaleb(int(total.as_tuple().exponent))
     if options.is_strict or 2 * abs(total - expected) > count * last_digit:
-        text += f"; look for missing or wrong rows; {_remedy(label)}"
-        raise OptionNeeded(text, record.line, skip=[record.line])
+        raise _total_or_record(f"{text}; look for missing or wrong rows", record)
     options.summary.warn(text)
 
 
-def _remedy(label: str) -> str:
-    return f"if it is a name, add names = {inline({label[:MAX_TEXT]: label[:MAX_TEXT]})}; if not"
+def _total_or_record(cause: str, record: Record) -> OptionNeeded:
+    return OptionNeeded(f"{cause}; {_ANSWERS}", record.line, lines={str(record.line): "total"})
+
+
+def question_sum(found: Table, columns: tuple[Column, ...], options: Reading) -> None:
+    """Report a last or first row that equals the sum of the others, apart from their rounding,
+    unless it is certainly a record."""
+    key, rows = next((it.key for it in columns if it.summed), ""), found.records
+    if not key or "time" in found.headers or len(rows) < 3:
+        return
+    values = [_value(found, key, it) or Decimal(0) for it in rows]
+    for index in (-1, 0) if len(rows) > 3 else (-1,):
+        record, total = rows[index], values[index]
+        rounding = len(rows) * Decimal(1).scaleb(int(total.as_tuple().exponent)) / 2
+        is_sum = total > 0 and abs(sum(values) - 2 * total) <= min(rounding, total / 1000)
+        if is_sum and not _is_record(record, rows, options):
+            cause = f"{quoted(' '.join(map(str, record.row)))} equals the sum of the other rows"
+            options.doubt(cause, _ANSWERS, record.line, lines={str(record.line): "total"})
+
+
+def _is_record(record: Record, rows: tuple[Record, ...], options: Reading) -> bool:
+    """Whether an option says so, or the row has no gap and no text that could be a label."""
+    directory, others = options.directory, [it for it in rows if it is not record]
+
+    def is_usual(index: int, text: str) -> bool:
+        if not text:
+            return not all(it.at(index) for it in others)
+        is_known = text in options.names or directory.party(text) or directory.has_account(text)
+        is_figure = kind_of(text) != "text" or (written(text) and not text[0].isalpha())
+        return bool(is_known or is_figure) or any(it.at(index) == text for it in others)
+
+    cells = map(record.at, range(len(others[0].row)))
+    return str(record.line) in options.lines or all(starmap(is_usual, enumerate(cells)))
 
 
 def _value(found: Table, key: str, record: Record) -> Decimal | None:
@@ -190,6 +221,8 @@ def _value(found: Table, key: str, record: Record) -> Decimal | None:
 
 def _label(record: Record, key: str, options: Reading) -> str | None:
     """A row's label, such as "Total", or None; empty if only the column ``key`` is filled."""
+    if options.lines.get(str(record.line)) == "record":
+        return None
     filled = [cell for cell in record.row if cell != ""]
     if len(filled) == 1 and key in record.cells:
         return ""

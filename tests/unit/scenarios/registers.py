@@ -1,15 +1,19 @@
-"""A small market for tests of registers and bid books, and the mapping that a refusal shows."""
+"""A small market for tests of registers and bid books, and a user who answers their questions."""
 
 from __future__ import annotations
 
 import re
+import tomllib
 from pathlib import Path
+from typing import Any
 
+from scenarios.files.options import answered, merged
 from scenarios.files.summary import FileSummary
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.schema import Scenario
+from scenarios.syntax.toml_writer import inline
 from scenarios.workload.auction import Auction, log_of
 
 BOND, BILL, ISIN = "PIB-5Y-05MAR2024", "MTB-84D-05MAR2021", "US0378331005"
@@ -53,10 +57,46 @@ def imported(folder: Path, field: str, text: str, mapping: str = "t.csv") -> tup
     return load_text(source, overrides=settings, folder=folder, report=read.append), str(read[0])
 
 
-def remedy(refusal: ScenarioErrors) -> str | None:
-    """The mapping at the end of a refusal's first error."""
-    found = re.search(r", write \w+ = (\{.*\})$", refusal.errors[0].message)
+MEANINGS = {
+    "account": "Konto holder_address Address",
+    "owner": "Inhaber",
+    "amount": "Betrag",
+    "asset": "Paper Symbol",
+    "unit": "Basis",
+    "price": "Kurs",
+    "dealer": "Bieter",
+    "quantity": "Share",
+}
+"""The first words of the unknown headers in tests, by their meaning; the others don't matter."""
+
+
+def proposal(refusal: ScenarioErrors) -> str | None:
+    """The mapping on the last line of a refusal's first error."""
+    found = re.search(r"\n\w+ = (\{.*\})$", refusal.errors[0].message)
     return found[1] if found else None
+
+
+def remedy(refusal: ScenarioErrors, mapping: str = "t.csv", **meanings: str) -> str | None:
+    """A refusal's mapping with the example answers in its comments, and the columns' meanings. If
+    it has none, the refused ``mapping`` with the option that the message advises."""
+    message = refusal.errors[0].message
+    advised = re.findall(r"(?m)^[^#].*, add (.*) beside the file$", message)
+    examples = re.findall(r"(?m)^# \S.*?: (\w+ = [\[{\"\d][^;\n]*)$", message)
+    if not advised and proposal(refusal) is None:
+        return None
+    asked = _table(proposal(refusal) or mapping)
+    options = answered(asked)
+    for example in (*advised, *examples):
+        options = merged(options, _table(f"{{ {example} }}"))
+    for header in answered(asked, is_open=True).get("meanings", ()):
+        usual = (key for key, words in MEANINGS.items() if header.split()[0] in words.split())
+        meaning = meanings.get(header) or next(usual, "ignore")
+        options = merged(options, {"meanings": {header: meaning}})
+    return inline(options)
+
+
+def _table(mapping: str) -> dict[str, Any]:
+    return tomllib.loads(f"it = {mapping}")["it"] if "{" in mapping else {"file": mapping}
 
 
 def holdings(scenario: Scenario) -> dict[tuple[str, str], int]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tomllib
 from pathlib import Path
 
 import pytest
@@ -19,10 +18,6 @@ rows = { file = "t.markdown", defaults.role = "dealer", %s }
 """
 CITIES = 'cities = ["Oslo", "Rome"]\nnetwork.latency = %s\n'
 MATRIX = "| RTT | Oslo | Rome |\n| --- | --- | --- |\n| Oslo | 1 | 40 |\n| Rome | 40 | 2 |\n"
-TRADES = """time,amount,buyerMemberId,sellerMemberId,buyerBrokerName,sellerBrokerName
-09:00,5,11,22,Ash Ltd,Elm Ltd
-09:01,6,22,11,Elm Ltd,Ash Ltd
-"""
 
 
 def summary(folder: Path, text: str, fields: str) -> str:
@@ -36,20 +31,6 @@ def refusal(folder: Path, text: str, fields: str) -> ScenarioErrors:
     with pytest.raises(ScenarioErrors) as caught:
         summary(folder, text, fields)
     return caught.value
-
-
-def test_suggested_buyer_and_seller_columns_of_a_trade_log_are_a_matching_pair(
-    tmp_path: Path,
-) -> None:
-    mapping = remedy(refusal(tmp_path, TRADES, LOG % "skip = []")) or ""
-    columns = tomllib.loads(f"it = {mapping}")["it"]["columns"]
-    assert len({it.removeprefix("buyer").removeprefix("seller") for it in columns.values()}) == 1
-
-
-def test_trade_log_with_ids_for_buyers_and_names_for_sellers_gets_a_warning(tmp_path: Path) -> None:
-    mixed = 'columns = { from = "buyerMemberId", to = "sellerBrokerName" }'
-    mixed += ', ignore = ["sellerMemberId", "buyerBrokerName"]'
-    assert "written differently" in summary(tmp_path, TRADES, LOG % mixed)
 
 
 def test_log_summary_leaves_out_rows_that_round_to_zero(tmp_path: Path) -> None:

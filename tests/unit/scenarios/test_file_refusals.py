@@ -27,7 +27,7 @@ FIELDS = {
 }
 
 
-def followed(folder: Path, kind: str, text: str, options: str = "") -> tuple[Scenario, str, int]:
+def followed(folder: Path, kind: str, text: str, options: str = "", **meanings: str) -> tuple[Scenario, str, int]:
     """The scenario, the file's summary, and the number of remedies that were followed."""
     (folder / "t.csv").write_text(text, encoding="utf-8")
     (path, source), mapping = FIELDS[kind], f'{{ file = "t.csv"{options} }}'
@@ -36,7 +36,7 @@ def followed(folder: Path, kind: str, text: str, options: str = "") -> tuple[Sce
         try:
             made = load_text(source, "t", [f"{path}={mapping}"], folder=folder, report=read.append)
         except ScenarioErrors as refusal:
-            mapping = remedy(refusal) or pytest.fail(str(refusal))
+            mapping = remedy(refusal, mapping, **meanings) or pytest.fail(str(refusal))
         else:
             return made, str(read[0]), step
     pytest.fail(f"the remedies go in a circle: {mapping}")
@@ -50,14 +50,14 @@ def followed(folder: Path, kind: str, text: str, options: str = "") -> tuple[Sce
         (Remedy.OPTION, 7, "; correct or remove that option"),
         (Remedy.SIZE, 0, "; keep only .* head -n 20000 t.csv > part.csv .*"),
         (Remedy.GENERAL, 0, "; correct the file or its options, or use another file"),
-        (Remedy.GENERAL, 7, r"; correct the row or, to leave it out, write .* skip = \[7\] }"),
+        (Remedy.GENERAL, 7, r"; correct the row or, to leave it out, add skip = \[7\] beside the file"),
     ],
 )
 def test_advice_depends_on_the_remedy_of_an_error_and_not_on_its_wording(
     message: str, kind: Remedy, line: int, advice: str
 ) -> None:
     error = FileError(message, line, remedy=kind)
-    shown = remedies.explained(error, FileTable(file="t.csv"), "rows")
+    shown = remedies.explained(error, FileTable(file="t.csv"))
     assert re.fullmatch(advice, shown.removeprefix(f"t.csv{error}"))
 
 
@@ -104,7 +104,9 @@ def test_ambiguous_dates_are_never_skipped(tmp_path: Path) -> None:
 
 def test_headerless_token_register_keeps_its_first_row(tmp_path: Path) -> None:
     text = f"1,0xaa,{7 * 10**20}\n2,0xbb,{25 * 10**17}\n"
-    assert sorted(holdings(followed(tmp_path, "balances", text)[0]).values()) == [250, 70000]
+    meanings = {"column 2": "account", "column 3": "amount"}
+    scenario, _, steps = followed(tmp_path, "balances", text, "", **meanings)
+    assert (sorted(holdings(scenario).values()), steps) == ([250, 70000], 1)
 
 
 @pytest.mark.parametrize(

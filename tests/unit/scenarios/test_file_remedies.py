@@ -21,7 +21,7 @@ def followed(folder: Path, field: str, text: str, mapping: str = "t.csv") -> tup
         try:
             result = imported(folder, field, text, mapping)
         except ScenarioErrors as refusal:
-            mapping = remedy(refusal) or pytest.fail(str(refusal))
+            mapping = remedy(refusal, mapping) or pytest.fail(str(refusal))
         else:
             assert step, "the file was accepted without a question"
             return result
@@ -34,11 +34,6 @@ HOLDERS = "fund_name,holder_address,balance\nAlpha,Ta1,10\nAlpha,Tb2,20\nAlpha,T
 def test_suggested_column_mapping_does_not_merge_different_holders(tmp_path: Path) -> None:
     scenario, _ = followed(tmp_path, "balances", HOLDERS)
     assert sorted(holdings(scenario).values()) == [1000, 2000, 3000]
-
-
-def test_column_with_one_value_is_not_suggested_as_the_owner(tmp_path: Path) -> None:
-    with pytest.raises(ScenarioErrors, match='account = "HEADER"'):
-        imported(tmp_path, "balances", HOLDERS.replace("holder_address", "Who"))
 
 
 def test_rows_for_the_same_account_and_asset_are_summed_and_reported(tmp_path: Path) -> None:
@@ -94,7 +89,7 @@ def test_error_for_tiny_bids_suggests_a_unit_of_millions_and_not_rounding(tmp_pa
 
 
 def test_error_for_a_bid_file_without_amounts_says_to_add_them(tmp_path: Path) -> None:
-    with pytest.raises(ScenarioErrors, match="if the file has no amount, add it or use another"):
+    with pytest.raises(ScenarioErrors, match="no column for amount"):
         imported(tmp_path, "bids", "Kind,Price\nBill,98.5\n")
 
 

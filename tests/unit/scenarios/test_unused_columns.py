@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 import chainsim
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.schema import Scenario
-from tests.unit.scenarios.registers import AUCTION, MARKET, holdings, imported, remedy
+from tests.unit.scenarios.registers import AUCTION, MARKET, holdings, imported, proposal, remedy
 
 LOG = '[[workload]]\nkind = "log"\n'
 CITIES = 'schema = 2\nname = "t"\nduration = "10s"\nvalidators = 4\ncities = ["Oslo", "Rome"]\n'
@@ -115,18 +115,13 @@ def test_unknown_column_is_refused_under_schema_2_and_a_warning_under_1(kind: st
         )
 
 
-def test_single_import_error_lists_all_problems_sample_rows_and_a_complete_mapping(
+def test_single_import_error_lists_all_questions_with_sample_values(
     tmp_path: Path,
 ) -> None:
     text = "Inhaber;Betrag;Filiale\nAsh;1.500;Nord\nElm;2.500;Süd\n"
     with pytest.raises(ScenarioErrors) as refusal:
         imported(tmp_path, "balances", text)
-    for part in (
-        "Ash | 1.500 | Nord",
-        'amount = "1500.00 PKR"',
-        '"Filiale": "Nord" (1), "Süd" (1)',
-    ):
-        assert part in str(refusal.value)
+    assert '"Filiale": "Nord" (1), "Süd" (1)' in str(refusal.value)
     scenario, _ = imported(tmp_path, "balances", text, str(remedy(refusal.value)))
     assert sorted(holdings(scenario).values()) == [150_000, 250_000]
 
@@ -166,7 +161,6 @@ HOLDERS = "Holder,Custodian,Amount\nAsh,bank-a,100\nElm,bank-a,5\n"
         (HOLDERS.replace("100", "2500.00 Cr"), "units.amount=ones", 2505),
         (HOLDERS.replace("100", "1.5 crore"), "", 15_000_005),
         ('Account,Note,Amount\nbank-a/cash,05.03.2024,"1,500"', "", "thousands or decimals"),
-        ("Account,Amount,Pay Ccy\nbank-a/cash,1,Yuan", "", "may be the currency"),
         ("Account,Amount,Zork\nbank-a/cash,1,Euro", "", "may be the currency"),
         ("Account,Shares\nbank-a/x,1", "columns.amount=Shares", "amount of securities"),
         ("Account,Amount,Grade\nbank-a/x,1,A+\nbank-a/x,2,A-\nbank-a/x,4,a", "where.Grade=A +", 1),
@@ -190,36 +184,24 @@ def test_balance_file_gives_the_same_total_or_error_under_both_schema_versions(
 @pytest.mark.parametrize(
     ("kind", "text", "option"),
     [
-        ("calendar", "Holidays,Early\n2021-03-23,2021-03-24", 'date = "Holidays"'),
-        ("pairs", "src,dst,mean\nOslo,Rome,4", 'measured = "round-trip"'),
-        ("pairs", "# measured by us, from\nsrc,dst,rtt\nA,B,4", 'from = "src"'),
-        ("pairs", "from_a,from_b,to_a,to_b,rtt\n1,u,1,v,4\n1,v,1,u,4", 'from = "from_b"'),
-        ("balances", "Holder,Face Value,No. of Shares\na,10,1\nb,10,2\nc,10,3", 'amount = "No. of'),
-        ("log", "Date,From,To,Amount\n2021-03-03,bank-a,bank-b,1", 'time_format = "%Y-%m-%d"'),
-        ("balances", f"Address,Balance\n0xab,{10**36}", "implied_decimals = 18"),
+        ("pairs", "src,dst,mean\nOslo,Rome,4", 'measured = "?"'),
+        ("pairs", "# measured by us, from\nsrc,dst,rtt\nA,B,4", 'src = "?", dst = "?"'),
+        ("calendar", "Feiertag,Tag\nOne,3/4/2021\nTwo,5/4/2021", 'dates = "?"'),
+        ("log", "Date,From,To,Amount\n2021-03-03,bank-a,bank-b,1", 'time_format = "?"'),
+        ("balances", f"Address,Balance\n0xab,{10**36}", 'implied_decimals = "?"'),
     ],
 )
-def test_first_import_error_already_suggests_the_needed_option(
+def test_first_import_error_already_asks_for_the_needed_option(
     kind: str, text: str, option: str
 ) -> None:
     with pytest.raises(ScenarioErrors) as refusal:
         loaded(kind, text)
-    assert option in str(remedy(refusal.value))
+    assert option in str(proposal(refusal.value))
 
 
 def test_addresses_with_a_slash_are_different_holders() -> None:
     rows = "".join(f"UQB/{it * 44},bank-a,1\n" for it in "ab")
     assert len(loaded("balances", f"Account,Custodian,Amount\n{rows}").genesis.parties) == 2
-
-
-def test_suggested_mapping_does_not_ignore_a_column_of_currency_codes() -> None:
-    with pytest.raises(ScenarioErrors, match=r'ignore = \["Zork"\]'):
-        loaded("balances", "Account,Zork,Plugh\nbank-a/x,1,EUR\nbank-a/y,2,PKR")
-
-
-def test_column_of_ids_is_not_proposed_as_the_amount() -> None:
-    with pytest.raises(ScenarioErrors, match='amount = "HEADER"'):
-        loaded("bids", "User,Price\n1001,98\n1002,97")
 
 
 def test_error_for_bids_in_the_wrong_currency_names_both_currencies() -> None:

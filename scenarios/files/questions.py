@@ -1,0 +1,145 @@
+"""Collects all questions about a refused file in one message, with a mapping to fill in.
+
+The mapping has the options that the scenario gave, and a "?" for each answer. It never has an
+answer itself, so pasting it unread can't misread the file. To find the questions that lie behind
+the first one, the file is read again on trial with example answers, which are then discarded.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from msgspec.structs import asdict, replace
+
+from scenarios.files.options import OPEN, FileTable, OptionNeeded, Reading, answered, merged
+from scenarios.files.references import FRAME
+from scenarios.files.remedies import assignments, explained
+from scenarios.files.sheets import FileError
+from scenarios.files.summary import FileSummary
+from scenarios.syntax.toml_writer import inline
+
+MAX_TRIALS: Final = 30
+"""The maximum number of times that a refused file is read again."""
+
+_CHOICES: Final = {
+    "units.amount": 'a currency, a scale or both, like "EUR", "ones" or "EUR million"',
+    "units.latency": '"ms", "us" or "s"',
+    "defaults.asset": "a currency's code, or the id of a series",
+    "defaults.custodian": 'the id of a dealer; or, in its place, role = "dealer"',
+    "decimal": '"." or ","',
+    "dates": '"day-first" or "month-first"',
+    "rounding": '"half-even", "half-up" or "down"',
+    "time_format": '"unix", "unix-ms", "unix-us", or a strptime format',
+}
+"""The possible answers, for the options whose questions don't list them."""
+
+
+def refusal(
+    options: Reading,
+    cause: FileError | None,
+    unanswered: Mapping[str, Any],
+    read: Callable[[Reading], Any],
+) -> list[str]:
+    """The lines of the message for a file that ``read`` refused with ``cause``, or that has
+    ``unanswered`` options besides ``options``."""
+    if cause is not None and not isinstance(cause, OptionNeeded):
+        return [explained(cause, options)]
+    trials = _Trials(read)
+    asked, error = trials.after(options) if cause is None else trials.following(cause, options)
+    paths = {path for it in asked for path in _paths(it.options)}
+    for path in (it for it in _paths(unanswered) if it not in paths):
+        entry = {path[0]: {path[1]: OPEN} if path[1:] else unanswered[path[0]]}
+        asked.append(OptionNeeded(f'{".".join(path)} is still "{OPEN}"', **entry))
+    given = {k: it for k, it in asdict(options).items() if it and k in FileTable.__struct_fields__}
+    task = f'needs an answer in place of each "{OPEN}"; delete those that do not apply, and write:'
+    lines = [f"{options.file} {task}"]
+    for question in asked:
+        lines += [f"# {it}" for it in _comment(question, options.file)]
+        given = merged(merged(given, _masked(question.options)), question.certain)
+    if error is not None:
+        lines.append(f"# with these example answers: {explained(error, options)}")
+    return [*lines, _written(given, options.summary.field)]
+
+
+class _Trials:
+    """Reads a file repeatedly, each time with an example answer to the latest question."""
+
+    def __init__(self, read: Callable[[Reading], Any]) -> None:
+        self._read: Final = read
+        self._left = MAX_TRIALS
+
+    def after(self, options: Reading) -> tuple[list[OptionNeeded], FileError | None]:
+        """The questions that ``options`` leave open, and an error that no option resolves."""
+        if not self._left:
+            return [], None
+        self._left -= 1
+        summary = FileSummary(file=options.file, decimals=options.decimals)
+        trial = replace(options.resolved(), summary=summary, directory=options.directory.detached())
+        try:
+            self._read(replace(trial, is_trial=True, is_strict=True))
+        except OptionNeeded as question:
+            return self.following(question, options)
+        except FileError as error:
+            return [], error
+        return [], None
+
+    def following(
+        self, question: OptionNeeded, options: Reading
+    ) -> tuple[list[OptionNeeded], FileError | None]:
+        """``question``, and those that follow from any of its example answers that can be read."""
+        further = (options.assuming(it) for it in question.examples)
+        outcomes = [self.after(it) for it in further if it != options.resolved()]
+        readable = [it for it in outcomes if it[1] is None] or outcomes[:1] or [([], None)]
+        asked = [question]
+        for later in (it for questions, _ in readable for it in questions):
+            if not _is_covered(later, asked):
+                asked.append(later)
+        return asked, readable[0][1]
+
+
+def _is_covered(question: OptionNeeded, asked: Sequence[OptionNeeded]) -> bool:
+    """Whether the answers to the ``asked`` questions also answer ``question``."""
+    own = question.options
+    if any(isinstance(it, list) for it in own.values()):
+        return any(it.options == own for it in asked)
+    headers = {*own.get("columns", {}).values(), *own.get("where", ())}
+    paths = {("meanings", it) for it in headers} if own.keys() <= {"columns", "where"} else None
+    known = {path for it in asked for path in _paths(it.options)}
+    return {*_paths(own)} <= known or bool(paths and paths <= known)
+
+
+def _paths(options: Mapping[str, Any]) -> Iterator[tuple[str, ...]]:
+    """Yield the name of each option, with the key for each entry of a table."""
+    for name, value in options.items():
+        yield from ((name, key) for key in value) if isinstance(value, dict) else [(name,)]
+
+
+def _masked(options: Mapping[str, Any]) -> dict[str, Any]:
+    """The options with a "?" in place of each value."""
+
+    def mask(name: str, value: Any) -> Any:
+        if isinstance(value, dict):
+            return dict.fromkeys(value, OPEN)
+        return [OPEN] * (len(value) if name == "header" else 1) if isinstance(value, list) else OPEN
+
+    return {name: mask(name, value) for name, value in options.items()}
+
+
+def _comment(question: OptionNeeded, file: str) -> list[str]:
+    """A question with its example answer, its sample values and its choices."""
+    example = answered(question.options)
+    choices = (".".join(path) for path in _paths(question.options))
+    return [
+        f"{file}{question}" + (f": {assignments(example)}" if example else ""),
+        *(f"  {it}" for it in question.details),
+        *(f"  {it} is {_CHOICES[it]}" for it in choices if it in _CHOICES),
+    ]
+
+
+def _written(given: dict[str, Any], field: str) -> str:
+    """A file's options as TOML, or as Python for a DataFrame."""
+    if given.pop("text", None) is None or given["file"] != FRAME:
+        return f"{field.rpartition('.')[2]} = {inline(given)}"
+    return json.dumps(given, ensure_ascii=False).replace(f'"{FRAME}"', "frame", 1)

@@ -1,0 +1,89 @@
+"""The mapping in a refusal never misreads a file, and one round of true answers reads it."""
+
+from __future__ import annotations
+
+import tomllib
+from typing import Any
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from scenarios.files.options import answered, merged
+from scenarios.loader import ScenarioErrors, load_text
+from scenarios.syntax.toml_writer import inline
+from tests.cases import sized
+from tests.unit.scenarios.registers import AUCTION, BOND, MARKET, proposal
+from tests.unit.scenarios.test_unused_columns import CITIES, LOG, WORD, meaning
+
+SCRIPT = '[[workload]]\nkind = "script"\n'
+CLEAN = {
+    "balances": ("genesis.balances", MARKET, "owner,custodian,currency,partition,amount\n"
+                 "Ash,bank-a,EUR,free,500\nElm,bank-b,PKR,frozen,70.5"),
+    "bids": ("workload[1].bids", MARKET + AUCTION,
+             "dealer,amount,price\nbank-b,100000000,98.5\nbank-a,300000000,97"),
+    "payments": ("workload[1].rows", MARKET + LOG, "time,party,counterparty,side,amount\n"
+                 "09:30,bank-a,bank-b,debit,100\n09:40,bank-a,bank-b,credit,2.5"),
+    "trades": ("workload[1].rows", MARKET + LOG, "time,buyer,seller,asset,quantity,amount\n"
+               f"09:30,bank-a,bank-b,{BOND},100000,99000"),
+    "steps": ("workload[1].steps", MARKET + SCRIPT,
+              "at,from,tx,source,target,amount\n1s,bank-a,TRANSFER,bank-a/cash,bank-b/cash,5"),
+    "calendar": ("genesis.calendar", MARKET, "until,date\n2021-03-24,2021-03-23"),
+    "latency": ("network.latency", CITIES, "to,from,rtt\nOslo,Rome,40\nRome,Oslo,41"),
+}  # fmt: skip
+LABELS = ("debit", "credit", "free", "frozen")
+LOOKALIKES = ["Betrag", "Dest", "Orig", "Amt", "Kurs", "Inhaber", "Shares", "Datum", "OUTFLOW"]
+
+
+def read(kind: str, options: dict[str, Any]) -> object:
+    field, source, _ = CLEAN[kind]
+    return meaning(load_text(source, overrides=[f"{field}={inline(options)}"]))
+
+
+def asked(kind: str, options: dict[str, Any]) -> dict[str, Any]:
+    """The mapping that the refusal of a file proposes, with the file's text."""
+    with pytest.raises(ScenarioErrors) as refusal:
+        read(kind, options)
+    return tomllib.loads(f"it = {proposal(refusal.value)}")["it"] | {"text": options["text"]}
+
+
+def renamed(text: str, names: dict[str, str]) -> dict[str, Any]:
+    rows = (",".join(names.get(it, it) for it in row.split(",")) for row in text.splitlines())
+    return {"file": "t.csv", "text": "\n".join(rows)}
+
+
+@pytest.mark.slow
+@settings(max_examples=sized(10, 60), deadline=None)
+@pytest.mark.parametrize("kind", CLEAN)
+@given(data=st.data())
+def test_renamed_file_is_right_or_refused_after_each_proposal_is_pasted_unread(
+    kind: str, data: st.DataObject
+) -> None:
+    text = CLEAN[kind][2]
+    known = [*text.partition("\n")[0].split(","), *(it for it in LABELS if it in text)]
+    old = data.draw(st.lists(st.sampled_from(known), min_size=1, unique=True))
+    new = st.lists(WORD | st.sampled_from(LOOKALIKES), min_size=len(old), unique=True)
+    options = renamed(text, dict(zip(old, data.draw(new), strict=False)))
+    expected = read(kind, renamed(text, {}))
+    for _ in range(3):
+        try:
+            result = read(kind, options)
+        except ScenarioErrors as refusal:
+            if (mapping := proposal(refusal)) is None:
+                return
+            options = tomllib.loads(f"it = {mapping}")["it"] | {"text": options["text"]}
+        else:
+            assert result == expected
+            return
+
+
+@pytest.mark.parametrize("kind", ["balances", "bids", "payments", "trades", "calendar"])
+def test_file_with_only_unknown_headers_is_right_after_one_round_of_answers(kind: str) -> None:
+    text = CLEAN[kind][2]
+    fields = {f"Zork{'x' * n}": it for n, it in enumerate(text.partition("\n")[0].split(","))}
+    mapping = asked(kind, renamed(text, {it: name for name, it in fields.items()}))
+    assert mapping["meanings"] == dict.fromkeys(fields, "?")
+    sides = {"party": "from", "counterparty": "to"}
+    answers = {"meanings": {name: sides.get(it, it) for name, it in fields.items()}}
+    answers |= {"units": {"amount": "ones"}} if "units" in mapping else {}
+    assert read(kind, merged(answered(mapping), answers)) == read(kind, renamed(text, {}))

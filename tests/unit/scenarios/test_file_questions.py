@@ -1,0 +1,82 @@
+"""A doubtful data file gets a question with a "?", and each answer gives the right values."""
+
+from __future__ import annotations
+
+import pytest
+
+from scenarios.loader import ScenarioErrors
+from tests.unit.scenarios.registers import BOND, holdings, proposal
+from tests.unit.scenarios.test_unused_columns import loaded, meaning
+
+CUSTODIAN = "FILE.defaults.custodian=bank-a"
+HOLDERS = "Holder,Amount\nAlpha Fund,100\nBeta Trust,5\nAll holders,105"
+
+
+def refused(kind: str, text: str, *more: str) -> ScenarioErrors:
+    with pytest.raises(ScenarioErrors) as refusal:
+        loaded(kind, text, *more)
+    return refusal.value
+
+
+def total(text: str, *more: str) -> int:
+    return sum(holdings(loaded("balances", text, CUSTODIAN, *more)).values()) // 100
+
+
+@pytest.mark.parametrize(
+    ("text", "line", "as_total", "as_record"),
+    [
+        (HOLDERS, 4, 105, 210),
+        ("Holder,Amount\nMarket,7001\nAsh,4000\nElm,2000\nOak,1000", 2, 7000, 14001),
+    ],
+)
+def test_row_that_equals_the_sum_of_the_others_is_a_question_with_two_answers(
+    text: str, line: int, as_total: int, as_record: int
+) -> None:
+    assert f'lines = {{ {line} = "?" }}' in str(proposal(refused("balances", text, CUSTODIAN)))
+    assert total(text, f'FILE.lines={{ {line} = "total" }}') == as_total
+    assert total(text, f'FILE.lines={{ {line} = "record" }}') == as_record
+    [warning] = loaded("balances", text, CUSTODIAN, "schema=1").warnings
+    assert "equals the sum of the other rows" in warning
+
+
+@pytest.mark.parametrize("schema", ["schema=1", "schema=2"])
+def test_unanswered_option_is_refused_with_its_question(schema: str) -> None:
+    error = refused("balances", HOLDERS, CUSTODIAN, schema, 'FILE.lines={ 4 = "?" }')
+    assert "equals the sum of the other rows" in str(error)
+    error = refused("bids", "Amount (m),Price\n100,98", schema, 'FILE.decimal="?"')
+    assert 'decimal is "." or ","' in str(error)
+
+
+def test_all_unknown_sides_are_asked_at_once_without_an_answer() -> None:
+    text = "Time,Party,Counterparty,Direction,Amount\n"
+    text += "09:00,bank-a,bank-b,OUTFLOW,100\n10:00,bank-a,bank-b,INFLOW,40"
+    assert 'names = { OUTFLOW = "?", INFLOW = "?" }' in str(proposal(refused("log", text)))
+    log = loaded("log", text, 'FILE.names={ OUTFLOW = "debit", INFLOW = "credit" }').workload[1]
+    assert [it.from_ for it in log.rows] == ["bank-a", "bank-b"]
+
+
+def test_column_that_is_given_as_the_amount_replaces_the_one_with_a_known_header() -> None:
+    text = "Holder,Shares,Face Value (Rs),Invested (Rs)\nAsh,3,100,300\nElm,2,100,200"
+    assert 'Shares = "?", "Invested (Rs)" = "?"' in str(proposal(refused("balances", text)))
+    assert total(text, 'FILE.meanings={ Shares = "ignore", "Invested (Rs)" = "amount" }') == 500
+
+
+def test_meanings_select_rows_and_name_a_column_without_a_header() -> None:
+    text = "Holder,,Status\nAsh,3,open\nElm,2,shut"
+    meanings = 'FILE.meanings={ "column 2" = "amount", Status = "only open" }'
+    assert total(text, meanings, "FILE.defaults.asset=PKR") == 3
+    error = refused("balances", text, 'FILE.meanings={ "column 2" = "amount", Status = "amount" }')
+    assert 'both "column 2" and "Status" are given as the amount' in str(error)
+
+
+def test_holding_below_the_denomination_gets_one_question_about_its_unit() -> None:
+    text = f"Holder,Security,Quantity\nAsh,{BOND},40\nElm,{BOND},25"
+    [error] = refused("balances", text, CUSTODIAN).errors
+    assert f"40.00 PKR is not a multiple of 100,000.00 PKR, the denomination of {BOND}" in str(error)
+    assert total(text, 'FILE.units.amount="100000"') == 6_500_000
+    assert total(text, 'FILE.units.amount="200000"') == 13_000_000
+
+
+def test_latencies_may_be_separated_by_spaces() -> None:
+    spaced = loaded("pairs", "# ours\nFrom To RTT\nOslo  Rome 40ms\nRome Oslo 41ms")
+    assert meaning(spaced) == meaning(loaded("pairs", "From,To,RTT\nOslo,Rome,40\nRome,Oslo,41"))
