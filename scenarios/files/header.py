@@ -245,7 +245,7 @@ def reference(row: Row, number: int) -> str | int:
 
 def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Reading) -> FileError:
     """The error for a header without some required columns, or one that an option names."""
-    line, names = header.sheet.rows[header.index].line, header.names
+    line, names = header.sheet.rows[header.index].line or 1, header.names
     lacking = _lacking(header, columns, options)
     shown = f"the header is taken to be: {', '.join(names)[:200]}"
     if lacking[0] in options.columns:

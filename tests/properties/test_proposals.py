@@ -17,20 +17,24 @@ from tests.unit.scenarios.registers import AUCTION, BOND, MARKET, proposal
 from tests.unit.scenarios.test_unused_columns import CITIES, LOG, WORD, meaning
 
 SCRIPT = '[[workload]]\nkind = "script"\n'
+REGISTER = """owner,custodian,currency,partition,amount
+Ash,bank-a,EUR,free,500
+Elm,bank-b,PKR,frozen,70.5"""
+BIDS = "dealer,amount,price\nbank-b,100000000,98.5\nbank-a,300000000,97"
+PAYMENTS = """time,party,counterparty,side,amount
+09:30,bank-a,bank-b,debit,100
+09:40,bank-a,bank-b,credit,2.5"""
+TRADES = f"time,buyer,seller,asset,quantity,amount\n09:30,bank-a,bank-b,{BOND},100000,99000"
+STEPS = "at,from,tx,source,target,amount\n1s,bank-a,TRANSFER,bank-a/cash,bank-b/cash,5"
 CLEAN = {
-    "balances": ("genesis.balances", MARKET, "owner,custodian,currency,partition,amount\n"
-                 "Ash,bank-a,EUR,free,500\nElm,bank-b,PKR,frozen,70.5"),
-    "bids": ("workload[1].bids", MARKET + AUCTION,
-             "dealer,amount,price\nbank-b,100000000,98.5\nbank-a,300000000,97"),
-    "payments": ("workload[1].rows", MARKET + LOG, "time,party,counterparty,side,amount\n"
-                 "09:30,bank-a,bank-b,debit,100\n09:40,bank-a,bank-b,credit,2.5"),
-    "trades": ("workload[1].rows", MARKET + LOG, "time,buyer,seller,asset,quantity,amount\n"
-               f"09:30,bank-a,bank-b,{BOND},100000,99000"),
-    "steps": ("workload[1].steps", MARKET + SCRIPT,
-              "at,from,tx,source,target,amount\n1s,bank-a,TRANSFER,bank-a/cash,bank-b/cash,5"),
+    "balances": ("genesis.balances", MARKET, REGISTER),
+    "bids": ("workload[1].bids", MARKET + AUCTION, BIDS),
+    "payments": ("workload[1].rows", MARKET + LOG, PAYMENTS),
+    "trades": ("workload[1].rows", MARKET + LOG, TRADES),
+    "steps": ("workload[1].steps", MARKET + SCRIPT, STEPS),
     "calendar": ("genesis.calendar", MARKET, "until,date\n2021-03-24,2021-03-23"),
     "latency": ("network.latency", CITIES, "to,from,rtt\nOslo,Rome,40\nRome,Oslo,41"),
-}  # fmt: skip
+}
 LABELS = ("debit", "credit", "free", "frozen")
 LOOKALIKES = ["Betrag", "Dest", "Orig", "Amt", "Kurs", "Inhaber", "Shares", "Datum", "OUTFLOW"]
 

@@ -86,12 +86,13 @@ def remedy(refusal: ScenarioErrors, mapping: str = "t.csv", **meanings: str) -> 
         return None
     asked = _table(proposal(refusal) or mapping)
     options = answered(asked)
-    for example in (*advised, *examples):
-        options = merged(options, _table(f"{{ {example} }}"))
     for header in answered(asked, is_open=True).get("meanings", ()):
         usual = (key for key, words in MEANINGS.items() if header.split()[0] in words.split())
         meaning = meanings.get(header) or next(usual, "ignore")
         options = merged(options, {"meanings": {header: meaning}})
+    for example in (_table(f"{{ {it} }}") for it in (*advised, *examples)):
+        if example.get("columns", {}).keys().isdisjoint(options.get("meanings", {}).values()):
+            options = merged(options, example)
     return inline(options)
 
 

@@ -72,7 +72,9 @@ def test_meanings_select_rows_and_name_a_column_without_a_header() -> None:
 def test_holding_below_the_denomination_gets_one_question_about_its_unit() -> None:
     text = f"Holder,Security,Quantity\nAsh,{BOND},40\nElm,{BOND},25"
     [error] = refused("balances", text, CUSTODIAN).errors
-    assert f"40.00 PKR is not a multiple of 100,000.00 PKR, the denomination of {BOND}" in str(error)
+    assert f"40.00 PKR is not a multiple of 100,000.00 PKR, the denomination of {BOND}" in str(
+        error
+    )
     assert total(text, 'FILE.units.amount="100000"') == 6_500_000
     assert total(text, 'FILE.units.amount="200000"') == 13_000_000
 

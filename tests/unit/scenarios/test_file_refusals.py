@@ -27,7 +27,9 @@ FIELDS = {
 }
 
 
-def followed(folder: Path, kind: str, text: str, options: str = "", **meanings: str) -> tuple[Scenario, str, int]:
+def followed(
+    folder: Path, kind: str, text: str, options: str = "", **meanings: str
+) -> tuple[Scenario, str, int]:
     """The scenario, the file's summary, and the number of remedies that were followed."""
     (folder / "t.csv").write_text(text, encoding="utf-8")
     (path, source), mapping = FIELDS[kind], f'{{ file = "t.csv"{options} }}'
@@ -50,7 +52,11 @@ def followed(folder: Path, kind: str, text: str, options: str = "", **meanings: 
         (Remedy.OPTION, 7, "; correct or remove that option"),
         (Remedy.SIZE, 0, "; keep only .* head -n 20000 t.csv > part.csv .*"),
         (Remedy.GENERAL, 0, "; correct the file or its options, or use another file"),
-        (Remedy.GENERAL, 7, r"; correct the row or, to leave it out, add skip = \[7\] beside the file"),
+        (
+            Remedy.GENERAL,
+            7,
+            r"; correct the row or, to leave it out, add skip = \[7\] beside the file",
+        ),
     ],
 )
 def test_advice_depends_on_the_remedy_of_an_error_and_not_on_its_wording(

@@ -28,12 +28,12 @@ def followed(folder: Path, field: str, text: str, mapping: str = "t.csv") -> tup
     pytest.fail(f"the remedies go in a circle: {mapping}")
 
 
-HOLDERS = "fund_name,holder_address,balance\nAlpha,Ta1,10\nAlpha,Tb2,20\nAlpha,Tc3,30\n"
+HOLDERS = "fund_name,holder_address,balance\nAlpha,Ta1,10\nAlpha,Tb2,20\nAlpha,Tc3,40\n"
 
 
 def test_suggested_column_mapping_does_not_merge_different_holders(tmp_path: Path) -> None:
     scenario, _ = followed(tmp_path, "balances", HOLDERS)
-    assert sorted(holdings(scenario).values()) == [1000, 2000, 3000]
+    assert sorted(holdings(scenario).values()) == [1000, 2000, 4000]
 
 
 def test_rows_for_the_same_account_and_asset_are_summed_and_reported(tmp_path: Path) -> None:
