@@ -298,8 +298,8 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
             cause = f'"{header}" may mean crores or credits, and is taken for crores'
             options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
         if not is_clear:
-            text = f'the unit in "{header}" is unclear; if it is millions ("ones" for no scale)'
-            raise OptionNeeded(text, units={key: "million"})
+            text = f'the unit in "{header}" is unclear; if the amounts have no scale'
+            raise OptionNeeded(text, units={key: "ones"})
         return [_parsed(unit, Entry("", 0, 0))]
     named = [it for it in options.units[key].split() if it not in options.decimals]
     factors = [it for it in named if re.fullmatch("[1-9][0-9]{0,12}", it)]  # one bond's face value

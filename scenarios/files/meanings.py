@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice, product
 from typing import Final
 
@@ -16,7 +16,7 @@ from scenarios.files.summary import listed
 Samples = Mapping[str, Sequence[str]]
 """Maps the headers of columns to their cells."""
 
-_MAX_EXAMPLES: Final = 5
+_MAX_EXAMPLES: Final = 6
 """The maximum number of assignments of columns to fields that are tried."""
 _FEW: Final = 12
 """A column with at most this many different values is shown with all of them."""
@@ -37,28 +37,37 @@ def meanings_needed(
     choices += [f'"{IGNORE}"', '"only VALUE" (reads only the rows with this value)']
     question.details = [*(commonest(*it) for it in samples.items())]
     question.details.append(f"each meaning is one of {', '.join(choices)}")
-    ranked = (_candidates(it, samples) for it in lacking)
-    distinct = (it for it in islice(product(*ranked), 1000) if len({*it}) == len(it))
     question.examples = [
-        {
-            "meanings": dict.fromkeys(samples, IGNORE)
-            | {h: it.key for h, it in zip(headers, lacking, strict=True)}
-        }
-        for headers in islice(distinct, _MAX_EXAMPLES)
+        {"meanings": dict.fromkeys(samples, IGNORE) | it}
+        for it in islice(_assignments(samples, lacking), _MAX_EXAMPLES)
     ]
     return question
 
 
-def _candidates(field: Column, samples: Samples) -> list[str]:
-    """The columns that a trial may read as ``field``: those with its kind of value first."""
-    kind = "number" if field.numeric else "time" if field.key in ("time", "date") else "text"
-    values = {
-        header: {*cells} - {""} for header, cells in samples.items() if not counts_rows(cells)
+def _assignments(samples: Samples, fields: Sequence[Column]) -> Iterator[dict[str, str]]:
+    """Yield ways in which trials can read columns as ``fields``, judged by the cells' form alone.
+
+    Each column of numbers or times gets its turn. The texts with most values stand for names.
+    """
+    values = {header: {*it} - {""} for header, it in samples.items() if not counts_rows(it)}
+
+    def of_kind(kind: str) -> list[str]:
+        return [h for h, own in values.items() if 2 * [*map(kind_of, own)].count(kind) > len(own)]
+
+    with_digits = [h for h, own in values.items() if any(map(str.isdigit, "".join(own)))]
+    figures = {
+        it.key: of_kind("number" if it.numeric else "time") or with_digits
+        for it in fields
+        if it.numeric or it.key in ("time", "date")
     }
-    fit = [h for h, own in values.items() if 2 * sum(kind_of(it) == kind for it in own) > len(own)]
-    if kind == "text":
-        return sorted(values, key=lambda it: (it not in fit, -len(values[it])))[:4]
-    return fit or [h for h, own in values.items() if any(map(str.isdigit, "".join(own)))]
+    keys = [*figures, *(it.key for it in fields if it.key not in figures)]
+    texts = {*of_kind("text")}
+    names = sorted(values, key=lambda it: (it not in texts, -len(values[it])))
+    turns = product(*(enumerate(it[:_MAX_EXAMPLES]) for it in figures.values()))
+    for turn in sorted(turns, key=lambda it: sum(rank for rank, _ in it)):
+        chosen = [header for _, header in turn]
+        if len({*chosen}) == len(chosen):
+            yield dict(zip(dict.fromkeys((*chosen, *names)), keys, strict=False))
 
 
 def commonest(header: str, cells: Iterable[str]) -> str:

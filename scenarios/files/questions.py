@@ -50,7 +50,7 @@ def refusal(
     asked, error = trials.after(options) if cause is None else trials.following(cause, options)
     paths = {path for it in asked for path in _paths(it.options)}
     for path in (it for it in _paths(unanswered) if it not in paths):
-        entry = {path[0]: {path[1]: OPEN} if path[1:] else unanswered[path[0]]}
+        entry: dict[str, Any] = {path[0]: {path[1]: OPEN} if path[1:] else unanswered[path[0]]}
         asked.append(OptionNeeded(f'{".".join(path)} is still "{OPEN}"', **entry))
     given = {k: it for k, it in asdict(options).items() if it and k in FileTable.__struct_fields__}
     task = f'needs an answer in place of each "{OPEN}"; delete those that do not apply, and write:'
@@ -59,7 +59,7 @@ def refusal(
         lines += [f"# {it}" for it in _comment(question, options.file)]
         given = merged(merged(given, _masked(question.options)), question.certain)
     if error is not None:
-        lines.append(f"# with these example answers: {explained(error, options)}")
+        lines.append(f"# a trial with example answers ends at {explained(error, options)}")
     return [*lines, _written(given, options.summary.field)]
 
 

@@ -36,8 +36,6 @@ class FileSummary(msgspec.Struct, kw_only=True):
     """Token -> its decimal places."""
     warnings: list[str] = []
     """Assumptions that may make the result wrong; the closing line of a run repeats them."""
-    sample: list[str] = []
-    """A preview for error messages: the file's header and first rows, and the columns in use."""
 
     def warn(self, text: str) -> None:
         """Add a warning, unless it is there already."""

@@ -120,7 +120,7 @@ def test_bid_file_parses_equally_in_all_encodings_and_layouts(
             PLAIN.replace("\n2,", "\n1,"),
             "line 3, column 1: duplicate bid number 1; bids[0] also has it",
         ),
-        (PLAIN.replace("price", "prise"), 'line 1: no column for price'),
+        (PLAIN.replace("price", "prise"), "line 1: no column for price"),
         (PLAIN.replace("remarks", "Bid Price"), '"price" and "Bid Price" may both be the price'),
         ("bid;amount;price\n1;1.500.000;95.671\n", "bids.csv"),
         ("bid;amount_m;price\n1;1.500;95\n", '"1.500" may mark thousands or decimals; say which'),
