@@ -30,9 +30,9 @@ def test_dataframe_loads_as_the_same_scenario_as_its_csv_file(kind: str) -> None
 def test_error_for_an_unclear_dataframe_suggests_a_column_mapping_that_works() -> None:
     with pytest.raises(chainsim.Refused, match="DataFrame, line 1") as refusal:
         chainsim.load(BASE | {"genesis": {"include": "market", "balances": REGISTER}})
-    mapping = str(refusal.value).rpartition("pass ")[2]
-    assert mapping == '{"file": frame, "columns": {"account": "Konto"}, "ignore": ["Status"]}'
-    table = {"file": REGISTER, "columns": {"account": "Konto"}, "ignore": ["Status"]}
+    mapping = str(refusal.value).splitlines()[-1].strip()
+    assert mapping == '{"file": frame, "meanings": {"Konto": "?", "Status": "?"}}'
+    table = {"file": REGISTER, "meanings": {"Konto": "account", "Status": "ignore"}}
     scenario = chainsim.load(BASE | {"genesis": {"include": "market", "balances": table}})
     assert sorted(holdings(scenario).values()) == [30, 200]
 
