@@ -234,7 +234,7 @@ def _names(row: Row, side: int) -> dict[int, str]:
 def _is_name(text: str) -> bool:
     """Whether a cell names a place. "UK South 2" and "ap1" do; "12", "12 ms" and "n/a" don't."""
     if text.replace(".", "").isdigit():  # the usual cell of a large file
-        return False
+        return text.count(".") == 3  # an IP address
     number = written(text)
     if number is None:
         return bool(words(text)) and not re.fullmatch(r"(?i)#?n/a|nan", text)

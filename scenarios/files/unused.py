@@ -17,7 +17,7 @@ from scenarios.files import names
 from scenarios.files.header import Column, match
 from scenarios.files.headerless import counts_rows
 from scenarios.files.meanings import meanings_needed
-from scenarios.files.money_words import is_unit, titles, unit_of
+from scenarios.files.money_words import SCALES, is_unit, titles, unit_of
 from scenarios.files.options import Reading
 from scenarios.files.records import SECTION, Table
 from scenarios.files.sheets import words
@@ -98,7 +98,7 @@ def refuse_contradictions(found: Table, options: Reading, home: str, *keys: str)
 
     def names_other(key: str, cell: str) -> bool:
         if key == "unit":
-            is_scale = len(cell) > 3 and is_unit(cell) and unit_of(cell).scale is not None
+            is_scale = len(cell) > 3 and is_unit(cell) and bool(SCALES.keys() & words(cell).split())
             return is_scale and "amount" not in options.units
         name = options.names.get(cell, cell)
         if key == "asset":

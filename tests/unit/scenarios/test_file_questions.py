@@ -56,9 +56,9 @@ def test_all_unknown_sides_are_asked_at_once_without_an_answer() -> None:
 
 
 def test_column_that_is_given_as_the_amount_replaces_the_one_with_a_known_header() -> None:
-    text = "Holder,Shares,Face Value (Rs),Invested (Rs)\nAsh,3,100,300\nElm,2,100,200"
+    text = "Holder,Shares,Face Value (Rs),Invested (Rs)\nAsh,3,1000,3000\nElm,2,1000,2000"
     assert 'Shares = "?", "Invested (Rs)" = "?"' in str(proposal(refused("balances", text)))
-    assert total(text, 'FILE.meanings={ Shares = "ignore", "Invested (Rs)" = "amount" }') == 500
+    assert total(text, 'FILE.meanings={ Shares = "ignore", "Invested (Rs)" = "amount" }') == 5000
 
 
 def test_meanings_select_rows_and_name_a_column_without_a_header() -> None:
@@ -82,3 +82,9 @@ def test_holding_below_the_denomination_gets_one_question_about_its_unit() -> No
 def test_latencies_may_be_separated_by_spaces() -> None:
     spaced = loaded("pairs", "# ours\nFrom To RTT\nOslo  Rome 40ms\nRome Oslo 41ms")
     assert meaning(spaced) == meaning(loaded("pairs", "From,To,RTT\nOslo,Rome,40\nRome,Oslo,41"))
+
+
+def test_list_of_latencies_between_ip_addresses_is_not_taken_for_a_matrix() -> None:
+    text = "From To RTT\n10.0.0.1 10.0.0.2 12\n10.0.0.1 10.0.0.3 14\n10.0.0.2 10.0.0.3 15"
+    latency = loaded("pairs", text, 'cities=["10.0.0.1", "10.0.0.2"]').network.latency
+    assert [it.ms for it in latency.pairs] == [12, 14, 15]
