@@ -13,5 +13,7 @@ RULES_V2: Final = 2
 """The rules of release 0.3.0."""
 RULES_V3: Final = 3
 """The rules of release 0.4.0."""
-LATEST_RULES: Final = RULES_V3
+RULES_V4: Final = 4
+"""Version 3, with accounts that the ministry opens and tax rates for single holders."""
+LATEST_RULES: Final = RULES_V4
 """The version of new runs and new deployments."""

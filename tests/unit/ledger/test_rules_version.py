@@ -39,7 +39,12 @@ def test_ledger_and_audit_agree_on_every_rule_flag_that_they_share(version):
 
 @pytest.mark.parametrize(
     ("sender", "version", "cosigners"),
-    [("node-1", 2, QUORUM[:2]), ("sbp", 2, QUORUM), ("node-1", 4, QUORUM), ("node-1", 1, QUORUM)],
+    [
+        ("node-1", 2, QUORUM[:2]),
+        ("sbp", 2, QUORUM),
+        ("node-1", LATEST_RULES + 1, QUORUM),
+        ("node-1", 1, QUORUM),
+    ],
 )
 def test_failed_upgrade_has_the_outcome_of_an_unknown_transaction(sender, version, cosigners):
     desk, other = Desk(OLD), Desk(OLD)
