@@ -34,7 +34,7 @@ from nodes.ledger.records import (
     Series,
 )
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.terms import CountryRate, Fixing, Tax, Terms
+from nodes.ledger.terms import CountryRate, Fixing, HolderRate, Tax, Terms
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.data_files import data_names, data_text, shipped_holidays
 from scenarios.genesis_spec import (
@@ -411,11 +411,14 @@ def _terms(spec: TermsSpec) -> Terms:
 def _tax(spec: TaxSpec) -> Tax:
     listed = spec.countries or ()
     rates = listed.items() if isinstance(listed, dict) else ((it.country, it.rate) for it in listed)
+    own = spec.holders or ()
+    holders = own.items() if isinstance(own, dict) else ((it.party, it.rate) for it in own)
     return Tax(
         account=spec.account,
         rate_e4=ten_thousandths(spec.rate or 0),
         countries=tuple(CountryRate(country, ten_thousandths(rate)) for country, rate in rates),
         issue_price_e4=None if spec.issue_price is None else ten_thousandths(spec.issue_price),
+        holders=tuple(HolderRate(id_, ten_thousandths(it)) for id_, it in holders) or msgspec.UNSET,
     )
 
 

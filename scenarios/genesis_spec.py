@@ -168,6 +168,15 @@ class CountryRateSpec(Table, frozen=True, kw_only=True):
     """The rate in percent."""
 
 
+class HolderRateSpec(Table, frozen=True, kw_only=True):
+    """The rate of withholding tax for all accounts of one party, such as an exempt pension fund."""
+
+    party: PartyId
+    """The holder."""
+    rate: Percent
+    """The rate in percent."""
+
+
 class TaxSpec(Table, frozen=True, kw_only=True):
     """Withholding tax on a series' coupons or, if it has none, on its discount at redemption."""
 
@@ -179,6 +188,8 @@ class TaxSpec(Table, frozen=True, kw_only=True):
     """The rates that differ by country, as a list of tables or like ``{ AE = 10 }``."""
     issue_price: Decimal | None = None
     """For a series without coupons: the price per 100 at which its opening holdings were issued."""
+    holders: tuple[HolderRateSpec, ...] | dict[str, Percent] | None = None
+    """The rates of single parties, like ``{ pension-fund = 0 }``; they override ``countries``."""
 
 
 class TermsSpec(Table, frozen=True, kw_only=True):

@@ -52,6 +52,7 @@ from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.issue_rates import rate_warnings
+from scenarios.validation.old_rules import upgrade_warnings
 from scenarios.validation.rules import problems
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.log import Log
@@ -168,7 +169,7 @@ def load_text(
         imported = [it.field for it in read if isinstance(it, FileSummary)]
         read += (*notation.warnings(scenario, imported), *code_warnings(document))
         read += (*parsed.warnings, *override_warnings(scenario, parsed))
-        read += (*lock_warnings(scenario), *rate_warnings(scenario))
+        read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
         for item in read:
             report(item)
     first = first_business_day(scenario, merged(scenario))

@@ -11,6 +11,7 @@ import rich_click as click
 from chainsim.cli import output
 from chainsim.cli.options import FILE, Decorator
 from chainsim.exit_codes import ExitCode, Refused
+from nodes.ledger.rules import RuleSet
 
 if TYPE_CHECKING:
     from chainsim.processes.deployed.folder import Folder
@@ -49,9 +50,9 @@ def write_or_show(folder: Folder, path: Path, operation: bytes | None) -> int:
         f"Then send it: {submit} {folder.quoted} --send {file}"
     )
     version, transaction = folder.spec.genesis.rules_version, written.transaction
-    is_later = version == 1 or transaction.body.rules_needed() > version
-    if is_later and transaction.type != "RULES_UPGRADE":
-        after = "send this after RULES_UPGRADE"
+    needed = max(transaction.rules_needed(), RuleSet.envelope_fields.since)
+    if needed > version and transaction.type != "RULES_UPGRADE":
+        after = f"send this after RULES_UPGRADE to version {needed}"
         output.note(f"This chain began under rules version {version}: {after}.")
     return ExitCode.OK
 

@@ -15,7 +15,8 @@ from chainsim.exit_codes import DISK_FULL, ExitCode, Refused
 from chainsim.text.amounts import unit_of
 from chainsim.text.quantities import seconds
 from chainsim.text.receipts import readable
-from nodes.ledger.versions import LATEST_RULES
+from nodes.ledger.later_rules import advice
+from nodes.ledger.transactions import decode
 from scenarios.units import Amount, show_amount
 
 if TYPE_CHECKING:
@@ -205,13 +206,20 @@ def _report(
     is_told = not (is_list or as_json) and client.is_new and results[0].number is None
     if ((waited and not abandoned) or client.is_retired) and client.obstacle and not is_told:
         output.note(f"Not connected: {client.obstacle}")
-    if "E_SCHEMA" in codes and (version := sender.spec.genesis.rules_version) < LATEST_RULES:
-        output.note(
-            f"This chain began under version {version} of the rules. Later transactions and "
-            f"{'currencies' if version == 1 else 'fields'} need RULES_UPGRADE, which itself gets "
-            "E_SCHEMA unless a quorum of validators signs it."
-        )
+    for note in dict.fromkeys(filter(None, (_upgrade_note(client, it) for it in client.call))):
+        output.note(note)
     return code
+
+
+def _upgrade_note(client: OperatorClient, intent: Intent) -> str:
+    """Names the upgrade that a transaction needs, if old rules refused it; else empty."""
+    folder, result, sent = client.folder, client.result_of(intent), decode(intent.operation)
+    if sent is None or result.ok:
+        return ""
+    if (sent.type, result.code) == ("RULES_UPGRADE", "E_SCHEMA"):
+        return "RULES_UPGRADE gets E_SCHEMA unless a quorum of validators signs it."
+    needed = advice(folder.spec.genesis, folder.id, sent, result.detail)
+    return needed and f"{sent.type}: {needed}, signed by a quorum of validators."
 
 
 def _payment_text(result: Result, payment: PaymentState | None) -> str:

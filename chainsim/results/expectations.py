@@ -18,6 +18,7 @@ from chainsim.results.obligations.values import Obligations
 from chainsim.results.outcome import SAFETY_KINDS
 from chainsim.results.refusals import refused_steps
 from chainsim.results.summary import IGNORED, CheckLine, ExpectationLine, Subject
+from chainsim.text.receipts import Refusals
 from consensus.types import Committee
 from nodes.ledger.codes import E_CALENDAR
 from nodes.ledger.receipts import Receipt
@@ -257,7 +258,7 @@ def _metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         yield _row(f"metric {metric.name}", ok, f"{metric.op} {metric.value}", got)
 
 
-def _codes(_scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+def _codes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Compares each submission's ``expect_code`` with its receipt."""
     asked = {(s.party, number): s for s, number in facts.submissions if s.expect_code}
     if not asked:
@@ -267,11 +268,14 @@ def _codes(_scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         for receipt in facts.receipts
         if (key := (receipt.client, receipt.number)) in asked
     }
+    refusals = Refusals(scenario, ())
     for key, submission in asked.items():
         receipt = found.get(key)
         got = receipt.code if receipt else "no receipt"
         if receipt and got == E_CALENDAR != submission.expect_code:
             got += f" ({receipt.detail})"  # the scenario is incomplete: say what to add
+        elif receipt and receipt.detail and got != submission.expect_code:
+            got += f" ({it})" if (it := refusals.upgrade(receipt.detail, submission)) else ""
         name = f"{submission.path} {submission.type} of {submission.party}"
         yield _row(name, got == submission.expect_code, submission.expect_code, got)
 

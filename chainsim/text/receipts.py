@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from functools import cached_property
 from typing import Final
 
 from msgspec.structs import asdict
@@ -10,8 +11,19 @@ from msgspec.structs import asdict
 from chainsim.text.amounts import OUNCES, amount, unit_of
 from nodes.ledger import details
 from nodes.ledger.currencies import CURRENCIES
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.later_rules import advice
 from nodes.ledger.transactions import AuctionOpen, Body, DvpPropose, Money, SeriesDefine, decode
-from scenarios.genesis import decimals_of, home_currency, merged, series_currency
+from nodes.ledger.versions import LATEST_RULES
+from scenarios.genesis import (
+    decimals_of,
+    home_currency,
+    make_genesis,
+    merged,
+    rules_version,
+    series_currency,
+)
+from scenarios.keys import Keys
 from scenarios.schema import Scenario
 from scenarios.units import NO_DECIMALS, Decimals
 from scenarios.workload import Submission
@@ -44,6 +56,7 @@ class Refusals:
     """Formats the details of a run's refused transactions, with amounts in major units."""
 
     def __init__(self, scenario: Scenario, plan: Iterable[Submission]) -> None:
+        self._scenario: Final = scenario
         spec = merged(scenario)
         home = home_currency(spec)
         self._units: Final = {
@@ -65,7 +78,8 @@ class Refusals:
             self._traded.setdefault(body.id, body.delivery.amount.asset)
 
     def readable(self, detail: str, submission: Submission) -> str:
-        """The ``detail`` with which the ledger refused ``submission``, in major units."""
+        """The ``detail`` with which the ledger refused ``submission``, in major units, and any
+        upgrade of the rules that it needs."""
         body = _body(submission)
         money = body.delivery.amount if isinstance(body, DvpPropose) else getattr(body, "amount", 0)
         subject = (
@@ -73,7 +87,19 @@ class Refusals:
             or self._auctioned.get(getattr(body, "auction", ""))
             or self._traded.get(getattr(body, "id", ""), "")
         )
-        return readable(detail, self._units, subject, self._decimals)
+        text = readable(detail, self._units, subject, self._decimals)
+        return "; ".join(filter(None, (text, self.upgrade(detail, submission))))
+
+    def upgrade(self, detail: str, submission: Submission) -> str:
+        """The upgrade that ``submission`` needs, if old rules caused its refusal; else empty."""
+        sent = decode(submission.operation)
+        if sent is None or rules_version(self._scenario) == LATEST_RULES:
+            return ""
+        return advice(self._genesis, submission.party, sent, detail)
+
+    @cached_property
+    def _genesis(self) -> Genesis:
+        return make_genesis(self._scenario, Keys(self._scenario.seed, "fast"))
 
 
 def _body(submission: Submission) -> Body | None:

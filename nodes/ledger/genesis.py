@@ -216,6 +216,11 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def closed(self) -> frozenset[date]:
         return frozenset(self.holidays)
 
+    @lazy
+    def roles(self) -> dict[str, str]:
+        """The role of each party, by id."""
+        return {party.id: party.role for party in self.parties}
+
     def knows(self, day: date) -> bool:
         """Whether the calendar covers the year of ``day``. An empty calendar covers every year."""
         return not self.holidays or day.year in self._years
@@ -356,6 +361,8 @@ def _check_assets(genesis: Genesis) -> Iterator[str]:
             yield f"series[{index}].issuer_account: must be an account of the ministry"
         if item.tax and item.tax.account not in accounts:
             yield f'series[{index}].terms.tax.account: unknown account "{item.tax.account}"'
+        for party in (it.party for it in item.holder_rates if it.party not in genesis.roles):
+            yield f'series[{index}].terms.tax.holders: unknown party "{party}"'
         is_held = is_discount_taxed(item) and item.id in held
         if is_held and item.tax and item.tax.issue_price_e4 is None:
             yield f"series[{index}].terms.tax.issue_price: needed for the opening holdings"

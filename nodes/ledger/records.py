@@ -13,7 +13,7 @@ from typing import Final, Literal
 import msgspec
 
 from consensus.types import Member, ScheduledChange
-from nodes.ledger.terms import Tax, Terms
+from nodes.ledger.terms import HolderRate, Tax, Terms
 
 Role = Literal["mof", "sbp", "pvara", "secp", "vasp", "dealer", "vault", "investor", "validator"]
 """A party's role in roles.csv. ``validator`` is a party that only runs a node; voting rights come
@@ -132,6 +132,11 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
     def tax(self) -> Tax | None:
         """The withholding tax, if the series has one."""
         return (self.terms.tax or None) if self.terms else None
+
+    @property
+    def holder_rates(self) -> tuple[HolderRate, ...]:
+        """The tax rates of single holders."""
+        return (self.tax.holders or ()) if self.tax else ()
 
 
 class FederalAsset(msgspec.Struct, frozen=True, kw_only=True):

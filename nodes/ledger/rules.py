@@ -62,3 +62,6 @@ class RuleSet:
     coupons_fixed_at_deal = Rule(3)  # A deal stores the buyer's first coupon when it is made.
     reusable_assets = Rule(3)  # The asset of a redeemed sukuk can back another sukuk.
     coupons_of_new_series = Rule(3)  # The coupons workload also pays series defined in the run.
+
+    ministry_accounts = Rule(4)  # The ministry can open its own accounts.
+    holder_rates = Rule(4)  # A holder can have a tax rate of its own.

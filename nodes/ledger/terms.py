@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, Final, Literal, TypeAlias
 
 import msgspec
 
@@ -45,6 +45,19 @@ class CountryRate(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     rate_e4: TaxRate
 
 
+class HolderRate(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The rate of withholding tax for all accounts of one party, such as an exempt pension fund."""
+
+    party: Annotated[str, msgspec.Meta(max_length=64)]
+    rate_e4: TaxRate
+
+
+MAX_HOLDER_RATES: Final = 256
+HolderRates: TypeAlias = Annotated[
+    tuple[HolderRate, ...], msgspec.Meta(max_length=MAX_HOLDER_RATES)
+]
+
+
 class Tax(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Withholding tax on a series' coupons or, if it has none, on its discount at redemption."""
 
@@ -55,6 +68,8 @@ class Tax(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     countries: Annotated[tuple[CountryRate, ...], msgspec.Meta(max_length=256)] = ()
     issue_price_e4: Annotated[int, msgspec.Meta(gt=0, le=10**9)] | None = None
     """The price per 100 at which the opening holdings of a series without coupons were issued."""
+    holders: HolderRates | msgspec.UnsetType = msgspec.UNSET
+    """The rates that take precedence over those of the holders' countries."""
 
 
 class Terms(

@@ -32,6 +32,7 @@ from scenarios.genesis_spec import (
     FixingSpec,
     FxSpec,
     GenesisSpec,
+    HolderRateSpec,
     PartySpec,
     SeriesSpec,
     TaxSpec,
@@ -137,6 +138,10 @@ def _tax_problems(path: str, tax: TaxSpec) -> Iterator[ScenarioError]:
         rates[place := join(f"{path}.countries", country)] = rate
         if not re.fullmatch("[A-Z]{2}", country):
             yield ScenarioError(place, "expected a country code of two capital letters")
+    for place, holder in entries(f"{path}.holders", tax.holders, HolderRateSpec):
+        rates[f"{place}.rate"] = holder.rate
+    for party, rate in tax.holders.items() if isinstance(tax.holders, dict) else ():
+        rates[join(f"{path}.holders", party)] = rate
     yield from _outside(rates, "a percentage", 0, 100)
     price = {f"{path}.issue_price": tax.issue_price}
     yield from _outside(price, "a price per 100", Decimal("0.0001"), 100_000)

@@ -129,6 +129,8 @@ def _open_account(step: Step, body: AccountOpen) -> Objections:
         yield Objection(REGISTERS, f"account {body.id} exists")
     if not eligibility.is_verified(books, owner):
         yield Objection(REGISTERS, f"{owner.id} is not verified")
+    if books.party(step.sender).role == "mof" and not books.rules.ministry_accounts:
+        yield Objection(AUTHORITY, "the ministry may not open an account under these rules")
     if step.sender not in (owner.id, owner.custodian):
         may_move = owner.role == "investor" and books.party(step.sender).role in CUSTODIANS
         if not may_move or owner.id not in step.signers:

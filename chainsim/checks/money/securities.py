@@ -38,6 +38,7 @@ from nodes.ledger.transactions import (
     Redeem,
     SecuritiesCancel,
     SeriesDefine,
+    TaxRateSet,
     VaultAttest,
 )
 from scenarios.units import Amount
@@ -139,6 +140,8 @@ def _define(step: Step, body: SeriesDefine) -> Objections:
         yield Objection(SECURITIES, f"{body.underlying} is not valued in {body.currency}")
     if series.tax:
         books.account(series.tax.account)
+        for holder in series.tax.holders or ():
+            books.party(holder.party)
     user = books.backs.get(body.underlying)
     if user and not (books.securities[user].redeemed and books.rules.reusable_assets):
         yield Objection(SECURITIES, f"{body.underlying} backs {user} already")
@@ -286,6 +289,7 @@ def in_its_units(step: Step, units: tuple[str, ...]) -> Objections:
 RULES: Final[dict[type, Rule]] = {
     AssetRegister: _register_asset,
     SeriesDefine: _define,
+    TaxRateSet: taxes.set_rate,
     Redeem: _redeem,
     SecuritiesCancel: _cancel,
     VaultAttest: _attest,

@@ -4,22 +4,45 @@ from __future__ import annotations
 
 from collections import Counter
 from fractions import Fraction
+from typing import Final
+
+from msgspec.structs import replace
 
 from chainsim.checks.money import terms
-from chainsim.checks.money.books import Books
+from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Income
-from chainsim.checks.money.step import Step
+from chainsim.checks.money.step import SECURITIES, Objection, Objections, Step
 from nodes.ledger.records import Series
+from nodes.ledger.terms import HolderRate
+from nodes.ledger.transactions import TaxRateSet
 from scenarios.units import Amount
+
+MAX_HOLDERS: Final = 256
 
 
 def owed(books: Books, series: Series, account: str, income: int) -> int:
     """The tax on an account's income from a series."""
     if not series.tax:
         return 0
-    rates = {it.country: it.rate_e4 for it in series.tax.countries}
-    rate_e4 = rates.get(books.party(books.account(account).owner).country, series.tax.rate_e4)
+    holder = books.party(books.account(account).owner)
+    by_country = {it.country: it.rate_e4 for it in series.tax.countries}
+    by_party = {it.party: it.rate_e4 for it in series.tax.holders or ()}
+    rate_e4 = by_party.get(holder.id, by_country.get(holder.country, series.tax.rate_e4))
     return terms.half_up(income * Fraction(rate_e4, terms.PAR_E4))
+
+
+def set_rate(step: Step, body: TaxRateSet) -> Objections:
+    """Follow TAX_RATE_SET, which replaces any earlier rate of a registered party."""
+    security, party = step.books.security(body.series), step.books.party(body.party).id
+    series = security.terms
+    if not series.terms or not series.tax:
+        raise Unknown(f"{series.id} has no withholding tax")
+    kept = tuple(it for it in series.tax.holders or () if it.party != party)
+    if len(kept) >= MAX_HOLDERS:
+        yield Objection(SECURITIES, f"{len(kept)} other holders have a rate of their own")
+    if step.succeeded:
+        tax = replace(series.tax, holders=(*kept, HolderRate(party, body.rate_e4)))
+        security.terms = replace(series, terms=replace(series.terms, tax=tax))
 
 
 def withhold(step: Step, series: Series, account: str, gross: int, number: int = 0) -> int:

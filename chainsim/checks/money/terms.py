@@ -322,6 +322,7 @@ def invalid_terms(series: Series, in_force: AuditRules) -> Iterator[str]:
     is_free = in_force.custom_terms and kind != "commodity"
     limits = (rules.max_balance, rules.supply_limit, rules.window_days, rules.window_limit)
     countries = [it.country for it in series.tax.countries] if series.tax else []
+    holders = [it.party for it in series.tax.holders or ()] if series.tax else []
     valid = {
         "tenor": tenor,
         "denomination": is_free or series.denomination == DENOMINATIONS.get(kind),
@@ -331,7 +332,7 @@ def invalid_terms(series: Series, in_force: AuditRules) -> Iterator[str]:
         "underlying": bool(series.underlying) == (kind == "sukuk"),
         "ISIN": not series.isin or _is_isin(series.isin),
         "metal": bool(series.metal) == (kind == "commodity"),
-        "tax": len(countries) == len(set(countries)),
+        "tax": all(len(listed) == len(set(listed)) for listed in (countries, holders)),
         "rules": min(limits) >= 0 and bool(rules.window_days) == bool(rules.window_limit),
     }
     return (name for name, is_valid in valid.items() if not is_valid)

@@ -19,7 +19,7 @@ from nodes.ledger.transactions import (
     Transaction,
     decode,
 )
-from nodes.ledger.versions import RULES_V1, RULES_V2, RULES_V3
+from nodes.ledger.versions import RULES_V1, RULES_V2, RULES_V3, RULES_V4
 
 MAX_PRICE_E4: Final = 10**9
 """The highest price in an offer of debt, and under earlier rules in any offer."""
@@ -49,6 +49,8 @@ class AuditRules:
         self.reusable_assets: Final = version >= RULES_V3
         self.strict_outcomes: Final = version >= RULES_V3  # An unfair result is a violation.
 
+        self.ministry_accounts: Final = version >= RULES_V4
+
 
 rules_of: Final = cache(AuditRules)
 
@@ -76,6 +78,8 @@ def _version_of_fields(body: Body) -> int:
     match body:
         case RulesUpgrade():
             return body.version
+        case SeriesDefine(terms=Terms(tax=Tax(holders=tuple()))):
+            return RULES_V4
         case SeriesDefine(terms=Terms(tax=Tax())) | AuctionOpen(settlement_days=int()):
             return RULES_V3
         case OfferOpen() if body.minimum or body.increment or body.price_e4 > MAX_PRICE_E4:

@@ -83,11 +83,13 @@ def _with_other_genesis(scenario: Scenario, stream: Stream) -> Scenario:
     if stream.chance(PPM // 2):
         drawn["rules_version"] = stream.between(RULES_V1, LATEST_RULES - 1)
     elif spec.accounts:
+        holder = stream.pick([it for it in spec.accounts if it.balance] or spec.accounts).owner
         tax = TaxSpec(
             account=stream.pick(spec.accounts).id,
             rate=Decimal(15),
             countries={"AE": Decimal("7.5")},
             issue_price=Decimal("96.5"),
+            holders={holder: Decimal(0)} if holder else None,
         )
         drawn["series"] = tuple(_taxed(it, tax) for it in genesis.series)
         tokens = {TOKEN: stream.between(0, MAX_DECIMALS), **(genesis.decimals or {})}

@@ -17,6 +17,7 @@ from nodes.ledger.instruments.periods import YEAR, runs_whole_years
 from nodes.ledger.instruments.presets import PRESETS, conventions
 from nodes.ledger.records import MAX_AMOUNT, OPEN_ENDED, Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.terms import MAX_HOLDER_RATES
 from nodes.ledger.versions import LATEST_RULES
 
 EARLIEST_YEAR: Final = 1900
@@ -37,6 +38,8 @@ def term_problems(series: Series, rules_version: int = LATEST_RULES) -> list[str
         return ["terms: these need rules version 2, as do the instruments bond and bill"]
     if series.tax and not rules.withholding_tax:
         return ["terms.tax: this needs rules version 3"]
+    if series.holder_rates and not rules.holder_rates:
+        return ["terms.tax.holders: this needs rules version 4"]
     for field, day in (("issue_date", series.issue_date), ("maturity_date", series.maturity_date)):
         if not EARLIEST_YEAR <= day.year <= LATEST_YEAR:
             return [f"{field}: the year must be from {EARLIEST_YEAR} to {LATEST_YEAR}"]
@@ -141,3 +144,7 @@ def _convention_problems(series: Series) -> Iterator[str]:
     countries = [it.country for it in series.tax.countries] if series.tax else []
     if len(set(countries)) < len(countries):
         yield "terms.tax.countries: a country is listed twice"
+    if len({it.party for it in series.holder_rates}) < len(series.holder_rates):
+        yield "terms.tax.holders: a party is listed twice"
+    if len(series.holder_rates) > MAX_HOLDER_RATES:
+        yield f"terms.tax.holders: at most {MAX_HOLDER_RATES} can be listed"

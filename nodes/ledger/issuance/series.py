@@ -49,7 +49,8 @@ class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
 
     def rules_needed(self) -> int:
         if self.terms and self.terms.tax:
-            return RuleSet.withholding_tax.since
+            by_holder = self.terms.tax.holders is not msgspec.UNSET
+            return (RuleSet.holder_rates if by_holder else RuleSet.withholding_tax).since
         is_custom = self.terms is not msgspec.UNSET or self.instrument in ("bond", "bill")
         return RuleSet.custom_terms.since if is_custom else self.SINCE
 
@@ -69,6 +70,9 @@ def define_series(ctx: TxContext, body: SeriesDefine) -> None:
         raise Refused(E_TERMS, problems[0])
     if series.tax and ctx.account(series.tax.account) is None:
         raise Refused(E_TERMS, f"terms.tax.account: there is no account {series.tax.account}")
+    for holder in series.holder_rates:
+        if ctx.party(holder.party) is None:
+            raise Refused(E_TERMS, f"terms.tax.holders: there is no party {holder.party}")
     listed = (kinds.ISIN, body.isin)
     if body.isin and ctx.get(listed) is not None:
         raise Refused(E_DUP, f"{body.isin} is another series'")

@@ -1,23 +1,56 @@
-"""Withholding tax on coupons and on the discount of a bill (``terms.Tax``).
+"""Withholding tax on coupons and on the discount of a bill (``terms.Tax``), and TAX_RATE_SET.
 
-The issuer pays the gross amount. The holder gets it net of the tax, at the rate of its country,
-and the tax authority's account gets the tax in the same transaction.
+The issuer pays the gross amount. The holder gets it net of the tax, at its own rate or else that of
+its country, and the tax authority's account gets the tax in the same transaction.
 """
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
+from nodes.ledger.bodies import Body, Name
+from nodes.ledger.codes import E_TERMS, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.pricing import round_half_up, share_of_face
-from nodes.ledger.kinds import ACCOUNT, PARTY
+from nodes.ledger.kinds import ACCOUNT, PARTY, SERIES
 from nodes.ledger.records import Series
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.terms import MAX_HOLDER_RATES, HolderRate, TaxRate
+
+__all__ = ["TaxRateSet"]
+
+
+class TaxRateSet(Body, frozen=True, kw_only=True, tag="TAX_RATE_SET"):
+    """Sets one holder's rate of withholding tax on a series, in percent; 0 exempts it."""
+
+    SINCE = RuleSet.holder_rates.since
+
+    series: Name
+    party: Name
+    rate_e4: TaxRate
+
+
+def set_rate(ctx: TxContext, body: TaxRateSet) -> None:
+    """TAX_RATE_SET: add or replace a holder's rate, for every payment from now on."""
+    series = ctx.series(body.series)
+    if series is None or not series.terms or not series.tax:
+        raise Refused(E_TERMS, f"no series {body.series} has a withholding tax")
+    if ctx.party(body.party) is None:
+        raise Refused(E_TERMS, f"there is no party {body.party}")
+    others = [it for it in series.holder_rates if it.party != body.party]
+    if len(others) >= MAX_HOLDER_RATES:
+        raise Refused(E_TERMS, f"at most {MAX_HOLDER_RATES} holders can have a rate of their own")
+    tax = replace(series.tax, holders=(*others, HolderRate(body.party, body.rate_e4)))
+    ctx.put((SERIES, series.id), replace(series, terms=replace(series.terms, tax=tax)))
 
 
 def due_on(ctx: TxContext, series: Series, account: str, income: int) -> int:
     """The tax on an account's income from a series, rounded half up; 0 if the series has none."""
     if not (tax := series.tax):
         return 0
-    country = ctx.existing((PARTY, ctx.existing((ACCOUNT, account)).owner)).country
-    rate_e4 = next((it.rate_e4 for it in tax.countries if it.country == country), tax.rate_e4)
+    owner = ctx.existing((PARTY, ctx.existing((ACCOUNT, account)).owner))
+    rate_e4 = next((it.rate_e4 for it in tax.countries if it.country == owner.country), tax.rate_e4)
+    rate_e4 = next((it.rate_e4 for it in series.holder_rates if it.party == owner.id), rate_e4)
     return round_half_up(share_of_face(income, rate_e4))
 
 

@@ -50,6 +50,7 @@ from nodes.ledger.settlement.matching import *
 from nodes.ledger.settlement.payments import *
 from nodes.ledger.settlement.queue import *
 from nodes.ledger.settlement.restraint import *
+from nodes.ledger.settlement.tax import *
 
 TYPES: Final[dict[type[Body], str]] = {
     found: str(found.__struct_config__.tag)
@@ -93,6 +94,11 @@ class Transaction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     def type(self) -> str:
         return TYPES[type(self.body)]
 
+    def rules_needed(self) -> int:
+        """The first rules version that can read the body and the other fields that are set."""
+        is_plain = self.units is msgspec.UNSET and not self.reference and not self.approvals
+        return max(self.body.rules_needed(), 0 if is_plain else RuleSet.envelope_fields.since)
+
     def encode(self) -> bytes:
         """Canonical bytes for ``Request.operation``."""
         if isinstance(self.body, SeriesDefine):
@@ -116,12 +122,7 @@ def decode(operation: bytes) -> Transaction | None:
 def decode_under(rules_version: int, operation: bytes) -> Transaction | None:
     """Decode an operation under ``rules_version``; None if it is malformed or needs a later one."""
     transaction = decode(operation)
-    if transaction is None or transaction.body.rules_needed() > rules_version:
-        return None
-    is_plain = transaction.units is msgspec.UNSET and transaction.reference is msgspec.UNSET
-    if (transaction.approvals or not is_plain) and not RuleSet(rules_version).envelope_fields:
-        return None
-    return transaction
+    return transaction if transaction and transaction.rules_needed() <= rules_version else None
 
 
 def type_of(operation: bytes) -> str:

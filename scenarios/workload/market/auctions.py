@@ -274,7 +274,7 @@ FEATURES: Final = {
     "auctions": Feature(
         auctions,
         "ASSET_REGISTER SERIES_DEFINE AUCTION_OPEN BID BID_COMMIT BID_REVEAL AUCTION_CLOSE "
-        "AUCTION_ALLOT AUCTION_SETTLE RATE_FIX",
+        "AUCTION_ALLOT AUCTION_SETTLE RATE_FIX TAX_RATE_SET",
         22,
         (*ISSUER, "a dealer"),
         4,

@@ -16,6 +16,7 @@ from scenarios.workload.market.participants import Lot
 from scenarios.workload.market.payments import Trade, transfer
 from scenarios.workload.market.plan import ROUNDS_PER_DAY, Plan
 from scenarios.workload.market.queues import matched_trade
+from scenarios.workload.market.taxes import change_rates
 
 
 def next_payment(plan: Plan, series: Series) -> tuple[int, int, bool] | None:
@@ -47,6 +48,7 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
     if payment is None or not plan.claim(series.id):
         return
     day, number, matures = payment
+    change_rates(cycle.branch(), series, lots)
     for lot in lots[:3]:
         plan.pick(_pending_trade, _pending_trade, matched_trade, _chain, _frozen, _frozen, _moved)(
             cycle.branch(), lot, day

@@ -18,6 +18,7 @@ from nodes.ledger.instruments.validation import MAX_WEEKS, MAX_WHOLE_YEARS, MAX_
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.records import OPEN_ENDED, InstrumentName, Rules, Series
 from nodes.ledger.rules import RuleSet
+from scenarios.workload.market import taxes
 from scenarios.workload.market.cycle import Cycle
 from scenarios.workload.market.plan import UNKNOWN
 
@@ -164,25 +165,13 @@ def define(cycle: Cycle, instrument: InstrumentName) -> Series:
         issue = plan.date_of(cycle.day + plan.pick(1, 1, 2))
         terms = replace(terms, issue_date=issue, maturity_date=_after(terms, issue, 1))
     if not terms.metal and plan.allows(RuleSet.withholding_tax) and plan.one_in(3):
-        terms = replace(terms, terms=replace(terms.terms or terms_.Terms(), tax=_tax(cycle)))
+        terms = replace(terms, terms=replace(terms.terms or terms_.Terms(), tax=taxes.draw(cycle)))
     cycle.send(participants.mof, terms, participants.sbp)
     cycle.wrong(participants.mof, _wrong_terms(cycle, terms), participants.sbp)
     series = from_body(terms)
     if terms.terms and terms.terms.coupon_type == "floating":
         _fix_rates(cycle.branch(), series)
     return series
-
-
-def _tax(cycle: Cycle) -> terms_.Tax:
-    """Generate withholding tax terms, perhaps with a treaty rate, paid to a random account."""
-    plan = cycle.plan
-    rates_e4 = (0, 100_000, 150_000, 333_333, 1_000_000)
-    treaty = terms_.CountryRate(plan.pick("AE", "PK"), plan.pick(*rates_e4))
-    return terms_.Tax(
-        account=plan.pick(plan.participants.treasury, plan.trader().cash),
-        rate_e4=plan.pick(*rates_e4),
-        countries=plan.pick((), (treaty,)),
-    )
 
 
 def _after(terms: tx.SeriesDefine, day: date, periods: int) -> date:

@@ -385,6 +385,14 @@ def fix_rate(desk: Desk) -> Sample:
     return "sbp", _body("RATE_FIX", series="frn", number=1, rate_e4=72_500), ()
 
 
+def set_tax_rate(desk: Desk) -> Sample:
+    fields = {"id": "taxed", "instrument": "bond", "denomination": 100, "coupon_e4": 70_000}
+    fields |= {"issue_date": AUCTION_DAY, "maturity_date": date(2024, 3, 3)}
+    fields |= {"issuer_account": "mof/proceeds", "terms": {"tax": {"account": "mof/proceeds"}}}
+    desk.ok("mof", "SERIES_DEFINE", "sbp", **fields)
+    return "mof", _body("TAX_RATE_SET", series="taxed", party="ali", rate_e4=0), ("sbp",)
+
+
 GOLD_E4 = 272_000 * 10_000
 """PKR per fine ounce."""
 
@@ -500,6 +508,7 @@ SAMPLES: dict[str, tuple[Callable[[Desk], Sample], ...]] = {
     "BID_REVEAL": (reveal_bid,),
     "EVIDENCE": (give_evidence,),
     "RATE_FIX": (fix_rate,),
+    "TAX_RATE_SET": (set_tax_rate,),
     "PRICE_FIX": (fix_price,),
     "VAULT_ATTEST": (attest_vault,),
     "COMMODITY_MINT": (mint_commodity,),

@@ -204,3 +204,16 @@ async def test_a_tokens_amounts_are_read_and_shown_with_its_decimals(
         Unusable, match=r"body\.amount: the value can't be more precise than its 6 decimal places"
     ):
         order_of(Folder(party), "TRANSFER", body.replace("625", "6250001"))
+
+
+@pytest.mark.slow
+async def test_refusal_under_old_rules_names_the_upgrade(
+    tmp_path, nursery, autojump_clock, monkeypatch, submit
+) -> None:
+    unpack(Path(__file__).parents[2] / "stored/835668c/deployment-pbft.tar.xz", tmp_path)
+    restore_keys(root := tmp_path / "net")
+    autojump_clock.jump(3600)
+    await Network(root, nursery, autojump_clock, monkeypatch).start()
+    body = 'id = "mof/levy", owner = "mof"'
+    code, text = await submit(root / "mof", "ACCOUNT_OPEN", "--body", body)
+    assert (code, "E_ROLE" in text, "RULES_UPGRADE with version = 4" in text) == (1, True, True)

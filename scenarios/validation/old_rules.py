@@ -1,0 +1,41 @@
+"""Warns of script steps that the ledger will refuse because its rules are too old."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from nodes.ledger.codes import OK
+from nodes.ledger.later_rules import refusals
+from nodes.ledger.transactions import RulesUpgrade, decode
+from nodes.ledger.versions import LATEST_RULES
+from scenarios.genesis import make_genesis, rules_version
+from scenarios.plan.submissions import context_of
+from scenarios.schema import Scenario
+from scenarios.validation.genesis import cheap_keys
+from scenarios.workload.market import Market
+from scenarios.workload.script import Script
+
+
+def upgrade_warnings(scenario: Scenario) -> Iterator[str]:
+    """Yield a warning for the first step that needs each version which is not in force by then."""
+    version, keys = rules_version(scenario), cheap_keys(scenario)
+    if version == LATEST_RULES or any(isinstance(it, Market) for it in scenario.workload):
+        return  # a market draws its own upgrades
+    genesis = make_genesis(scenario, keys)
+    steps = (
+        (step, index)
+        for index, script in enumerate(scenario.workload)
+        if isinstance(script, Script)
+        for step in script.submissions(context_of(scenario, genesis, keys, index))
+    )
+    for step, index in sorted(steps, key=lambda it: it[0].at_us):
+        if step.expect_code not in ("", OK) or not (sent := decode(step.operation)):
+            continue
+        needed = max((it for it, _ in refusals(genesis, step.party, sent)), default=0)
+        if needed > version:
+            yield (
+                f"workload[{index}].{step.path}: this {step.type} of {step.party} needs rules "
+                f"version {needed}; set genesis.rules_version = {needed}, or send RULES_UPGRADE "
+                f"with version = {needed} before it"
+            )
+        version = max(version, sent.body.version if isinstance(sent.body, RulesUpgrade) else needed)
