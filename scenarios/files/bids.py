@@ -8,6 +8,8 @@ from collections.abc import Callable
 from decimal import Decimal
 from typing import Final
 
+from msgspec.structs import replace
+
 from scenarios.files import names, table
 from scenarios.files.amounts import (
     FACE_VALUE,
@@ -66,7 +68,12 @@ _OF_AUCTION: Final = re.compile(
 
 def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     """Read the ``bids`` of an auction; add new dealers and clients. Raises ``FileError``."""
-    found = table.read(find(sheets, COLUMNS, options), COLUMNS, options)
+    try:
+        header = find(sheets, COLUMNS, options)
+    except FileError:  # ask about a column "Unit" too, which may hold the missing amount
+        columns = tuple(replace(it, names=()) if it is UNIT_COLUMN else it for it in COLUMNS)
+        header = find(sheets, columns, options)
+    found = table.read(header, COLUMNS, options)
     directory, auction = options.directory, options.parent
     series = directory.series.get(str(auction.get("series")), {})
     currency = options.currencies.get(series.get("id", ""), "")

@@ -24,7 +24,6 @@ from scenarios.files.recurrence import LAST_YEAR, Timing, Zones, listed
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.summary import listed as first_few
 from scenarios.files.unused import question
-from scenarios.syntax.toml_writer import inline
 
 __all__ = ["ICALENDAR", "LAST_YEAR", "from_icalendar"]
 
@@ -54,7 +53,7 @@ def from_icalendar(text: str, options: FileTable | None = None) -> Days:
         options = Reading(**asdict(options or FileTable(file="")), currencies={})
     options.refuse_others("iCalendar", "encoding", "timezone", "closed", "open", "where", "ignore")
     events = list(_events(text, options))
-    reader = _Reader(options, (event for event, _, _ in events))
+    reader = _Reader(options, [event for event, _, _ in events])
     for event, zones, line in events:
         try:
             reader.read(event, zones, line)
@@ -66,7 +65,7 @@ def from_icalendar(text: str, options: FileTable | None = None) -> Days:
             ) from None
     if not events:
         raise FileError("the calendar has no events", remedy=Remedy.EXPORT)
-    reader.check_regions()
+    reader.check_properties()
     days, summary = reader.days(), options.summary
     summary.rows = len(events)
     summary.note(extent(day for day, _ in days))
@@ -140,12 +139,16 @@ def _revision(event: Any) -> int:
 
 
 _TIMES: Final = ("DTSTART", "DTEND", "DURATION", "RRULE", "RDATE", "EXDATE", "RECURRENCE-ID")
+_BOOKKEEPING: Final = ("UID", "DTSTAMP", "CREATED", "LAST-MODIFIED", "SEQUENCE")
+_ABSENT: Final = "(none)"
+"""The value of a label that an event lacks. An empty value would mean all regions."""
+_FEW: Final = 12
 
 
 class _Reader:
     """Collects the closed days of a file's events, and the events that leave the market open."""
 
-    def __init__(self, options: Reading, events: Iterable[Any]) -> None:
+    def __init__(self, options: Reading, events: list[Any]) -> None:
         self._options: Final = options
         self._single: Days = []
         self._recurring: Days = []
@@ -153,8 +156,11 @@ class _Reader:
         self._latest: Final[dict[tuple[str, str], int]] = defaultdict(int)
         self._replaced: Final[dict[str, list[date]]] = defaultdict(list)
         self._series: Final[set[str]] = set()
-        self._places: Final[list[dict[str, str]]] = []
-        """For each holiday, the event properties that may name its regions."""
+        self._has_codes: Final = any(_places(it)["CATEGORIES"] for it in events)
+        self._labels: Final = {name for it in events for name in _labels(it, self._has_codes)}
+        self._kept: Final[list[dict[str, str]]] = []
+        """For each holiday, the event properties that may select it."""
+        self._unselected: Final[list[dict[str, str]]] = []
         self.closing: Final[dict[str, None]] = {}
         self.left_open: Final[dict[str, dict[str, None]]] = defaultdict(dict)
         """The titles of the events on which the market stays open, grouped by the reason."""
@@ -188,10 +194,11 @@ class _Reader:
         else:
             why = "" if forced else self._why_open(event, line)
         places = _places(event)
+        places |= dict.fromkeys(sorted(self._labels), _ABSENT) | _labels(event, self._has_codes)
         chosen = self._options.where.items()
         if not (why or forced or all(regions.applies(places[k.upper()], v) for k, v in chosen)):
-            why = "holidays of other regions"
-            self._places.append(places)
+            why = "holidays of other regions or kinds"
+            self._unselected.append(places)
         if why:
             self.left_open[why][_title(event)] = None
             return
@@ -214,23 +221,25 @@ class _Reader:
                     remedy=Remedy.STATED,
                 )
         if len(found) > before and not forced:
-            self._places.append(places)
+            self._kept.append(places)
 
-    def check_regions(self) -> None:
-        """Report event properties, such as LOCATION, that may limit holidays to some regions."""
+    def check_properties(self) -> None:
+        """Report the properties that may limit holidays to some regions or kinds of event."""
         options, unused = self._options, {}
         chosen = {name.upper(): wanted for name, wanted in options.where.items()}
-        for name in dict.fromkeys([*chosen, *(name for it in self._places for name in it)]):
-            cells = [places[name] for places in self._places]
+        titles = len(self.closing)
+        for name in dict.fromkeys([*chosen, *(name for it in self._kept for name in it)]):
+            cells = [places[name] for places in self._kept]
+            is_text = name in self._labels and not name.endswith(("CATEGORIES", "TRANSP", "CLASS"))
+            most = min(titles - 1, max(_FEW, titles // 2)) if is_text else len(cells)
             if name in chosen:
+                cells += [places[name] for places in self._unselected]
                 regions.check_choice(name, cells, chosen[name], options)
-            elif len(set(cells)) > 1 and not options.ignores(name):
+            elif 1 < len(set(cells)) <= most and not options.ignores(name):
                 unused[name] = cells
-        remark = "; these may name regions (SUMMARY stands for the brackets in the events' titles)"
-        if name := next(iter(unused), ""):
-            region = next(iter(regions.regions_in(unused[name])), "REGION")
-            remark += f'; "only {region}", like where = {inline({name: region})}, keeps the '
-            remark += "holidays of that region and those of all regions"
+        remark = '; these may name regions or kinds of event; "only A|B" closes the market for '
+        remark += "those values, and for the holidays of all regions"
+        remark += "; SUMMARY stands for the brackets in titles" if "SUMMARY" in unused else ""
         question(unused, options, (), remark)
 
     def _why_open(self, event: Any, line: int) -> str:
@@ -258,6 +267,16 @@ def _places(event: Any) -> dict[str, str]:
             places[name] = ",".join(map(str, listed(event, name))).strip()
     places["CATEGORIES"] = ",".join(it for it in _categories(event) if regions.is_code(it))
     return places
+
+
+def _labels(event: Any, has_codes: bool) -> dict[str, str]:
+    """The properties that may state an event's kind. If the file ``has_codes`` of regions in its
+    categories, the remaining categories have a name of their own."""
+    others = {*event} - {*_TIMES, *_BOOKKEEPING, *_places(event)}
+    labels = {name: " ".join(",".join(map(str, listed(event, name))).split()) for name in others}
+    kinds = ",".join(it for it in _categories(event) if not regions.is_code(it))
+    labels["OTHER CATEGORIES" if has_codes else "CATEGORIES"] = kinds
+    return {name: it for name, it in labels.items() if it}
 
 
 def _categories(event: Any) -> list[str]:

@@ -44,7 +44,7 @@ MEASURED: Final = {
 }  # fmt: skip
 """Header phrases that mark latencies as one-way or round-trip."""
 
-OPTIONS: Final = (*OF_TABLES, "decimal", "units", "measured", "repeated")
+OPTIONS: Final = (*OF_TABLES, "decimal", "units", "measured", "repeated", "row_order")
 _OF_ROWS: Final = ("columns", "defaults")
 _ENDS: Final = ("from", "to")
 _TO_MS: Final = {
@@ -78,14 +78,18 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
     """Read a latency table as a ``network.latency`` value. Raises ``FileError``."""
     skipped = SkippedLines(options)
     sheets = [
-        Sheet(it.name, tuple(row for row in it.rows if row.line not in skipped), it.separator)
+        _unwrapped(replace(it, rows=tuple(r for r in it.rows if r.line not in skipped)), options)
         for it in sheets
     ]
     sheets = _split_at_spaces(sheets[0]) or sheets
     short = [sheet for sheet in sheets if len(sheet.rows) <= MAX_COLUMNS + DEEPEST_HEADER]
     _refuse_bare(short)
-    found = (detect(sheet) for detect in (_square, _unnamed) for sheet in short)
-    square = next((square for square in found if square is not None), None)
+    squares = [it for sheet in short if (it := _square(sheet) or _unnamed(sheet))]
+    square = min(squares, key=lambda it: it.doubt is not None, default=None)
+    if square is not None and len(squares) > 1:
+        cause = f"{len(squares)} sheets have a matrix, and the option sheet selects none"
+        cause += f'; the first is "{square.sheet.name}"'
+        options.doubt(cause, "to read that one", sheet=square.sheet.name)
     pairs = _from_square(square, options) if square is not None else _from_rows(sheets, options)
     heading = _measurement(sheets)
     if heading and options.measured and heading != options.measured:
@@ -102,6 +106,18 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
     pairs = _measured(_once(pairs, options), zeros, options)
     _warn_of_diagonal(pairs, options)
     return {"kind": "matrix", "measured": measured, "pairs": pairs}
+
+
+def _unwrapped(sheet: Sheet, options: Reading) -> Sheet:
+    """Replace each label of several lines by the scenario's city that it, or only it, has as a
+    line or spells out."""
+    labels = {it for row in sheet.rows for it in row.cells if isinstance(it, str) and "\n" in it}
+    names: dict[Cell, str] = {}
+    for city in sorted(options.directory.cities):
+        like = [it for it in labels if words(city) in map(words, (it, *it.splitlines()))]
+        names |= {like[0]: city} if len(like) == 1 else {}
+    rows = (replace(row, cells=tuple(names.get(it, it) for it in row.cells)) for row in sheet.rows)
+    return replace(sheet, rows=tuple(rows)) if names else sheet
 
 
 def _split_at_spaces(sheet: Sheet) -> list[Sheet]:
@@ -169,6 +185,8 @@ class _Square(msgspec.Struct, frozen=True):
     index: int
     side: int
     """The index of the column that labels each row with its city."""
+    doubt: str | None = None
+    """For rows without names, why their order is in doubt; empty if it is not."""
 
 
 def _square(sheet: Sheet) -> _Square | None:
@@ -189,8 +207,8 @@ def _square(sheet: Sheet) -> _Square | None:
 
 
 def _unnamed(sheet: Sheet) -> _Square | None:
-    """Find a matrix without row labels and label its rows in column order. A non-zero diagonal
-    shows that the order differs and raises ``FileError``."""
+    """Find a matrix without row labels and label its rows in column order, which only a diagonal
+    of zeros confirms. Columns with the same name are numbered."""
     for index, row in enumerate(sheet.rows[:DEEPEST_HEADER]):
         names = _names(row, -1)
         if len(names) < 2 or len(names) < sum(cell != "" for cell in row.cells):
@@ -203,17 +221,17 @@ def _unnamed(sheet: Sheet) -> _Square | None:
             continue
         side = max(len(r.cells) for r in (row, *below))
         named = list(sheet.rows[: index + 1])
-        named[-1] = Row(row.line, (*row.cells, *[""] * (side + 1 - len(row.cells))))
+        every, doubt = list(names.values()), ""
+        for rank, (number, name) in enumerate(names.items(), 1):
+            names[number] += f" ({every[:rank].count(name)})" if every.count(name) > 1 else ""
+        named[-1] = Row(row.line, tuple(names.get(n, "") for n in range(side + 1)))
         for (number, name), each in zip(names.items(), below, strict=True):
             own = str(each.cells[number]) if number < len(each.cells) else ""
             if own.strip("0.,-") and row.line:  # the option header states the order
-                text = f"the rows have no names, and {name} would be {own} from itself"
-                raise FileError(
-                    f"{text}; put each row's city before it", each.line, number + 1, Remedy.STATED
-                )
+                doubt = doubt or f"the rows have no names, and {name} would be {own} from itself"
             blank = [""] * (side - len(each.cells))
             named.append(Row(each.line, (*each.cells, *blank, name)))
-        return _Square(Sheet(sheet.name, tuple(named), sheet.separator), index, side)
+        return _Square(Sheet(sheet.name, tuple(named), sheet.separator), index, side, doubt)
     return None
 
 
@@ -286,6 +304,9 @@ def _narrowed(square: _Square, options: Reading) -> tuple[Sheet, dict[int, str],
 
 
 def _from_square(square: _Square, options: Reading) -> list[Raw]:
+    if square.doubt and not options.row_order:
+        text = f"{square.doubt}; put each row's city before it or, if their order is the columns'"
+        raise OptionNeeded(text, row_order="as-columns")
     _refuse_further_tables(square)
     options.refuse_others("a square table", *(it for it in OPTIONS if it not in _OF_ROWS))
     index, side = square.index, square.side

@@ -71,6 +71,8 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     """The number of an amount's last digits that are decimals, such as 18 for many tokens."""
     repeated: Literal["median"] | None = None
     """For latencies: how to combine the measurements of one pair. Left out: they are refused."""
+    row_order: Literal["as-columns"] | None = None
+    """For a matrix whose rows have no names: confirms that they are in the order of its columns."""
     meanings: dict[str, str] = {}
     """The meaning of each column, by header: a field, "ignore", or "only VALUE" to select rows."""
     lines: dict[str, Literal["total", "record"]] = {}
@@ -185,6 +187,8 @@ class OptionNeeded(FileError):
         """The options that the question presupposes."""
         self.examples: list[dict[str, Any]] = [options]
         """The answers with which trials look for further questions."""
+        self.guesses: dict[str, str] = {}
+        """The meanings of columns that the trial which met this question assumed."""
         self.details: list[str] = []
         """Further lines that help to choose, such as the values of columns."""
 

@@ -9,19 +9,24 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import groupby, islice, zip_longest
 from typing import Any, Final
 
 from msgspec.structs import asdict, replace
 
-from scenarios.files.options import OPEN, FileTable, OptionNeeded, Reading, answered, merged
+from scenarios.files.options import IGNORE, OPEN, FileTable, OptionNeeded, Reading, answered, merged
 from scenarios.files.references import FRAME
 from scenarios.files.remedies import assignments, explained
-from scenarios.files.sheets import FileError
+from scenarios.files.sheets import FileError, Sheet
 from scenarios.files.summary import FileSummary
 from scenarios.syntax.toml_writer import inline
 
 MAX_TRIALS: Final = 30
 """The maximum number of times that a refused file is read again."""
+MAX_UNSAMPLED: Final = 5_000
+"""Trials read only a sample of a log with more rows than this."""
+_ENDS: Final = 500
+_VALUES: Final = 100
 
 _CHOICES: Final = {
     "units.amount": 'a currency, a scale or both, like "EUR", "ones" or "EUR million"',
@@ -55,8 +60,12 @@ def refusal(
     given = {k: it for k, it in asdict(options).items() if it and k in FileTable.__struct_fields__}
     task = f'needs an answer in place of each "{OPEN}"; delete those that do not apply, and write:'
     lines = [f"{options.file} {task}"]
+    ordered = sorted(asked, key=lambda it: bool(it.guesses))
+    for guesses, group in groupby(ordered, key=lambda it: it.guesses):
+        if guesses:
+            lines.append(f"# only if the meanings are like {inline(guesses)}, which is a guess:")
+        lines += [f"# {line}" for it in group for line in _comment(it, options.file)]
     for question in asked:
-        lines += [f"# {it}" for it in _comment(question, options.file)]
         given = merged(merged(given, _masked(question.options)), question.certain)
     if error is not None:
         lines.append(f"# a trial with example answers ends at {explained(error, options)}")
@@ -89,14 +98,31 @@ class _Trials:
         self, question: OptionNeeded, options: Reading
     ) -> tuple[list[OptionNeeded], FileError | None]:
         """``question``, and those that follow from any of its example answers that can be read."""
-        further = (options.assuming(it) for it in question.examples)
-        outcomes = [self.after(it) for it in further if it != options.resolved()]
+        outcomes = []
+        for example in question.examples:
+            if (further := options.assuming(example)) != options.resolved():
+                outcomes.append(self.after(further))
+                guesses = {k: it for k, it in example.get("meanings", {}).items() if it != IGNORE}
+                for later in outcomes[-1][0]:
+                    later.guesses = guesses | later.guesses
         readable = [it for it in outcomes if it[1] is None] or outcomes[:1] or [([], None)]
         asked = [question]
         for later in (it for questions, _ in readable for it in questions):
             if not _is_covered(later, asked):
                 asked.append(later)
         return asked, readable[0][1]
+
+
+def sampled(sheet: Sheet) -> Sheet:
+    """The rows of a long sheet that trials read: the first and last ones, and those that are the
+    first with an empty cell or with one of a column's first values."""
+    if len(sheet.rows) <= MAX_UNSAMPLED:
+        return sheet
+    kept = {*range(_ENDS), *range(len(sheet.rows) - _ENDS, len(sheet.rows))}
+    for cells in zip_longest(*(row.cells for row in sheet.rows), fillvalue=""):
+        values = {*islice(dict.fromkeys(cells), _VALUES), *([""] if "" in cells else ())}
+        kept.update(map(cells.index, values))
+    return replace(sheet, rows=tuple(sheet.rows[it] for it in sorted(kept)))
 
 
 def _is_covered(question: OptionNeeded, asked: Sequence[OptionNeeded]) -> bool:

@@ -9,7 +9,7 @@ import re
 import tomllib
 from collections import Counter
 from collections.abc import Callable, Iterable
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,13 +20,14 @@ from scenarios.data_files import shipped_calendars, shipped_holidays
 from scenarios.errors import ScenarioError, option_advice, printable
 from scenarios.files.countries import named_holidays
 from scenarios.files.directory import Directory
+from scenarios.files.header import SAMPLED_ROWS
 from scenarios.files.headerless import with_header
 from scenarios.files.icalendar import ICALENDAR, from_icalendar
 from scenarios.files.kinds import KINDS, OPTIONS, Content, Place, of_days
 from scenarios.files.log import SIZE as LOG_SIZE
 from scenarios.files.matrix import SIZE as LATENCY_SIZE
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines, answered
-from scenarios.files.questions import refusal
+from scenarios.files.questions import refusal, sampled
 from scenarios.files.references import Located, is_country_or_market, is_file
 from scenarios.files.remedies import explained, skipping
 from scenarios.files.sheets import WORKBOOK, FileError, Remedy, Sheet, decoded, file_bytes, sheets
@@ -35,6 +36,7 @@ from scenarios.genesis import USUAL_START
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
+from scenarios.syntax.toml_writer import inline
 
 _STAND_INS: Final[dict[str, Any]] = {
     "latency": {"kind": "constant", "value": "1ms"},
@@ -243,7 +245,23 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     found = sheets(data, options.encoding, size)
     if skipped.last_start > (end := max((it.rows[-1].line for it in found if it.rows), default=0)):
         raise FileError(f"skip names a line beyond the last line, {end}", remedy=Remedy.OPTION)
-    return lambda it: KINDS[use](_chosen(found, it), it)
+    sample = cache(lambda: list(map(sampled, found)))
+
+    def read(reading: Reading) -> Content:
+        used = sample() if reading.is_trial and use == "log" else found
+        try:
+            return KINDS[use](_chosen(used, reading), reading)
+        except OptionNeeded as question:
+            if "sheet" in question.options:
+                question.details.append(f"its sheets are {inline([it.name for it in found])}")
+            rows = sum(len(it.rows) for it in used)
+            if used != found:
+                question.details.append(f"lines and counts are those of a sample of {rows:,} rows")
+            elif "meanings" in question.options and question.line and rows > SAMPLED_ROWS:
+                question.details.append(f"the counts cover the first {SAMPLED_ROWS - 1} rows")
+            raise
+
+    return read
 
 
 def _chosen(found: list[Sheet], options: FileTable) -> list[Sheet]:

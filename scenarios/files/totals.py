@@ -22,8 +22,8 @@ from scenarios.files.header import Column
 from scenarios.files.headerless import kind_of
 from scenarios.files.money_words import unit_of
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.records import NIL, Record, Table
-from scenarios.files.sheets import FileError, words
+from scenarios.files.records import NIL, SECTION, Record, Table
+from scenarios.files.sheets import FileError, folded, words
 from scenarios.files.summary import listed
 
 _OF: Final = r"( (of|all|bids?|amounts?|balances?|offered|price|yield|rate))*"
@@ -96,10 +96,16 @@ def without_totals(
     options: Reading,
 ) -> list[Record]:
     """The records without totals and averages. A total may include the rows that are ``skipped``.
-    ``notes`` are the lines of headings and notes. Raises ``OptionNeeded``."""
+    ``notes`` are the lines of headings and notes. Only the sections that ``where`` selects are
+    judged. Raises ``OptionNeeded``."""
     key = next((it.key for it in columns if it.summed), "")
     labels = {r.line: it for r in found.records if (it := _label(r, key, options)) is not None}
     plain = [it for it in found.records if it.line not in labels]
+    wanted = options.where.get(SECTION, "")
+    sections = {*map(folded, (wanted, *wanted.split("|")))}
+    chosen = [it for it in found.records if wanted and folded(it.section) in sections]
+    chosen = chosen or list(found.records)
+    peers = [it for it in chosen if it.line not in labels] or plain
     if not labels or not plain:
         return list(found.records)
     numeric, value = {it.key for it in columns if it.numeric}, partial(_value, found, key)
@@ -107,16 +113,18 @@ def without_totals(
     sums = _Sums(plain, [*notes, *labels], value)
     for record in [it for it in found.records if it.line in labels]:
         if _is_complete(record, labels[record.line], fields, numeric):
-            _question_complete(record, labels.pop(record.line), sums, options)
+            label = labels.pop(record.line)
+            if record in chosen:
+                _question_complete(record, label, sums, options)
     rows = [it for it in found.records if it.line not in labels]
     others = [it for it in skipped if _label(it, key, options) is None]
     bounds = [*notes, *labels, *{it.line for it in skipped} - {it.line for it in others}]
     with_skipped = [sorted((*rows, *others), key=lambda it: it.line)] if others else []
     ledgers = [_Sums(it, bounds, value) for it in (rows, *with_skipped)]
-    usual = [n for n in range(len(plain[0].row)) if all(it.at(n) for it in plain)]
+    usual = [n for n in range(len(peers[0].row)) if all(it.at(n) for it in peers)]
     verdicts = {
         it.line: _judged(it, labels[it.line], usual, ledgers, options)
-        for it in found.records
+        for it in chosen
         if it.line in labels
     }
     if unsure := [line for line, it in verdicts.items() if it == "likely total"]:

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
-from scenarios.loader import ScenarioErrors
+from scenarios.files.questions import MAX_UNSAMPLED, sampled
+from scenarios.files.sheets import Row, Sheet
+from scenarios.loader import ScenarioErrors, load_text
 from tests.unit.scenarios.registers import BOND, holdings, proposal
-from tests.unit.scenarios.test_unused_columns import loaded, meaning
+from tests.unit.scenarios.test_unused_columns import CITIES, loaded, meaning
+from tests.unit.scenarios.workbook import write_workbook
 
 CUSTODIAN = "FILE.defaults.custodian=bank-a"
 HOLDERS = "Holder,Amount\nAlpha Fund,100\nBeta Trust,5\nAll holders,105"
@@ -88,3 +93,65 @@ def test_list_of_latencies_between_ip_addresses_is_not_taken_for_a_matrix() -> N
     text = "From To RTT\n10.0.0.1 10.0.0.2 12\n10.0.0.1 10.0.0.3 14\n10.0.0.2 10.0.0.3 15"
     latency = loaded("pairs", text, 'cities=["10.0.0.1", "10.0.0.2"]').network.latency
     assert [it.ms for it in latency.pairs] == [12, 14, 15]
+
+
+@pytest.mark.parametrize("name", ["CATEGORIES", "DESCRIPTION", "X-ART"])
+@pytest.mark.parametrize("other", ["{name}:Brauch\n", ""])
+def test_property_that_divides_the_events_is_a_question(name: str, other: str) -> None:
+    labels = [f"{name}:Frei\n", other.format(name=name), f"{name}:Frei\n"]
+    events = (
+        f"BEGIN:VEVENT\nDTSTART:2021032{day}\nSUMMARY:Tag {day}\n{label}END:VEVENT\n"
+        for day, label in enumerate(labels, 3)
+    )
+    text = f"BEGIN:VCALENDAR\n{''.join(events)}END:VCALENDAR"
+    assert f'{name} = "?"' in str(proposal(refused("calendar", text)))
+    chosen = loaded("calendar", text, f'FILE.meanings={{ {name} = "only Frei" }}')
+    assert [it.day for it in chosen.genesis.calendar] == [23, 25]
+    assert name in loaded("calendar", text, "schema=1").warnings[0]
+
+
+def test_workbook_with_several_matrices_and_wrapped_labels(tmp_path: Path) -> None:
+    oslo, rome = "North\nOslo", "South\nRome"
+    sheets = {
+        name: [["RTT", oslo, rome], [oslo, 1, ms], [rome, ms, 1]]
+        for name, ms in (("median", 40), ("worst", 90))
+    }
+    write_workbook(tmp_path / "t.xlsx", **sheets)
+    with pytest.raises(ScenarioErrors, match=r'its sheets are \["median", "worst"\]'):
+        load_text(f'{CITIES}network.latency = "t.xlsx"', folder=tmp_path)
+    source = CITIES + 'network.latency = { file = "t.xlsx", sheet = "worst" }'
+    pairs = load_text(source, folder=tmp_path).network.latency.pairs
+    assert {(it.from_, it.to): it.ms for it in pairs}["Oslo", "Rome"] == 90
+
+
+def test_order_of_unnamed_rows_is_asked_and_repeated_cities_are_numbered() -> None:
+    text = "Oslo,Rome,US,US\n1,40,90,95\n41,2,80,85\n91,81,3,9\n96,86,8,4"
+    assert 'row_order = "?", measured = "?"' in str(proposal(refused("square", text)))
+    scenario = loaded("square", text, 'FILE.row_order="as-columns"', 'FILE.measured="one-way"')
+    times = {(it.from_, it.to): it.ms for it in scenario.network.latency.pairs}
+    assert (times["Rome", "Oslo"], times["US (2)", "Rome"]) == (41, 86)
+
+
+def test_totals_outside_the_selected_section_are_no_question() -> None:
+    text = "Issued\nHolder,Note,Amount\nAsh,a,3\nElm,b,2\nTotal issued,,5\n"
+    text += "Options\nTotal reserved,c,70\nGranted,,20"
+    assert total(text, 'FILE.where.section="Issued"') == 5
+
+
+def test_column_called_unit_may_hold_the_missing_amount_of_bids() -> None:
+    assert 'Unit = "?"' in str(proposal(refused("bids", "Unit,Price\n10,98\n100,97")))
+
+
+def test_questions_that_follow_from_a_guess_stand_below_it() -> None:
+    message = str(refused("log", "Time,Wer,Wem,Amount\n09:00,Ash,bank-b,1\n10:00,Elm,bank-b,2"))
+    certain, _, guessed = message.partition('only if the meanings are like { Wer = "from"')
+    assert "unknown party" in guessed
+    assert "unknown party" not in certain
+
+
+def test_sample_for_trials_keeps_rare_values_and_empty_cells() -> None:
+    rows = [Row(n + 1, (str(n), "usual")) for n in range(MAX_UNSAMPLED + 1)]
+    rows[2000:2002] = [Row(2001, ("2000", "rare")), Row(2002, ("", "usual"))]
+    sample = sampled(Sheet("", tuple(rows), ",")).rows
+    assert len(sample) < len(rows) / 4
+    assert {2001, 2002} <= {it.line for it in sample}

@@ -335,7 +335,7 @@ def test_latency_matrix_parses_with_trailing_or_missing_row_labels(
 
 def test_unlabelled_matrix_with_reordered_or_missing_rows_is_refused(tmp_path: Path) -> None:
     first, *rows = UNNAMED.splitlines()
-    with pytest.raises(ScenarioErrors, match=r"line 2, column 1: the rows have no names, and "):
+    with pytest.raises(ScenarioErrors, match=r"the rows have no names, and "):
         square(tmp_path, "\n".join([first, *reversed(rows)]))
     with pytest.raises(ScenarioErrors, match="no column for from, to, latency"):
         square(tmp_path, "\n".join([first, *rows[:2]]))
