@@ -256,7 +256,7 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
                 question.details.append(f"its sheets are {inline([it.name for it in found])}")
             rows = sum(len(it.rows) for it in used)
             if used != found:
-                question.details.append(f"lines and counts are those of a sample of {rows:,} rows")
+                question.details.append(f"this covers only a sample of {rows:,} rows")
             elif "meanings" in question.options and question.line and rows > SAMPLED_ROWS:
                 question.details.append(f"the counts cover the first {SAMPLED_ROWS - 1} rows")
             raise
