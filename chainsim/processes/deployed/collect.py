@@ -35,6 +35,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, NodeChanged, Record, Signed, Submitted
 from consensus.types import NodeId
 from nodes.block import Block
+from scenarios.business_days import CLOCK_DAY_US
 from scenarios.schema import Scenario, client_id
 
 ORDERED: Final = ("validity", "chain-integrity", "true-votes", "durability", "client-history")
@@ -115,7 +116,9 @@ class Collection:
         self._last_us: Final = {h.node: h.last_us for h in (*self.validators, *self.clients)}
         self._origin_us: Final = min(survey.first_us.values())
         self._end_us: Final = max(self._last_us.values())
-        self.scenario: Final = self.folder.scenario
+        calendar = replace(self.folder.scenario.calendar, day=CLOCK_DAY_US)
+        self.scenario: Final = replace(self.folder.scenario, calendar=calendar)
+        """The deployed scenario in real time; its ``calendar.day`` applies only to simulations."""
 
     def play(self, scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         """Runs the checks on the nodes' merged trace and returns the run, timed from its start."""
