@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 import rich_click as click
 
-from chainsim.cli import options, output, request_file
+from chainsim.cli import due, options, output, request_file
 from chainsim.cli.options import FOLDER, duration, refusing
 from chainsim.exit_codes import DISK_FULL, ExitCode, Refused
 from chainsim.text.amounts import unit_of
@@ -57,6 +58,9 @@ PAYMENT_STATES: Final = {
 @click.option(
     "--receipt", metavar="KEY", help="Without TYPE: show the receipt of a reference or request."
 )
+@due.due
+@due.date
+@due.out
 @click.option(
     "--cosigner",
     "cosigners",
@@ -87,6 +91,9 @@ def command(
     file: Path | None,
     balance: str | None,
     receipt: str | None,
+    shows_due: bool,
+    date: datetime | None,
+    out: Path | None,
     cosigners: tuple[Path, ...],
     request: Path | None,
     sign: Path | None,
@@ -114,6 +121,10 @@ def command(
         raise Refused("--abandon sends nothing: leave out the transaction")
     if abandon + sum(it is not None for it in (transaction, file, balance, receipt)) > 1:
         raise Refused("give only one of TYPE, --file, --balance, --receipt and --abandon")
+    if (date or out) and not shows_due:
+        raise Refused("--date and --out require --due")
+    if shows_due and any((transaction, file, balance, receipt, abandon, request, sign, send)):
+        raise Refused("--due sends nothing: use --due --out FILE, and then --file FILE")
     if yes and sign is None:
         raise Refused("--yes requires --sign FILE")
     if modes := sum(map(bool, (request, sign, send))):
@@ -121,6 +132,8 @@ def command(
         if modes > 1 or any(extra) or (as_json and not send):
             raise Refused("give TYPE --body FIELDS --request FILE, --sign FILE or --send FILE")
     try:
+        if shows_due:
+            return due.show(folder, date, out, timeout_us, as_json)
         if balance is not None:
             return _show_balance(folder, balance, timeout_us, as_json)
         if receipt is not None:
@@ -141,6 +154,12 @@ def command(
     with refusing("Nothing was sent: free some space, and run the command again"):
         sender, others = Folder(folder), [Folder(other) for other in cosigners]
         orders = None if file is None else read_orders(sender, file)
+        if orders == []:
+            if as_json:
+                output.write_json({"party": sender.id, "results": [], "exit_code": 0})
+            else:
+                output.write(f"{file} has no transactions, so nothing was sent.\n")
+            return ExitCode.OK
         if sign is not None:
             return request_file.show_and_sign(sender, sign, ask=not yes)
         if transaction is not None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from calendar import monthrange
+from collections.abc import Iterator
 from collections.abc import Set as AbstractSet
 from datetime import date, timedelta
 from typing import Final
@@ -23,6 +24,13 @@ def next_business_day(day: date, closed: AbstractSet[date]) -> date:
     while not is_business_day(day, closed):
         day += ONE_DAY
     return day
+
+
+def business_days(first: date, closed: AbstractSet[date]) -> Iterator[date]:
+    """Yield ``first`` and all business days after it."""
+    while True:
+        yield first
+        first = next_business_day(first, closed)
 
 
 def previous_business_day(day: date, closed: AbstractSet[date]) -> date:

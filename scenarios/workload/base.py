@@ -9,7 +9,7 @@ from typing import Final, Literal
 import msgspec
 
 from consensus.limits import MAX_OPERATION_BYTES
-from nodes.ledger.calendar import next_business_day
+from nodes.ledger.calendar import business_days
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.registry import term_problems
 from nodes.ledger.records import Series
@@ -59,11 +59,9 @@ class Context(msgspec.Struct, frozen=True):
         return self.genesis.closed.union(*(it.holidays(first) for it in self.workloads))
 
     def days(self, start_us: int) -> Iterator[tuple[int, datetime.date]]:
-        """Yield (start time, date) for each business day of the run."""
-        at_us, day, closed = start_us, self.genesis.first_business_day, self.closed()
-        while at_us < self.duration_us:
-            yield at_us, day
-            at_us, day = at_us + self.day_us, next_business_day(day, closed)
+        """The (start time, date) of each business day of the run."""
+        days = business_days(self.genesis.first_business_day, self.closed())
+        return zip(range(start_us, self.duration_us, self.day_us), days, strict=False)
 
     def definitions(self) -> dict[str, Definition]:
         """The series known to the plan, by id: those of genesis, and then those that workloads

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import datetime
 from collections.abc import Iterator
 from typing import Annotated, Final
 
 import msgspec
+from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.calendar import next_business_day
-from nodes.ledger.instruments.schedule import redemption_day, schedule
+from nodes.ledger.due import Servicing, servicing
 from nodes.ledger.records import Series
 from scenarios.errors import ScenarioError
 from scenarios.units import Duration, Time, show_duration
@@ -19,7 +18,7 @@ from scenarios.workload.base import Context, Definition, Submission, Workload
 ROLES = ("sbp", "mof")
 """The ledger roles needed: the paying agent and the issuer."""
 
-_Step = tuple[int, tx.CouponDeclare | tx.CouponPay | tx.Redeem]
+_Step = tuple[int, Servicing]
 
 MAX_DAYS: Final = 10_000
 """The limit on business days in a run (forty years), because planning visits each one."""
@@ -64,16 +63,20 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
                 task = f"{tx.TYPES[type(body)]} {body.series} {getattr(body, 'number', '')}"
                 yield Submission.of(at_us, sbp, body, task=task)
 
-    def _steps(self, context: Context) -> Iterator[_Step]:
-        served = [(it, self._limits(context, it.series)) for it in self._served(context)]
-        closed = context.closed()
-        since = {series.id: datetime.date.min for series in context.genesis.series}
-        for day_us, day in context.days(self.start):
-            for definition, limits in served:
-                series = definition.series
-                if definition.at_us < day_us:  # nothing is owed up to the day of a definition
-                    first = since.setdefault(series.id, day)
-                    yield from self._due(closed, series, limits, first, day, day_us)
+    def _steps(self, context: Context) -> list[_Step]:
+        """The steps that fall due in the run, each with its retries; ordered by day and series."""
+        days, closed = list(context.days(self.start)), context.closed()
+        numbers = {day: number for number, (_, day) in enumerate(days)}
+        by_day: list[list[_Step]] = [[] for _ in days]
+        for definition in self._served(context):
+            limits = self._limits(context, definition.series)
+            for due, body in servicing(definition.series, closed):
+                first = numbers.get(due)
+                # Nothing is owed up to the day of a definition.
+                if first is not None and definition.at_us < days[first][0]:
+                    for number in range(len(days))[first : first + self.attempts]:
+                        by_day[number] += self._timed(body, limits, days[number][0])
+        return [step for steps in by_day for step in steps]
 
     def _served(self, context: Context) -> list[Definition]:
         known = context.definitions().values()
@@ -92,39 +95,17 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
         # Trades, auctions and scripts can add holders, so the last page has no limit.
         return [*[self.page] * ((len(holders) - 1) // self.page), None]
 
-    def _due(
-        self,
-        closed: frozenset[datetime.date],
-        series: Series,
-        limits: list[int | None],
-        first: datetime.date,
-        day: datetime.date,
-        day_us: int,
-    ) -> Iterator[_Step]:
-        """Yield a series' coupon and redemption transactions for ``day``, including retries of
-        those that were due from ``first`` on."""
-        for coupon in schedule(series, closed):
-            if coupon.payment_date >= first and self._is_turn(coupon.payment_date, day, closed):
-                number = coupon.number
-                declaration = tx.CouponDeclare(series=series.id, number=number)
-                yield day_us + self.declare_after, declaration
-                for page, limit in enumerate(limits):
-                    payment = tx.CouponPay(series=series.id, number=number, limit=limit)
-                    yield day_us + self.pay_after + page * self.page_interval, payment
-        if (due := redemption_day(series, closed)) >= first and self._is_turn(due, day, closed):
-            redemption = tx.Redeem(series=series.id, limit=self.redeem_pages and self.page)
-            for page in range(self.redeem_pages or 1):
-                yield day_us + self.redeem_after + page * self.page_interval, redemption
-
-    def _is_turn(
-        self, due: datetime.date, day: datetime.date, closed: frozenset[datetime.date]
-    ) -> bool:
-        """Whether ``day`` is the due date or one of the retry days after it."""
-        for _ in range(self.attempts):
-            if due == day:
-                return True
-            due = next_business_day(due, closed)
-        return False
+    def _timed(self, body: Servicing, limits: list[int | None], day_us: int) -> Iterator[_Step]:
+        """Yield a step, or its pages, with their times on the day that begins at ``day_us``."""
+        if isinstance(body, tx.CouponDeclare):
+            yield day_us + self.declare_after, body
+            return
+        first_us = day_us + self.pay_after
+        if isinstance(body, tx.Redeem):
+            first_us = day_us + self.redeem_after
+            limits = [self.redeem_pages and self.page] * (self.redeem_pages or 1)
+        for page, limit in enumerate(limits):
+            yield first_us + page * self.page_interval, replace(body, limit=limit)
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from context.role_problems(*ROLES)
@@ -148,5 +129,5 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
             message = f"the run would have more than {MAX_DAYS} business days"
             yield ScenarioError("", f"{message}: make calendar.day longer or duration shorter")
             return
-        if not any(self._steps(context)):
+        if not self._steps(context):
             yield ScenarioError("", "no coupon or redemption falls due before the end of the run")

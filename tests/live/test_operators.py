@@ -18,6 +18,7 @@ def test_real_deployment_survives_an_upgrade_crashes_a_full_disk_and_a_key_repla
     operators = Operators(tmp_path, [])
     try:
         operators.deploy("pbft", rules=1)
+        operators.run_the_daily_routine(days=2, funds=False, after_ms=150)
         operators.upgrade()
         operators.kill_the_payer(2, queued=True, after_ms=60)
         operators.restore_the_payer(pick=0)

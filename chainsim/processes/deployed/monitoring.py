@@ -12,6 +12,7 @@ import h11
 import trio
 
 from chainsim import event_loop
+from chainsim.processes.deployed import routine
 from chainsim.processes.deployed.archiving import ArchivingDriver
 from consensus.types import NodeId
 
@@ -84,6 +85,10 @@ def metrics(service: Monitored) -> str:
         "waiting_requests": ("Requests that aren't executed yet", node.mempool.waiting),
         "waiting_events": ("Messages that aren't handled yet", events),
         "waiting_writes": ("Writes that aren't durable yet", writes),
+        "overdue_steps": (
+            "Routine steps that were due before today",
+            routine.count_overdue(service.folder, node.ledger),
+        ),
     }
     counters: dict[str, tuple[str, str, Mapping[str, int]]] = {
         "transactions": ("Transactions executed", "", {"": counts["transactions"]}),

@@ -124,12 +124,13 @@ def orders_of(folder: Folder, items: list[tuple[str, Any]]) -> list[Order]:
 
 
 def read_orders(folder: Folder, path: Path) -> list[Order]:
-    """Reads a JSON array, or one JSON object per line. Raises ``Unusable`` and ``OSError``."""
+    """Reads a JSON array, or one JSON object per line. Only ``[]`` may have no transactions.
+    Raises ``Unusable`` and ``OSError``."""
     try:
         text = path.read_text("utf-8-sig")
     except UnicodeError:
         raise Unusable(f"{path} can't be read: save it as UTF-8") from None
-    if not (items := list(_items(path, text))):
+    if not (items := list(_items(path, text))) and text.strip() != "[]":
         raise Unusable(f"{path} has no transactions")
     return orders_of(folder, items)
 

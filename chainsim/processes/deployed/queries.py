@@ -1,15 +1,17 @@
-"""Reads balances and receipts over a party's connections, without a transaction.
+"""Reads balances, receipts and due steps over a party's connections, without a transaction.
 
 A validator signs its answer together with the question, which holds a fresh nonce. The party
 accepts an answer that f+1 validators give for one height. Their heights differ while blocks keep
 coming, so the party asks again for the heights in their answers, and each validator reconstructs
-that earlier state from its retained blocks.
+that earlier state from its retained blocks. Due steps are always read from the latest state, so
+their height is a lower bound.
 
 These frames never reach a replica. They start with a byte that MessagePack doesn't use.
 """
 
 from __future__ import annotations
 
+import datetime
 import secrets  # noqa: TID251 (a nonce must be unpredictable; no simulation gets here)
 from collections import Counter
 from collections.abc import Callable
@@ -18,6 +20,7 @@ from typing import Annotated, Final, Literal
 import msgspec
 import trio
 
+from chainsim.processes.deployed import routine
 from chainsim.processes.deployed.archiving import ArchivingDriver
 from chainsim.processes.driver import Driver, Role
 from chainsim.processes.frames import InvalidFrame
@@ -38,13 +41,15 @@ POLL_S: Final = 0.01
 GRACE_S: Final = 1.0
 """Time for which a party waits for the highest tip, before a lower agreed height will do."""
 
+Kind = Literal["balance", "receipt", "due"]
+
 
 class Question(msgspec.Struct, frozen=True):
     """A party's request to read the ledger."""
 
-    kind: Literal["balance", "receipt"]
+    kind: Kind
     subject: Annotated[str, msgspec.Meta(max_length=256)]
-    """The subject of the query: an account, or one of the party's references or request numbers."""
+    """An account, one of the party's references or request numbers, or a date in ISO 8601."""
     nonce: Annotated[bytes, msgspec.Meta(max_length=16)]
     height: Annotated[int, msgspec.Meta(ge=0)] | None = None
     """The block height to read at; None for the validator's latest block."""
@@ -66,6 +71,8 @@ class Answer(msgspec.Struct, frozen=True):
     holdings: tuple[Holding, ...] | None = None
     """None if the account doesn't exist, or the party may not read it."""
     receipt: Referenced | None = None
+    due: routine.Due | msgspec.UnsetType = msgspec.UNSET
+    """Unset in other answers, whose signatures parties of earlier releases must verify."""
 
 
 class PaymentState(msgspec.Struct, frozen=True):
@@ -116,6 +123,13 @@ def _answer(node: Validator, party: str, question: Question) -> Answer | None:
     height = tip if question.height is None else question.height
     if not 0 <= tip - height <= len(node.chain):
         return None
+    if question.kind == "due":
+        try:
+            until = datetime.date.fromisoformat(question.subject)
+        except ValueError:
+            raise InvalidFrame("invalid question") from None
+        reader = None if party in node.committee else party
+        return Answer(height, due=routine.due_on(node.ledger, until, reader))
     if question.kind == "balance":
         return Answer(height, holdings=_holdings(node, party, question.subject, height))
     return Answer(height, receipt=_receipt(node, party, question.subject, height))
@@ -173,9 +187,7 @@ _NOT_ITS_OWN: Final = ("E_SIG", "E_CHAIN", "E_NONCE")
 class Inquiry:
     """A party's query to the validators, and their verified answers so far."""
 
-    def __init__(
-        self, driver: Driver, kind: Literal["balance", "receipt"], subject: str, floor: int
-    ) -> None:
+    def __init__(self, driver: Driver, kind: Kind, subject: str, floor: int) -> None:
         """Prepares a query that accepts no answer below the block height ``floor``."""
         self._driver: Final = driver
         self._question: Final = Question(kind, subject, secrets.token_bytes(16))

@@ -1,16 +1,17 @@
-"""Queries a deployed network for balances and receipts, for the command line and Python API."""
+"""Queries a deployed network for balances, receipts and the steps that are due."""
 
 from __future__ import annotations
 
-from typing import Literal
+import datetime
 
 import msgspec
 
 from chainsim import event_loop
+from chainsim.processes.deployed import routine
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Result
 from chainsim.processes.deployed.outcomes import named, result_from
-from chainsim.processes.deployed.queries import Answer, Holding, PaymentState
+from chainsim.processes.deployed.queries import Answer, Holding, Kind, PaymentState
 from chainsim.processes.deployed.submit import OperatorClient, client_of
 from nodes.ledger import references
 from nodes.ledger.transactions import decode
@@ -79,29 +80,47 @@ def receipt(folder: Folder, key: str, timeout_us: int, *, signals: bool = True) 
     return Lookup(answer.height, found, payment=client.payments[first.number])
 
 
+def due(
+    folder: Folder, until: datetime.date | None, timeout_us: int, *, settles: bool = False
+) -> tuple[int, routine.Due]:
+    """Reads (height, steps due by ``until``), by default by ``routine.calendar_date``. ``settles``
+    first waits for the party's pending requests. Raises ``TimeoutError``."""
+    asked = until or routine.calendar_date(folder, None)
+    with OperatorClient.opened(folder, client_of(folder, ())) as client:
+        answer = _ask(client, "due", str(asked), timeout_us, signals=True, settles=settles)
+    assert answer.due, "an honest validator has agreed"
+    today = until or routine.calendar_date(folder, answer.due.business_day)
+    if today > max(asked, answer.due.until):  # it began with historical dates, and has caught up
+        return due(folder, today, timeout_us)
+    return answer.height, answer.due
+
+
 def _ask(
     client: OperatorClient,
-    kind: Literal["balance", "receipt"],
+    kind: Kind,
     subject: str,
     timeout_us: int,
     signals: bool,
+    settles: bool = False,
 ) -> Answer:
     if not (0 < len(subject) <= 256 and subject.isprintable()):
         raise Unusable(f"{kind}: expected a name of 1 to 256 printable characters")
     client.takes_signals = signals
-    answer = event_loop.run(lambda: client.ask(kind, subject, timeout_us))
+    answer = event_loop.run(lambda: client.ask(kind, subject, timeout_us, settles=settles))
     if client.interrupted:
         raise KeyboardInterrupt
     if answer is None:
-        raise TimeoutError(f"The query got no answer: {client.obstacle or _too_few(client)}")
+        raise TimeoutError(f"The query got no answer: {client.obstacle or _too_few(client, kind)}")
     return answer
 
 
-def _too_few(client: OperatorClient) -> str:
+def _too_few(client: OperatorClient, kind: Kind) -> str:
     spec = client.folder.spec
     reached = sorted(id_ for id_, error in client.endpoint.admissions.items() if error is None)
     needed = spec.clients.replies_needed(client.gate.committee)
     text = f"{needed} validators must agree; reached {', '.join(reached)}"
-    if len(reached) >= needed and spec.genesis.rules_version == RULES_V1:
+    if len(reached) >= needed and kind == "due":
+        text += ". A pending request needs a quorum, and releases up to 0.4.0 don't answer --due"
+    elif len(reached) >= needed and spec.genesis.rules_version == RULES_V1:
         text += ". Validators that run release 0.2.0 don't answer queries"
     return text

@@ -6,7 +6,7 @@ import signal
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Final, Literal
+from typing import Final
 
 import trio
 from msgspec.structs import replace
@@ -276,7 +276,7 @@ class OperatorClient(DeployedDriver):
             own, paid = self.intents.result(intent), self.transaction_of(first)
             self._update(intent.ticket, outcomes.looked_up(intent, own, first, paid))
 
-    async def _inquire(self, kind: Literal["balance", "receipt"], subject: str) -> Answer:
+    async def _inquire(self, kind: queries.Kind, subject: str) -> Answer:
         self._inquiry = Inquiry(self, kind, subject, self.intents.acknowledged(self.chain))
         answer = await self._inquiry.run()
         if answer.receipt is not None:
@@ -288,13 +288,15 @@ class OperatorClient(DeployedDriver):
         return self._inquiry.transaction(first) if self._inquiry else None
 
     async def ask(
-        self, kind: Literal["balance", "receipt"], subject: str, timeout_us: int
+        self, kind: queries.Kind, subject: str, timeout_us: int, *, settles: bool = False
     ) -> Answer | None:
         """Queries the validators; None if too few agree in time. The answer is never older than a
-        result that this party has already received."""
+        result that this party has already received. ``settles`` first awaits pending results."""
         answers: list[Answer] = []
 
         async def work() -> None:
+            if settles:
+                await self._settle([])
             answers.append(await self._inquire(kind, subject))
 
         await self._run(work, timeout_us)

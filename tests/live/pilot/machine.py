@@ -4,6 +4,7 @@ It keeps the fault budget: at most one validator is killed, out of disk space or
 requires that
 
 - every payment is executed at most once, and every answer agrees with the chain (``Account``);
+- the daily routine pays each coupon and redemption exactly once (``CentralBank``);
 - ``collect`` raises no alarm, and its requests table agrees with the chain (``Network.collect``);
 - no node gets a block before its admission or after the end of its epoch (``outsiders``);
 - no command ends in a traceback or with exit code 70 (``Command.wait``).
@@ -32,6 +33,7 @@ from hypothesis.stateful import (
 from chainsim import wall_clock
 from nodes.ledger.versions import LATEST_RULES
 from tests.live.pilot.account import Payment
+from tests.live.pilot.central_bank import CentralBank
 from tests.live.pilot.commands import eventually
 from tests.live.pilot.network import FOUNDERS, Network
 from tests.live.pilot.payer import Payer
@@ -97,6 +99,7 @@ class Operators(RuleBasedStateMachine):
 
     def operate(self, network: Network, rules: int) -> None:
         self.network, self.rules, self.payer = network, rules, Payer(network)
+        self.bank = CentralBank(network)
         for name in (*FOUNDERS, "payer"):
             network.back_up(name)
 
@@ -164,6 +167,12 @@ class Operators(RuleBasedStateMachine):
         self.unrepeatable |= self.in_folder_only - self.in_backup
         self.retry(pick)
         self.payer.pay(*self._repeatable()[-3:])
+
+    @operation(days=st.integers(0, 5), funds=st.booleans(), after_ms=st.integers(0, 400))
+    def run_the_daily_routine(self, days: int, funds: bool, after_ms: int) -> None:
+        if funds:
+            self.bank.fund()
+        self.bank.run(days, killed_after_s=after_ms / 1000)
 
     # Failures
 
@@ -349,6 +358,7 @@ class Operators(RuleBasedStateMachine):
         self.network.collect()
         self.repair()
         self.co_sign()
+        self.bank.finish()
         self.payer.pay(*self._repeatable(), *self._new(1, queued=True))
         self.payer.read_balance()
         self._await_members()

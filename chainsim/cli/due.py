@@ -1,0 +1,83 @@
+"""``chainsim submit --due``: shows the steps that are due, and writes them as a file."""
+
+from __future__ import annotations
+
+import datetime
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import rich_click as click
+
+from chainsim.cli import output
+from chainsim.cli.options import refusing
+from chainsim.exit_codes import ExitCode, Refused
+from chainsim.text.quantities import plural
+
+if TYPE_CHECKING:
+    from chainsim.processes.deployed.routine import Due
+
+due = click.option(
+    "--due", "shows_due", is_flag=True, help="Without TYPE: show the day and the steps due."
+)
+date = click.option(
+    "--date",
+    metavar="DATE",
+    type=click.DateTime(["%Y-%m-%d"]),
+    help="With --due: list the steps up to this date.  [default: today]",
+)
+out = click.option(
+    "--out",
+    metavar="FILE",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="With --due: write the steps that this party can send, for --file.",
+)
+
+
+def show(
+    path: Path, date: datetime.datetime | None, out: Path | None, timeout_us: int, as_json: bool
+) -> int:
+    """Prints what is due by ``date``, and writes the party's own steps to ``out``."""
+    from chainsim.processes.deployed import reading, routine
+    from chainsim.processes.deployed.folder import Folder
+
+    with refusing():
+        folder = Folder(path)
+        height, found = reading.due(folder, date and date.date(), timeout_us, settles=bool(out))
+    ready = found.ready_for(folder.id)
+    if out is not None:
+        try:
+            out.write_text(routine.file_text(ready, height), "utf-8")
+        except OSError as error:
+            raise Refused(f"--out: can't write {out}: {error.strerror}") from None
+    if found.until < (date.date() if date else routine.local_date()):
+        remedy = "send these steps, and ask again" if date else "give --date for later days"
+        output.note(f"The ledger is far behind, so the list ends on {found.until}: {remedy}.")
+    if as_json:
+        steps = [
+            {"due": it.due, "type": it.type, "body": dict(it.fields), "senders": it.senders}
+            | {"needs": it.needs, "overdue": found.is_overdue(it), "ready": it in ready}
+            for it in found.steps
+        ]
+        days = {"business_day": found.business_day, "until": found.until}
+        listing = {"steps": steps, "queued": found.queued, "exit_code": int(ExitCode.OK)}
+        output.write_json({"height": height, **days, **listing})
+        return ExitCode.OK
+    output.write("\n".join(_lines(found, height)) + "\n")
+    if out is not None:
+        output.write(f"Wrote {plural(len(ready), 'step')} of {folder.id} to {out}.\n")
+    return ExitCode.OK
+
+
+def _lines(found: Due, height: int) -> Iterator[str]:
+    day = f"the business day is {found.business_day}" if found.business_day else "no day is open"
+    count = plural(len(found.steps), "step") if found.steps else "nothing"
+    yield f"At height {height}, {day}. Due by {found.until}: {count}."
+    for it in found.steps:
+        state = "overdue" if found.is_overdue(it) else "due"
+        body = ", ".join(f"{k} = {v if k == 'date' else json.dumps(v)}" for k, v in it.fields)
+        needs = f"; needs {it.needs}" if it.needs else ""
+        yield f"  {state:7} {it.due}  {' or '.join(it.senders)}: {it.type} {body}{needs}"
+    if found.queued:
+        yield f"Queued payments and matched trades, which settle by themselves: {found.queued:,}."

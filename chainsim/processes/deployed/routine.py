@@ -1,0 +1,94 @@
+"""The daily routine of a deployed network: the steps that are due, and a file that sends them.
+
+The ledger keeps the result of a reference for good, also a refusal. So a step's reference includes
+the height at which it was listed: the same file never sends a step twice, and the next listing
+retries a refused one. The ledger itself refuses any step that is already done.
+"""
+
+from __future__ import annotations
+
+import datetime
+import json
+from typing import Final
+
+import msgspec
+
+from chainsim import wall_clock
+from chainsim.processes.deployed.folder import Folder
+from nodes.ledger import kinds
+from nodes.ledger.due import DAY_OPEN, Step, steps_due
+from nodes.ledger.execution import Ledger
+
+MAX_AHEAD: Final = datetime.timedelta(days=366)
+"""A listing ends at most this long after the business day."""
+HISTORICAL: Final = datetime.timedelta(days=31)
+"""A ledger whose business day is further before its deployment doesn't follow the calendar."""
+
+
+class Due(msgspec.Struct, frozen=True):
+    """The steps that are due by the date ``until``, in the order to send them."""
+
+    business_day: datetime.date | None
+    until: datetime.date
+    steps: tuple[Step, ...]
+    queued: int
+    """The number of queued payments and matched trades, which the ledger settles by itself."""
+
+    def is_overdue(self, step: Step) -> bool:
+        return step.due < self.until
+
+    def ready_for(self, party: str) -> list[Step]:
+        """The steps that ``party`` can send now, up to the first day that it can't open."""
+        ready = []
+        for step in self.steps:
+            if party in step.senders and not step.needs:
+                ready.append(step)
+            elif step.type == DAY_OPEN:
+                break
+        return ready
+
+
+def local_date() -> datetime.date:
+    """Today's date in this machine's time zone."""
+    now = datetime.datetime.fromtimestamp(wall_clock.calendar_us() // 10**6, datetime.UTC)
+    return now.astimezone().date()
+
+
+def calendar_date(folder: Folder, business_day: datetime.date | None) -> datetime.date:
+    """The date that the ledger should have reached: today, unless its dates are historical."""
+    day = business_day or folder.spec.genesis.first_business_day
+    return day if folder.settings.began.date() - day > HISTORICAL else local_date()
+
+
+def due_on(ledger: Ledger, until: datetime.date, party: str | None = None) -> Due:
+    """Lists what is due by ``until``. With ``party``, others' trades and queues are left out."""
+    day = business_day(ledger)
+    start = day or ledger.genesis.first_business_day
+    until = min(max(until, day or until), start + MAX_AHEAD)
+    steps = steps_due(ledger, until)
+    if party is not None:
+        steps = [it for it in steps if it.type != "DVP_SETTLE" or party in it.senders]
+    queue = ledger.get(kinds.QUEUE, party) if party else ledger.get(kinds.QUEUE)
+    return Due(day, until, tuple(steps), queue.waiting if queue else 0)
+
+
+def business_day(ledger: Ledger) -> datetime.date | None:
+    """The ledger's business day; None before the first DAY_OPEN."""
+    opened = ledger.get(*kinds.DAY)
+    return opened.date if opened else None
+
+
+def count_overdue(folder: Folder, ledger: Ledger) -> int:
+    """The number of steps that were due before today."""
+    due = due_on(ledger, calendar_date(folder, business_day(ledger)))
+    return sum(map(due.is_overdue, due.steps))
+
+
+def file_text(steps: list[Step], height: int) -> str:
+    """A file for ``submit --file`` with the ``steps`` listed at ``height``; ``[]`` if none."""
+    lines = []
+    for step in steps:
+        reference = "/".join(map(str, ("due", height, step.type, *dict(step.fields).values())))
+        order = {"reference": reference, "type": step.type, "body": dict(step.fields)}
+        lines.append(json.dumps(order))
+    return "\n".join(lines or ["[]"]) + "\n"

@@ -1,0 +1,157 @@
+"""The routine steps that a ledger waits for, such as opening the day and paying coupons.
+
+``steps_due`` reads a state and changes nothing. The simulated central bank plans before a run has a
+state, so it takes the same steps and dates straight from ``servicing``. Queued payments and matched
+trades need no step, because the ledger settles them by itself.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import date
+from itertools import takewhile
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from nodes.ledger import kinds
+from nodes.ledger import transactions as tx
+from nodes.ledger.calendar import business_days, next_business_day
+from nodes.ledger.currencies import USD
+from nodes.ledger.execution import Ledger
+from nodes.ledger.instruments.periods import periods
+from nodes.ledger.instruments.schedule import payment_day, redemption_day, schedule
+from nodes.ledger.records import Series
+from nodes.ledger.state import latest_fx_key
+
+Servicing = tx.CouponDeclare | tx.CouponPay | tx.Redeem
+DAY_OPEN: Final = tx.TYPES[tx.DayOpen]
+
+
+class Step(msgspec.Struct, frozen=True):
+    """A transaction that is due on a business day, and overdue after it."""
+
+    due: date
+    type: str
+    fields: tuple[tuple[str, str | int], ...]
+    """The fields of the transaction's body that the ledger determines."""
+    needs: str = ""
+    """A value that a person must supply, or a step that must come first; empty if it is ready."""
+    senders: tuple[str, ...] = ()
+    """The parties of which one must send it."""
+
+
+def servicing(series: Series, closed: frozenset[date]) -> Iterator[tuple[date, Servicing]]:
+    """Yield the transactions that pay a series' coupons and redeem it, in order, with dates."""
+    for coupon in schedule(series, closed):
+        yield coupon.payment_date, tx.CouponDeclare(series=series.id, number=coupon.number)
+        yield coupon.payment_date, tx.CouponPay(series=series.id, number=coupon.number)
+    yield redemption_day(series, closed), tx.Redeem(series=series.id)
+
+
+def steps_due(ledger: Ledger, until: date) -> list[Step]:
+    """The steps that are due by ``until`` or by the business day, in the order to send them.
+
+    Each day that is not open yet is followed by its own steps, so a late operator catches up day by
+    day. No day is ready to open if that would pass the last date for a floating coupon's fixing.
+    """
+    opened, closed = ledger.get(*kinds.DAY), ledger.closed
+    first = next_business_day(opened.date, closed) if opened else ledger.genesis.first_business_day
+    days = list(takewhile(lambda day: day <= until, business_days(first, closed)))
+    if not days and not opened:
+        return []
+    today = opened.date if opened else first
+    last = days[-1] if days else today
+    live = [it for it in ledger.values(kinds.SERIES) if not ledger.get(kinds.REDEEMED, it.id)]
+    rates = sorted((it for each in live for it in _rates(each, closed, today)), key=lambda r: r[0])
+    steps = [
+        *(_opening(day, rates) for day in days),
+        *_fixings(ledger, live, last),
+        *(step for _, step in rates),
+        *_auctions(ledger),
+        *_offers(ledger, today),
+        *_trades(ledger, today),
+        *(step for series in live for step in _payments(ledger, series)),
+    ]
+    bank = tuple(it.id for it in ledger.values(kinds.PARTY) if it.role == "sbp")
+    dated = (
+        replace(it, due=payment_day(it.due, closed), senders=it.senders or bank) for it in steps
+    )
+    return sorted((it for it in dated if it.due <= last), key=lambda it: max(it.due, today))
+
+
+def _step(due: date, body: type[tx.Body], needs: str = "", **fields: str | int) -> Step:
+    return Step(due, tx.TYPES[body], tuple(fields.items()), needs)
+
+
+def _opening(day: date, rates: list[tuple[date, Step]]) -> Step:
+    missed = (dict(step.fields)["series"] for record_date, step in rates if record_date < day)
+    needs = next((f"the RATE_FIX of {series} first" for series in missed), "")
+    return _step(day, tx.DayOpen, needs, date=str(day))
+
+
+def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[Step]:
+    """The missing rates and prices of ``day`` that issues of the ``live`` series depend on."""
+    genesis = ledger.genesis
+    for currency in sorted({genesis.currency if it.metal else it.currency for it in live} - {USD}):
+        fix = ledger.get(*latest_fx_key(genesis, currency))
+        if fix is None or fix.date < day:
+            named = {} if currency == genesis.currency else {"currency": currency}
+            yield _step(day, tx.FxFixing, "the rate", date=str(day), **named)
+    for metal in sorted({it.metal for it in live if it.metal}):
+        if ledger.get(kinds.PRICE, metal, str(day)) is None:
+            yield _step(day, tx.PriceFixing, "the price", date=str(day), metal=metal)
+
+
+def _rates(series: Series, closed: frozenset[date], today: date) -> Iterator[tuple[date, Step]]:
+    """Yield (record date, step) for each floating coupon that can still be fixed. The step is due
+    when the coupon's period starts. A stated coupon is the rate of the first period."""
+    if not series.terms or series.terms.coupon_type != "floating":
+        return
+    fixed = {it.number for it in series.terms.fixings or ()} | ({1} if series.coupon_e4 else set())
+    for coupon, period in zip(schedule(series, closed), periods(series), strict=True):
+        if coupon.number not in fixed and today <= coupon.record_date:
+            due, needs = min(period.start, coupon.record_date), f"the rate by {coupon.record_date}"
+            step = _step(due, tx.RateFixing, needs, series=series.id, number=coupon.number)
+            yield coupon.record_date, step
+
+
+def _auctions(ledger: Ledger) -> Iterator[Step]:
+    for it in ledger.values(kinds.AUCTION):
+        if it.status == "SETTLED" or ledger.get(kinds.REDEEMED, it.series) is not None:
+            continue
+        if it.status == "OPEN":
+            yield _step(it.date, tx.AuctionClose, "the cut-off and the amount", auction=it.id)
+        if it.status != "ALLOTTED":
+            yield _step(it.date, tx.AuctionAllot, "the allotments", auction=it.id)
+        needs = "" if it.status == "ALLOTTED" else "AUCTION_ALLOT first"
+        yield _step(it.settlement_date, tx.AuctionSettle, needs, auction=it.id)
+
+
+def _offers(ledger: Ledger, today: date) -> Iterator[Step]:
+    for it in ledger.values(kinds.OFFER):
+        due = min(it.settlement_date, today) if it.status == "CANCELLED" else it.settlement_date
+        if it.status == "OPEN":
+            yield _step(due, tx.OfferClose, offer=it.id)
+        if it.status != "SETTLED":
+            yield _step(due, tx.OfferSettle, offer=it.id)
+
+
+def _trades(ledger: Ledger, today: date) -> Iterator[Step]:
+    for it in ledger.values(kinds.DVP):
+        if it.status == "ACCEPTED":
+            step = _step(it.settlement_date or today, tx.DvpSettle, id=it.id)
+            yield replace(step, senders=it.parties)
+
+
+def _payments(ledger: Ledger, series: Series) -> Iterator[Step]:
+    """The remaining steps of a series. Without a limit, a payment completes any earlier pages."""
+    unpaid = ledger.get(kinds.UPCOMING, series.id)
+    for day, body in servicing(series, ledger.closed):
+        if isinstance(body, tx.Redeem):
+            yield _step(day, tx.Redeem, series=series.id)
+        elif unpaid and body.number >= unpaid.number:
+            is_declared = ledger.get(kinds.COUPON, series.id, str(body.number))
+            if isinstance(body, tx.CouponPay) or not is_declared:
+                yield _step(day, type(body), series=series.id, number=body.number)

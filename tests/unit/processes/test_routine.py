@@ -1,0 +1,202 @@
+"""The steps that are due: worked cases, and generated markets against the register."""
+
+from __future__ import annotations
+
+import json
+from datetime import date, timedelta
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+import trio
+from msgspec.structs import replace
+
+from chainsim.explore.generate.ledger import seeded
+from chainsim.explore.generate.small_market import small_market
+from chainsim.explore.sweep.ledger_run import _Run
+from chainsim.processes.deployed import routine
+from chainsim.processes.deployed.collect import Collection
+from chainsim.processes.deployed.monitoring import metrics
+from chainsim.processes.deployed.orders import order_of, read_orders
+from chainsim.processes.deployed.submit import OperatorClient, client_of
+from chainsim.trace.recorder import Recorder
+from nodes.ledger.due import Step, steps_due
+from nodes.ledger.genesis import OpeningBalance
+from nodes.ledger.instruments.schedule import payment_day
+from nodes.ledger.kinds import REDEEMED
+from nodes.ledger.terms import Terms
+from scenarios.loader import load
+from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, Desk, money
+from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
+
+MONDAY = date(2021, 8, 23)
+CASH = OpeningBalance(account="mof/proceeds", asset="PKR", amount=7 * MILLION)
+UNFUNDED = replace(GENESIS, first_business_day=RECORD_DAY)
+FUNDED = replace(UNFUNDED, balances=(*GENESIS.balances, CASH))
+
+
+def run_routine(desk: Desk, until: date, party: str = "sbp") -> list[tuple[str, str]]:
+    """Sends the party's file, and returns each line's type and code."""
+    steps = routine.due_on(desk.ledger, until).ready_for(party)
+    lines = routine.file_text(steps, desk.ledger.height).splitlines() if steps else []
+    orders = map(json.loads, lines)
+    return [(it["type"], desk.do(party, it["type"], **it["body"]).code) for it in orders]
+
+
+def test_missed_days_are_opened_in_order_each_with_its_own_payments() -> None:
+    desk = Desk(FUNDED)
+    due = routine.due_on(desk.ledger, MONDAY)
+    assert [(it.type, it.due, due.is_overdue(it)) for it in due.steps] == [
+        ("DAY_OPEN", RECORD_DAY, True),
+        ("DAY_OPEN", COUPON_DAY, True),
+        ("COUPON_DECLARE", COUPON_DAY, True),
+        ("COUPON_PAY", COUPON_DAY, True),
+        ("DAY_OPEN", MONDAY, False),
+        ("FX_FIX", MONDAY, False),
+    ]
+    assert run_routine(desk, MONDAY, "mof") == []
+    assert [code for _, code in run_routine(desk, MONDAY)] == ["OK"] * 5
+    assert desk.ledger.balance("mof/proceeds", "PKR") == 0
+    assert run_routine(desk, MONDAY) == []
+
+
+def test_refused_and_partly_paid_coupon_is_listed_again_under_a_new_reference() -> None:
+    desk = Desk(UNFUNDED)
+    first = routine.file_text(routine.due_on(desk.ledger, COUPON_DAY).ready_for("sbp"), 0)
+    assert run_routine(desk, COUPON_DAY)[-1] == ("COUPON_PAY", "E_FUNDS")
+    desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(7 * MILLION))
+    desk.ok("sbp", "COUPON_PAY", series=PIB.id, number=2, limit=1)
+    steps = routine.due_on(desk.ledger, COUPON_DAY).ready_for("sbp")
+    assert json.loads(routine.file_text(steps, desk.ledger.height))["reference"] not in first
+    assert run_routine(desk, COUPON_DAY) == [("COUPON_PAY", "OK")]
+    assert desk.ledger.balance("mof/proceeds", "PKR") == 0
+
+
+def test_no_day_opens_past_the_record_date_of_a_floating_coupon_without_a_fixing() -> None:
+    floater = replace(PIB, instrument="bond", terms=Terms(coupon_type="floating", record_days=1))
+    desk = Desk(replace(FUNDED, series=(floater,)))
+    assert run_routine(desk, MONDAY) == [("DAY_OPEN", "OK")]
+    assert routine.due_on(desk.ledger, MONDAY).steps[0].needs == f"the rate by {RECORD_DAY}"
+    desk.ok("sbp", "RATE_FIX", series=PIB.id, number=2, rate_e4=50_000)
+    assert [code for _, code in run_routine(desk, MONDAY)] == ["OK"] * 4
+    assert desk.ledger.balance("mof/proceeds", "PKR") == 2 * MILLION
+
+
+def test_offer_that_settles_on_a_sunday_is_closed_and_settled_on_monday() -> None:
+    desk = Desk(FUNDED)
+    desk.open_day(RECORD_DAY)
+    terms = {"amount": money(MILLION, PIB.id), "price_e4": 10**6}
+    desk.ok("mof", "OFFER_OPEN", "sbp", id="o", settlement_date=date(2021, 8, 22), **terms)
+    last = [("DAY_OPEN", "OK"), ("OFFER_CLOSE", "OK"), ("OFFER_SETTLE", "OK")]
+    assert run_routine(desk, MONDAY)[-3:] == last
+
+
+def test_accepted_trade_is_shown_only_to_its_sides() -> None:
+    desk = Desk(FUNDED)
+    desk.open_day(RECORD_DAY)
+    one, two = "dealer-1/main", "dealer-2/main"
+    legs = {
+        "delivery": {"source": one, "target": two, "amount": money(MILLION, PIB.id)},
+        "payment": {"source": two, "target": one, "amount": money(MILLION)},
+    }
+    desk.ok("dealer-1", "DVP_PROPOSE", id="t", counterparty="dealer-2", deadline_us=10**9, **legs)
+    desk.ok("dealer-2", "DVP_ACCEPT", id="t")
+    for party, is_shown in (("dealer-2", True), ("ali", False)):
+        types = [it.type for it in routine.due_on(desk.ledger, RECORD_DAY, party).steps]
+        assert ("DVP_SETTLE" in types) == is_shown
+    assert run_routine(desk, MONDAY, "dealer-2") == [("DVP_SETTLE", "OK")]
+
+
+@pytest.mark.parametrize(("deployed", "overdue"), [(RECORD_DAY, 4), (date(2026, 1, 5), 0)])
+def test_unopened_days_are_overdue_unless_the_dates_are_historical(
+    monkeypatch: pytest.MonkeyPatch, deployed: date, overdue: int
+) -> None:
+    monkeypatch.setattr(routine, "local_date", lambda: max(MONDAY, deployed))
+    settings = SimpleNamespace(began=SimpleNamespace(date=lambda: deployed))
+    folder: Any = SimpleNamespace(settings=settings, spec=SimpleNamespace(genesis=FUNDED))
+    assert routine.count_overdue(folder, Desk(FUNDED).ledger) == overdue
+
+
+def test_listing_ends_a_year_after_the_business_day() -> None:
+    assert routine.due_on(Desk(FUNDED).ledger, date.max).until == RECORD_DAY + timedelta(366)
+
+
+@pytest.mark.slow
+async def test_deployment_lists_an_overdue_coupon_and_measures_its_lateness_in_real_time(
+    tmp_path, nursery, autojump_clock, monkeypatch
+) -> None:
+    scenario = SCENARIO.replace('"cash"', '"market"') + "calendar = { start = 2021-03-05 }"
+    network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, scenario)
+    bank, file = network.folders["sbp"], tmp_path / "due.jsonl"
+    await network.start()
+    for day in ("2021-03-05", "2021-03-08"):
+        await network.submit("sbp", order_of(bank, "DAY_OPEN", f"date = {day}").operation)
+    await trio.sleep(45)
+    assert "chainsim_overdue_steps 3\n" in metrics(network.services["v0"])
+    for count in (3, 0):
+        with OperatorClient.opened(bank, client_of(bank, ())) as client:
+            answer = await client.ask("due", "2021-03-08", 10**7, settles=True)
+        file.write_text(routine.file_text(answer.due.ready_for("sbp"), answer.height))
+        orders = read_orders(bank, file)
+        assert len(orders) == count
+        if orders:
+            assert (await network.submit("sbp", orders)).ok
+    assert "chainsim_overdue_steps 0\n" in metrics(network.services["v0"])
+    await network.stop(*VALIDATORS)
+    found = Collection([network.root], 100_000)
+    totals = found.play(found.scenario, Recorder).result.obligations.totals
+    assert [(it.outcome, it.late_minutes) for it in totals] == [("late", 1)] * 2
+
+
+KINDS = {
+    "COUPON_PAY": "coupon",
+    "REDEEM": "redemption",
+    "AUCTION_SETTLE": "sale",
+    "OFFER_SETTLE": "sale",
+    "DVP_SETTLE": "trade",
+}
+
+
+def _subject(step: Step) -> tuple[str, ...]:
+    return KINDS[step.type], *(str(value) for _, value in step.fields)
+
+
+def compare_with_the_register(seed: int) -> int:
+    """After each block, every open obligation that is due has a step, and every step that the
+    register knows is due on the same date. Returns the number of obligations compared."""
+    run = _Run(small_market(seeded(load("explore-money"), seed)), "")
+    assert run.suite.audit is not None
+    register, books, compared = run.suite.audit.followers[-1].__self__, run.suite.audit.books, 0
+
+    def blocks() -> Any:
+        nonlocal compared
+        for block in run.planned():
+            yield block
+            if (today := books.today) is None:
+                continue
+            listed = {_subject(it): it for it in steps_due(run.ledger, today) if it.type in KINDS}
+            owed = {}
+            for it in register.read(block[0].at_us):
+                if it.ended_us is None and it.due_date and it.due_date <= today:
+                    if it.kind in ("coupon", "redemption"):
+                        owed[it.kind, it.series, *filter(None, [it.reference])] = it.due_date
+                    elif it.kind != "trade":  # an auction can't settle after the redemption
+                        if it.reference in books.offers or not run.ledger.get(REDEEMED, it.series):
+                            owed["sale", it.reference] = it.due_date
+                    elif it.reference not in books.matched:
+                        owed["trade", it.reference] = it.due_date
+            assert owed.keys() <= listed.keys(), (seed, owed.keys() - listed.keys())
+            for subject, step in listed.items():
+                if subject[0] == "trade":
+                    assert subject in owed, (seed, step)
+                elif subject in owed:
+                    assert step.due == payment_day(owed[subject], run.ledger.closed), (seed, step)
+            compared += len(owed)
+
+    assert run.execute(blocks()) == ()
+    return compared
+
+
+@pytest.mark.slow
+def test_every_due_obligation_of_generated_markets_has_a_step() -> None:
+    assert sum(map(compare_with_the_register, range(3))) > 0
