@@ -53,7 +53,8 @@ def _parts(owed: Obligations, clock: Clock, dot: str) -> Iterator[RenderableType
     groups = [list(rows) for _, rows in groupby(owed.listed, attrgetter("outcome"))]
     shown = [row for rows in groups for row in rows[: WORST_SHOWN // len(groups)]]
     for row in shown:
-        outcome = Text(wording.result(row), STYLES.get(row.outcome, STYLES["late"]))
+        words = wording.result(row, owed.day_us)
+        outcome = Text(words, STYLES.get(row.outcome, STYLES["late"]))
         names = map(Text, (row.debtor, row.creditor, f"{row.kind} {row.reference}".strip()))
         worst.add_row(*names, "\n".join(wording.amounts(owed, row)), outcome)
     worst.columns[3].no_wrap = True

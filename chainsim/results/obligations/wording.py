@@ -85,9 +85,12 @@ def hours(minutes: int) -> str:
     return f"{whole:,}.{tenths}".removesuffix(".0") + " h" if minutes >= 60 else f"{minutes} min"
 
 
-def result(item: Obligation | Total) -> str:
-    """Describe an obligation's outcome with its delay or reason, such as ``12 h late``."""
+def result(item: Obligation | Total, day_us: int = 0) -> str:
+    """Describe an obligation's outcome with its delay or reason, such as ``12 h late``. If
+    ``day_us`` is 24 hours, a single obligation's delay of about a minute is given in seconds."""
     delay = hours(item.late_minutes)
+    if isinstance(item, Obligation) and day_us == FULL_DAY_US and item.late_minutes == 1:
+        delay = seconds(item.late_us)
     if item.outcome == "late" and item.late_minutes:
         several = isinstance(item, Total) and item.count > 1
         return f"{'up to ' if several else ''}{delay} late"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from datetime import date, timedelta
 from types import SimpleNamespace
 from typing import Any
@@ -19,6 +20,7 @@ from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.monitoring import metrics
 from chainsim.processes.deployed.orders import order_of, read_orders
 from chainsim.processes.deployed.submit import OperatorClient, client_of
+from chainsim.results.obligations import wording
 from chainsim.trace.recorder import Recorder
 from nodes.ledger.due import Step, steps_due
 from nodes.ledger.genesis import OpeningBalance
@@ -144,8 +146,9 @@ async def test_deployment_lists_an_overdue_coupon_and_measures_its_lateness_in_r
     assert "chainsim_overdue_steps 0\n" in metrics(network.services["v0"])
     await network.stop(*VALIDATORS)
     found = Collection([network.root], 100_000)
-    totals = found.play(found.scenario, Recorder).result.obligations.totals
-    assert [(it.outcome, it.late_minutes) for it in totals] == [("late", 1)] * 2
+    owed = found.play(found.scenario, Recorder).result.obligations
+    assert [(it.outcome, it.late_minutes) for it in owed.totals] == [("late", 1)] * 2
+    assert re.fullmatch(r"4[5-7](\.\d+)? s late", wording.result(owed.worst[0], owed.day_us))
 
 
 KINDS = {
