@@ -95,7 +95,7 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
     if log := summary.settlement.log:
         lines = delay_lines(log, len(log.longest) + len(log.unsettled))
         if summary.settlement.obligations.counts:
-            lines.append("As an obligation, a row is on time until the end of its day.")
+            lines.append("As an obligation, a row is on time if it settles within its day.")
         yield section("Longest delays in the log", Text("\n".join(lines)))
     yield section("Checks", _checks(counted(summary), marks))
     if summary.expectations and summary.ended != "interrupted":

@@ -19,7 +19,6 @@ from typing import Final
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
-from scenarios.files.header import Column
 from scenarios.files.money_words import (
     MINOR,
     MONEY,
@@ -30,7 +29,7 @@ from scenarios.files.money_words import (
     unit_of,
 )
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.records import NIL, Entry, Record, Table
+from scenarios.files.records import NIL, Column, Entry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.syntax.minor_units import from_minor
 from scenarios.units import (
@@ -56,6 +55,10 @@ _SCALE_NAMES: Final = {
     10**7: "crores", 10**9: "billions", 10**12: "trillions",
 }  # fmt: skip
 _NEUTRAL: Final = ("face", "value", "nominal", "par", "amount")
+_NEGATIVE: Final = re.compile(
+    r"[-\u2212\u2013] ?(.+)|\((.+)\)|([\d.,]*\d[.,]\d\d) ?-|(.*\d) ?D[Rr]\.?"
+)
+"""Matches amounts like -$5, ($5), 5.00- and 5 Dr; "5.-" and "5/-" are whole amounts."""
 _ROUNDINGS: Final = {"half-even": ROUND_HALF_EVEN, "half-up": ROUND_HALF_UP, "down": ROUND_DOWN}
 
 
@@ -67,7 +70,7 @@ def money(
     ``asset`` is the row's currency or series; ``default`` replaces the home currency.
     """
     cell = record.required(key)
-    text = None if asset else in_notation(cell, options)
+    text = None if asset else in_notation(signed(cell), options)
     if text is None:
         text = _converted(found, record, options, key, asset, default)
     elif options.earlier.loaded:
@@ -114,7 +117,8 @@ def _converted(
     cell, currencies, tokens = record.cells[key], options.currencies, options.decimals
     if asset not in currencies and asset.upper() in CURRENCIES:
         asset = asset.upper()
-    number, beside = (Decimal(0), "") if cell.value in NIL else found.number(cell)
+    number, beside = (Decimal(0), "") if cell.value in NIL else found.number(signed(cell))
+    number = abs(number) if options.negative else number
     if beside in tokens:  # "1.625 USDC" that is too fine, or beside a column of assets
         if asset and currencies.get(asset) != beside:
             text = (
@@ -238,11 +242,20 @@ def _format_unit(cell: Entry, key: str, stated: tuple[str, ...], options: Readin
     return _NO_UNIT
 
 
+def signed(cell: Entry) -> Entry:
+    """The cell with any notation of a negative amount rewritten as a minus before the digits."""
+    found = _NEGATIVE.fullmatch(cell.value) if isinstance(cell.value, str) else None
+    if found is None:
+        return cell
+    text = re.sub(r"(?=[.,]?\d)", "-", found[found.lastindex or 0], count=1)
+    return Entry(text, cell.line, cell.column, cell.format)
+
+
 def readable_numbers(found: Table, cells: Iterable[Entry]) -> Iterator[Decimal]:
     """The numbers in ``cells``. Other cells are reported when their rows are converted."""
     for cell in cells:
         with suppress(FileError):
-            yield found.number(cell)[0]
+            yield found.number(signed(cell))[0]
 
 
 def _refuse_undivided(cell: Entry) -> None:

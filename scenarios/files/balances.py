@@ -28,7 +28,7 @@ COLUMNS: Final = (
                        "securities account", "a c no", "ips account"), alternative="owner",
            ranked=True),
     Column("amount", ("amount", "balance", "opening balance", "holding", "holdings", "quantity",
-                      *FACE_VALUE), numeric=True, units=MONEY, summed=True),
+                      *FACE_VALUE), numeric=True, units=MONEY, summed=True, doubtful=FACE_VALUE),
     *names.ASSET_COLUMNS,
     Column("owner", ("owner", "party", "holder", "holder name", "account holder", "investor",
                      "investor name", "beneficial owner", "name of investor", "name of holder",
@@ -81,6 +81,7 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         options.summary.note(f"rows added to one balance: {listed(added)}")
     headers = {key: words(it) for key, it in found.headers.items()}
     options.earlier.add_register(headers, adds_parties=bool(holders.owners or holders.custodians))
+    names.note_skipped(options)
     names.note_created("new holders", holders.owners, options)
     names.note_created("new custodians", holders.custodians, options)
     return rows, found

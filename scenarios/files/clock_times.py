@@ -31,6 +31,8 @@ _CLOCK: Final = re.compile(
     re.IGNORECASE,
 )
 _COMPACT: Final = re.compile(r"(\d{8})T(\d\d)(\d\d)(\d\d)(.*)")
+_DAY: Final = re.compile(r"(19|20)\d{6}|\w{1,9}([-/]|\.? )\w{1,9},?[-/ ]\d{2,4}|\d+\.\d+\.\d{4}")
+"""Matches the form of a date without a time; "09.30.15" may be a time."""
 _TIMEDELTA: Final = re.compile(r"(-?[0-9]{1,18})us")
 """A DataFrame's timedelta, as the API writes it."""
 _UNIX: Final = {"unix": 10**6, "unix-ms": 10**3, "unix-us": 1}
@@ -75,6 +77,11 @@ class ClockTimes:
         self._column_zone: Final = next((_region(w) for w in unit if w in HEADER_ZONES), None)
         self._dates: Final[dict[object, date]] = {}
         self._has_parsed = False
+        self.has_dates_only: Final = not self._format and all(
+            isinstance(it.value, date) or _DAY.fullmatch(str(it.value))
+            for it in found.column("time")
+        )
+        """Whether the column of times has dates without times."""
         self.had_date = False
         """Whether the last parsed cell contained a date as well as a time."""
         self._first: tuple[tzinfo | None, int] | None = None
@@ -118,8 +125,8 @@ class ClockTimes:
         return local.date(), local.time()
 
     def _parsed(self, cell: Entry) -> tuple[date | None, time, tzinfo | None]:
-        if isinstance(cell.value, date):  # a workbook's midnight
-            return cell.value, time(), None
+        if self.has_dates_only or isinstance(cell.value, date):  # or a workbook's midnight
+            return self.day(cell), time(), None
         text = cell.value if isinstance(cell.value, str) else f"{cell.value:f}"
         if len(text) > MAX_TEXT:
             raise _not_a_time(text, cell, is_exception=True)
@@ -175,9 +182,6 @@ def _not_a_time(text: str, cell: Entry, *, is_exception: bool) -> FileError:
     wanted = f"expected a time like 09:30:00 or 2026-01-05T09:30:00Z, got {quoted(text)}"
     if is_exception or sum(map(str.isdigit, text)) < 3:
         return FileError(wanted, cell.line, cell.column)
-    if re.fullmatch(r"\d{4}-\d\d-\d\d", text):
-        text = f"{wanted}; to send each row at the start of its day"
-        return OptionNeeded(text, cell.line, cell.column, time_format="%Y-%m-%d")
     digits = text.partition(".")[0]
     if digits.isdigit() and (likely := _FORMATS.get(max(6, len(digits)) if len(digits) > 4 else 0)):
         return OptionNeeded(

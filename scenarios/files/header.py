@@ -9,6 +9,7 @@ from typing import Final
 import msgspec
 
 from scenarios.errors import did_you_mean, nearest, quoted
+from scenarios.files.follow_ups import DEFAULTS, add_follow_ups
 from scenarios.files.headerless import bare_sheet, kind_of, numbered, with_header
 from scenarios.files.meanings import commonest, meanings_needed
 from scenarios.files.options import OptionNeeded, Reading, SkippedLines
@@ -151,7 +152,9 @@ def _check_keys(columns: tuple[Column, ...], options: Reading) -> None:
 def _lacking(header: Header, columns: tuple[Column, ...], options: Reading) -> list[str]:
     """The keys of the required or mapped columns that a row lacks."""
     found = {key for key, _ in header.places.values()}
-    given = found | set(options.defaults)
+    given = (
+        found | set(options.defaults) | {c.replaces for c in columns if c.key in options.columns}
+    )
     required = [c.key for c in columns if c.required and not given & {c.key, c.alternative}]
     return list(dict.fromkeys([*(key for key in options.columns if key not in found), *required]))
 
@@ -253,21 +256,36 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
         text = f'no column "{name}"{nearest(name, names)}; {shown}'
         return FileError(text, line, remedy=Remedy.OPTION)
     read = {n: key for n, (key, _) in header.places.items()}
-    if "time" in lacking:  # a column of dates may have the times too
-        read = {n: key for n, key in read.items() if key != "date" or key in options.columns}
-    samples = {
-        name: cells
-        for n, name in enumerate(names)
-        if n not in read and (cells := _sample(header.sheet, header.index, n))
+    for n, key in list(read.items()):
+        column = next((it for it in columns if it.key == key), None)
+        name = words(names[n]).removesuffix(header.places[n][1]).strip()
+        is_open = column and (name in column.doubtful or column.replaces in lacking)
+        if is_open and key not in options.columns:
+            del read[n]
+    sampled = {
+        n: cells for n in range(len(names)) if (cells := _sample(header.sheet, header.index, n))
     }
+    samples = {
+        names[n]: cells
+        for n, cells in sampled.items()
+        if n not in read and not options.ignores(names[n]) and names[n] not in options.where
+    }
+    lacking = _lacking(
+        Header(header.sheet, header.index, {n: header.places[n] for n in read}), columns, options
+    )
     text = f"no column for {', '.join(lacking)}"
-    if len(samples) < len(lacking):
+    if len(samples) < len({*lacking} - DEFAULTS.keys()):
         text += f"; {shown}; add what is missing, or use another file"
         return FileError(text, line, remedy=Remedy.STATED)
-    settled = {it for it in samples if options.ignores(it) or it in options.where}
-    if len(samples) - len(settled) >= len(lacking):
-        samples = {name: cells for name, cells in samples.items() if name not in settled}
     text += "".join(f"; {quoted(names[n])} is the {key}" for n, key in read.items())
+    text += "; say what these columns mean" if samples else ""
     fields = [it for it in columns if it.key not in options.columns]
     wanted = [it for it in columns if it.key in lacking]
-    return meanings_needed(f"{text}; say what these columns mean", samples, fields, wanted, line)
+    question = meanings_needed(text, samples, fields, wanted, line)
+    unmet = [
+        it.key
+        for it in fields
+        if it.key in lacking or (samples and not it.required and it.key not in read.values())
+    ]
+    add_follow_ups(question, {names[n]: it for n, it in sampled.items()}, unmet, options)
+    return question

@@ -137,7 +137,7 @@ OPTIONS: Final = {
     "bids": (*_OF_AMOUNTS, "names"),
     "balances": (*_OF_AMOUNTS, "names"),
     "steps": _OF_AMOUNTS,
-    "log": (*_OF_AMOUNTS, "names", "dates", "timezone", "time_format"),
+    "log": (*_OF_AMOUNTS, "names", "dates", "timezone", "time_format", "negative", "weekends"),
     "calendar": (*OF_TABLES, "dates"),
     "latency": matrix.OPTIONS,
 }

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from nodes.ledger.calendar import SATURDAY
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files import names, table
@@ -17,10 +18,11 @@ from scenarios.files.clock_times import HEADER_ZONES, ClockTimes
 from scenarios.files.header import Column, find
 from scenarios.files.meanings import commonest
 from scenarios.files.money_words import MONEY
-from scenarios.files.options import OPEN, OptionNeeded, Reading
+from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
+from scenarios.files.statements import WAYS, by_way, check_signs, is_debit, signs_needed
 from scenarios.files.summary import listed
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.units import parse_amount
@@ -48,6 +50,7 @@ _SIDES: Final = {
                  "creditor", "credit", "beneficiary", "transfer to"),
 }  # fmt: skip
 """Headers that show the direction of a payment."""
+_DIRECTIONS: Final = ("side", "buy sell", "direction", "dr cr", "debit credit")
 _TIMES: Final = (
     "time", "timestamp", "time stamp", "datetime", "date time", "at", "entry time", "trade time",
     "submission time", "settlement time", "execution time", "payment time", "transaction time",
@@ -56,25 +59,28 @@ _TIMES: Final = (
 
 COLUMNS: Final = (
     Column("time", _TIMES, units=(*HEADER_ZONES, "local")),
-    Column("from", (*_SIDES["from"], *_OWN), alternative="seller", meaning="pays or delivers"),
+    Column("from", (*_SIDES["from"], *_OWN), alternative="seller", doubtful=("debit",),
+           meaning="pays or delivers; in a statement, its own account"),
     Column("to", (*_SIDES["to"], *_named("counterparty")), alternative="buyer",
-           meaning="receives"),
+           doubtful=("credit",), meaning="receives; in a statement, the other party"),
     Column("amount", ("amount", "value", "payment amount", "settlement amount", "cash amount",
                       "cash", "consideration", "net amount"),
            numeric=True, units=MONEY, alternative="price", summed=True),
+    *(Column(key, (), required=False, numeric=True, units=MONEY, replaces="amount", summed=True,
+             meaning=f"amounts {key} by from, in a column of their own") for key in WAYS),
     Column("seller", _SELLERS, required=False),
     Column("buyer", _named("buyer", "buying"), required=False),
-    Column("side", ("side", "buy sell", "direction", "dr cr", "debit credit"), required=False,
+    Column("side", _DIRECTIONS, required=False, doubtful=_DIRECTIONS,
            meaning='add names = { VALUE = "debit" } where from pays, "credit" where it is paid'),
     Column("quantity", ("quantity", "qty", "nominal", "nominal amount", "nominal value", "face",
                         "face value", "face amount", "par", "par amount", "par value"),
            required=False, numeric=True, units=MONEY, meaning="of securities"),
     Column("price", ("price", "clean price", "dirty price", "trade price"), required=False,
-           numeric=True, units=("clean", "dirty", "%", "per", "100")),
+           numeric=True, units=("clean", "dirty", "%", "per", "100"), meaning="per 100"),
     Column("date", ("date", "business date", "business day", "trade date", "transaction date",
-                    "payment date"), required=False),
+                    "payment date"), required=False, replaces="time"),
     Column("settlement_date", ("settlement date", "value date", "settle date", "isd",
-                               "intended settlement date"), required=False),
+                               "intended settlement date"), required=False, replaces="time"),
     Column("zone", ("zone", "time zone", "timezone", "tz", "utc offset"), required=False),
     Column("reference", ("reference", "ref", "id", "trn", "uetr", "end to end id", "message id",
                          *(f"{what} {how}" for what in ("payment", "trade", "transaction", "txn",
@@ -100,6 +106,7 @@ def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Ta
     if options.rounding:
         rows, found = _without_zeros(rows, found, options)
     reader.summarise(rows)
+    names.note_skipped(options)
     ids = _resolve_parties([row[side] for row in rows for side in _SIDES], options)
     for row in rows if ids else ():
         row.update({side: ids[row[side]] for side in _SIDES if row[side] in ids})
@@ -141,7 +148,17 @@ def _table(sheets: list[Sheet], options: Reading) -> Table:
         s: t for s, t in pairs if s in mapped and same(str(mapped[s]), str(mapped.get(t, "")))
     }
     once = replace(options, columns={key: it for key, it in mapped.items() if key not in shared})
-    found = table.read(find(sheets, COLUMNS, once), COLUMNS, once, size=SIZE)
+    header = find(sheets, COLUMNS, once)
+    keys = {key: n for n, (key, _) in header.places.items()}
+    if "time" not in keys and "time" not in options.defaults:
+        dates = keys["date" if "date" in keys else "settlement_date"]
+        header.places[dates] = "time", ""
+    if keys.keys() & WAYS:
+        if both := [key for key in ("amount", "side") if key in mapped]:
+            text = f"paid and received take the place of the {both[0]}; ignore its column or theirs"
+            raise FileError(text, remedy=Remedy.STATED)
+        once = replace(once, units={k: it for k, it in once.units.items() if k != "amount"})
+    found = by_way(table.read(header, COLUMNS, once, size=SIZE), options)
     headers = found.headers
     for side, trader in pairs:
         if side not in headers and words(headers.get(trader, "")) in _SIDES[side]:
@@ -195,14 +212,15 @@ class _Reader:
             found.unread[sides[0].column - 1] = found.headers["side"]
         account_for(found, COLUMNS, options)
         names.refuse_unknown_assets(found, options)
+        check_signs(found, options)
 
     def _check_sides(self) -> bool:
         """Whether the ``side`` column says which of a row's two parties pays or delivers."""
         headers, mapped = self._found.headers, self._options.columns
         is_own = words(headers.get("from", "")) in _OWN
-        if "side" in mapped or "side" in self._options.defaults or (is_own and "side" in headers):
+        if {"side", *WAYS} & {*mapped, *self._options.defaults} or (is_own and "side" in headers):
             return True
-        if is_own and "from" not in mapped:
+        if is_own and "from" not in mapped and not self._options.negative:
             text = f'"{headers["from"]}" may pay or be paid; if it always pays or delivers'
             raise OptionNeeded(text, columns={"from": headers["from"]})
         return False
@@ -220,6 +238,9 @@ class _Reader:
             times.day(cells[k]) if k in cells else None for k in ("date", "settlement_date")
         )
         day, clock = times.moment(record.required("time"), stated or due, cells.get("zone"))
+        if day and day.weekday() >= SATURDAY and self._options.weekends:
+            day, clock = day + datetime.timedelta(days=7 - day.weekday()), datetime.time()
+            self._options.summary.note("rows on weekends are sent as the next Monday begins")
         when: dict[str, Any] = {"time": clock.isoformat()}
         if clock.microsecond:
             when["time"] = when["time"].rstrip("0")
@@ -289,7 +310,8 @@ class _Reader:
             text = (
                 f"the trade costs {cash.minor // face.minor:,} times its quantity, which is read "
             )
-            text += f"as face value; if it counts bonds of {scale:,}"
+            text += 'as face value; to keep it, as for shares, write "ones"; '
+            text += f"if it counts bonds of {scale:,}"
             raise OptionNeeded(text, record.line, units={"quantity": str(scale)})
 
     def _price_key(self, cell: Entry) -> str:
@@ -328,13 +350,31 @@ class _Reader:
             raise OptionNeeded(text, record.line, columns=self._columns(sides))
         if has_securities and not self._has_sides and one in headers and other in headers:
             self._direction = f'securities go from "{headers[one]}" to "{headers[other]}"'
-        if self._has_sides and one == "from":
-            cell = record.required("side")
-            side = words(names.renamed(cell, self._options))
-            if side not in _GIVES | _TAKES:
-                raise self._sides_needed(cell)
-            pair = pair if side in _GIVES else pair[::-1]
+        if one == "from" and not self._gives(record, has_securities=has_securities):
+            pair = pair[::-1]
         return names.renamed(pair[0], self._options), names.renamed(pair[1], self._options)
+
+    def _gives(self, record: Record, *, has_securities: bool) -> bool:
+        """Whether a row's ``from`` pays or delivers, by its side and the sign of its amount."""
+        options = self._options
+        is_signed = options.negative not in (None, IGNORE)
+        if is_signed and has_securities:
+            text = "a sign can't give the direction of securities; only a side or a seller can"
+            raise signs_needed(text, record.cells["quantity"])
+        if not self._has_sides:
+            return not is_signed or is_debit(self._found, record, options)
+        cell = record.required("side")
+        side = words(names.renamed(cell, options))
+        if side not in _GIVES | _TAKES:
+            raise self._sides_needed(cell)
+        if options.negative and not has_securities:
+            by_sign = not is_signed or is_debit(self._found, record, options)
+            if by_sign != (side in _GIVES):
+                text = f"the side {quoted(str(cell.value))} contradicts the amount "
+                text += f'{record.cells["amount"].value} under negative = "{options.negative}"; '
+                text += "correct the row or the option, or ignore the column of sides"
+                raise FileError(text, cell.line, cell.column, Remedy.STATED)
+        return side in _GIVES
 
     def _sides_needed(self, cell: Entry) -> OptionNeeded:
         """The question about all the unknown labels in the column ``side``."""
@@ -358,10 +398,8 @@ class _Reader:
 
     def summarise(self, rows: list[dict[str, Any]]) -> None:
         summary, headers = self._options.summary, self._found.headers
-        if all(isinstance(it.value, datetime.date) for it in self._found.column("time")):
-            raise FileError(
-                f'"{headers["time"]}" has dates without times; add times', remedy=Remedy.STATED
-            )
+        if self._times.has_dates_only:
+            summary.note(f'"{headers["time"]}" has no times, so rows are sent as their day begins')
         kinds = Counter(map(_kind, rows))
         summary.note(", ".join(f"{kind}: {count:,}" for kind, count in kinds.items()))
         if self._direction:

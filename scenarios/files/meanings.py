@@ -31,12 +31,13 @@ def meanings_needed(
 ) -> OptionNeeded:
     """The question which of the ``fields`` each column holds; some must hold those ``lacking``."""
     units = {it.key: OPEN for it in lacking if it.key in ("amount", "latency")}
-    question = OptionNeeded(text, line, meanings=dict.fromkeys(samples, OPEN))
+    question = OptionNeeded(text, line)
+    question.options = {"meanings": dict.fromkeys(samples, OPEN)} if samples else {}
     question.options |= {"units": units} if units else {}
     choices = [f'"{it.key}"' + (f" ({it.meaning})" if it.meaning else "") for it in fields]
     choices += [f'"{IGNORE}"', '"only VALUE" (reads only the rows with this value)']
     question.details = [*(commonest(*it) for it in samples.items())]
-    question.details.append(f"each meaning is one of {', '.join(choices)}")
+    question.details += [f"each meaning is one of {', '.join(choices)}"] if samples else []
     question.examples = [
         {"meanings": dict.fromkeys(samples, IGNORE) | it}
         for it in islice(_assignments(samples, lacking), _MAX_EXAMPLES)

@@ -147,6 +147,12 @@ def firm(cell: Entry, options: Reading, created: list[str]) -> str:
     return created[-1]
 
 
+def note_skipped(options: Reading) -> None:
+    """Add a note to a file's summary that lists the lines which the options leave out."""
+    if options.skip:
+        options.summary.note(f"left out by the options: line {listed(options.skip)}")
+
+
 def note_created(what: str, ids: list[str], options: Reading) -> None:
     """Add a note to a file's summary that lists the parties created for it, and warn of those
     that may exist already."""

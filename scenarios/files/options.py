@@ -47,6 +47,10 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     """For iCalendar: other events that mention one of these phrases leave it open."""
     time_format: str | None = None
     """For a log: a ``strptime`` format like "%H%M%S", or "unix", "unix-ms" or "unix-us"."""
+    negative: Literal["debit", "credit", "ignore"] | None = None
+    """For a log: whether ``from`` pays or receives the negative amounts, or pays all amounts."""
+    weekends: Literal["monday"] | None = None
+    """For a log: sends the rows of Saturdays and Sundays as the next Monday begins."""
     columns: dict[str, str | int] = {}
     """The header, or the number from 1, of each field's column: ``{ amount = "Nennwert" }``."""
     units: dict[str, str] = {}

@@ -35,6 +35,10 @@ class Column(msgspec.Struct, frozen=True):
     units: Collection[str] = ()
     alternative: str = ""
     """The key of a column that can take the place of this required one."""
+    replaces: str = ""
+    """The key of a required column whose place this one takes, if the options name it."""
+    doubtful: Collection[str] = ()
+    """The names that have other meanings too, and so are asked about beside unknown headers."""
     summed: bool = False
     """Whether a row of totals holds the sum of this column."""
     meaning: str = ""

@@ -207,7 +207,7 @@ class ValueDate(msgspec.Struct, frozen=True, kw_only=True):
     refused: int = 0
     """The number of refused payments and failed obligations."""
     unsettled: int = 0
-    """The number that still wait after the value date."""
+    """The number that still wait after the value date, or when the run has no work left."""
     day_us: int = 0
     waiting: int = 0
     """Payments that are neither settled nor overdue at the end; ``total`` omits them."""

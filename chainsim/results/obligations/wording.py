@@ -164,7 +164,7 @@ def value_date_causes(found: ValueDate) -> str:
     causes = {
         "settled after the close" if found.missed_close else "settled on a later day": found.late,
         "refused or failed": found.refused,
-        "overdue": found.unsettled,
+        "left unpaid": found.unsettled,
         "still waiting": found.waiting,
     }
     words = ", ".join(f"{count:,} {cause}" for cause, count in causes.items() if count)

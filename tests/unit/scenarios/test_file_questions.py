@@ -143,8 +143,8 @@ def test_column_called_unit_may_hold_the_missing_amount_of_bids() -> None:
 
 
 def test_questions_that_follow_from_a_guess_stand_below_it() -> None:
-    message = str(refused("log", "Time,Wer,Wem,Amount\n09:00,Ash,bank-b,1\n10:00,Elm,bank-b,2"))
-    certain, _, guessed = message.partition('only if the meanings are like { Wer = "from"')
+    message = str(refused("balances", "Wer,Amount\nAsh,1\nElm,2"))
+    certain, _, guessed = message.partition('only if the meanings are like { Wer = "account"')
     assert "unknown party" in guessed
     assert "unknown party" not in certain
 

@@ -87,7 +87,9 @@ def test_any_bad_cell_is_either_read_or_refused_with_a_suggestion_that_works(
     for index in range(header.count(",") + 1):
         cells = row.format(n=4).split(",")
         cells[index] = bad
-        summary = followed(tmp_path, kind, "\n".join([*rows, ",".join(cells)]))[1]
+        is_signed = (kind, bad, header.split(",")[index].lower()) == ("log", "-5", "amount")
+        options = ', negative = "ignore"' if is_signed else ""
+        summary = followed(tmp_path, kind, "\n".join([*rows, ",".join(cells)]), options)[1]
         assert re.search(r": [345] rows", summary)
 
 
@@ -111,7 +113,9 @@ def test_ambiguous_dates_are_never_skipped(tmp_path: Path) -> None:
 def test_headerless_token_register_keeps_its_first_row(tmp_path: Path) -> None:
     text = f"1,0xaa,{7 * 10**20}\n2,0xbb,{25 * 10**17}\n"
     meanings = {"column 2": "account", "column 3": "amount"}
-    scenario, _, steps = followed(tmp_path, "balances", text, "", **meanings)
+    scenario, _, steps = followed(
+        tmp_path, "balances", text, ', defaults.asset = "PKR"', **meanings
+    )
     assert (sorted(holdings(scenario).values()), steps) == ([250, 70000], 1)
 
 

@@ -188,7 +188,7 @@ def test_balance_file_gives_the_same_total_or_error_under_both_schema_versions(
         ("pairs", "src,dst,mean\nOslo,Rome,4", 'measured = "?"'),
         ("pairs", "# measured by us, from\nsrc,dst,rtt\nA,B,4", 'src = "?", dst = "?"'),
         ("calendar", "Feiertag,Tag\nOne,3/4/2021\nTwo,5/4/2021", 'dates = "?"'),
-        ("log", "Date,From,To,Amount\n2021-03-03,bank-a,bank-b,1", 'time_format = "?"'),
+        ("log", "Date,From,To,Amount\n3/4/2021,bank-a,bank-b,1", 'dates = "?"'),
         ("balances", f"Address,Balance\n0xab,{10**36}", 'implied_decimals = "?"'),
     ],
 )

@@ -1,0 +1,94 @@
+"""Adds to the question about a header the entries that its answers may make necessary."""
+
+from __future__ import annotations
+
+import datetime
+import re
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from typing import Final
+
+from nodes.ledger.calendar import SATURDAY
+from scenarios.files.amounts import signed
+from scenarios.files.clock_times import zone_of
+from scenarios.files.formats import DateOrder, Dates, Unclear, written
+from scenarios.files.headerless import kind_of
+from scenarios.files.meanings import Samples
+from scenarios.files.options import OPEN, OptionNeeded, Reading, merged
+from scenarios.files.records import Entry
+
+DEFAULTS: Final = {"from": "from", "to": "to", "account": "owner"}
+"""For each required field that may be the same party in all rows, its key in ``defaults``."""
+
+SIGNS: Final = (
+    'negative is "debit" if from is the statement\'s own account and pays the negative amounts, '
+    '"credit" if it receives them, or "ignore" if from pays or delivers in every row'
+)
+
+
+def add_follow_ups(
+    question: OptionNeeded, samples: Samples, fields: Collection[str], options: Reading
+) -> None:
+    """Extend a question about the ``fields`` without a column; ``samples`` has all columns."""
+    for path, detail in dict(_entries(samples, fields, options)).items():
+        name, _, key = path.partition(".")
+        if not (key in getattr(options, name) if key else getattr(options, name)):
+            question.options = merged(question.options, {name: {key: OPEN} if key else OPEN})
+            question.details += [detail] if detail else []
+    for example in question.examples:
+        unmet = {*fields} - {*example["meanings"].values()}
+        example["defaults"] = {
+            it: f"the default {it}" for key, it in DEFAULTS.items() if key in unmet
+        }
+
+
+def _entries(
+    samples: Samples, fields: Collection[str], options: Reading
+) -> Iterator[tuple[str, str]]:
+    """Yield each option that may matter, with an explanation unless it has the usual choices."""
+    for key in (it for field, it in DEFAULTS.items() if field in fields):
+        yield f"defaults.{key}", f"defaults.{key} is the party for rows where no column names it"
+    if options.directory.series and "asset" in fields:
+        yield "defaults.asset", ""
+    if options.parent.get("kind") != "log":
+        return
+    if "from" in fields or "to" in fields:
+        yield "defaults.role", 'defaults.role adds unknown parties, without funds, like "dealer"'
+    if options.directory.series and "quantity" in fields:
+        yield "units.quantity", 'units.quantity is "ones", or the face value of each bond counted'
+    if options.directory.series and "price" in fields:
+        yield "units.price", 'units.price is "clean", or "dirty" with accrued interest'
+    for values in ([*dict.fromkeys(it)] for it in samples.values()):
+        if any(_is_negative(it) for it in values):
+            yield "negative", SIGNS
+        by_day, by_month = (_days(values, it) for it in ("day-first", "month-first"))
+        if len(by_day) == len(by_month) and by_day != by_month:
+            yield "dates", ""
+        most = max(len(by_day), len(by_month))
+        if any(
+            it.weekday() >= SATURDAY
+            for days in (by_day, by_month)
+            if len(days) == most
+            for it in days
+        ):
+            yield "weekends", 'weekends = "monday" moves rows off weekends, when the ledger is shut'
+        if len(values) > 1 and all(it[0].isalpha() and zone_of(it) for it in values):
+            yield "timezone", 'timezone is that of the market, like "Europe/Berlin"'
+        if "time" in fields and all(
+            re.fullmatch(r"\d{5,6}|1\d{9}(\d{3}){,2}", it) for it in values
+        ):
+            yield "time_format", ""
+
+
+def _is_negative(text: str) -> bool:
+    number = written(str(signed(Entry(text, 0, 0)).value))
+    return number is not None and number.sign == "-"
+
+
+def _days(values: Sequence[str], order: DateOrder) -> list[datetime.date]:
+    """The dates with which the cells begin, if day and month are in this ``order``."""
+    dates, found = Dates((), order), []
+    for text in (it for it in values if kind_of(it) == "time"):
+        with suppress(Unclear):
+            found.append(dates.date(re.split(r"[ T](?=\d\d?:)", text)[0]))
+    return found

@@ -1,0 +1,83 @@
+"""Reads the direction of payments from a statement: signed amounts, or a column for each way."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from scenarios.files.amounts import readable_numbers
+from scenarios.files.follow_ups import SIGNS
+from scenarios.files.money_words import is_unit, unit_of
+from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
+from scenarios.files.records import NIL, Entry, Record, Table
+
+WAYS: Final = {"paid": "debit", "received": "credit"}
+"""The side that each column of amounts stands for."""
+
+
+def by_way(found: Table, options: Reading) -> Table:
+    """Turn each amount in the columns ``paid`` and ``received`` into a record with a side."""
+    keys = [key for key in WAYS if key in found.headers]
+    if not keys:
+        return found
+    units = {unit_of(it) if is_unit(it := found.units.get(key, "")) else None for key in keys}
+    if len(units) > 1 and "amount" not in options.units:
+        raise OptionNeeded("the columns of amounts differ in their units", units={"amount": OPEN})
+    records = []
+    for record in found.records:
+        ways = [key for key in keys if key in record.cells and _sign(found, record.cells[key]) != 0]
+        for key in ways:
+            cell = record.cells[key]
+            own = {"amount": cell, "side": Entry(WAYS[key], cell.line, cell.column)}
+            records.append(replace(record, cells=record.cells | own))
+        records += [] if ways else [record]
+    unit = options.units.get("amount") or found.units.get(keys[0])
+    return replace(
+        found,
+        records=tuple(records),
+        headers=found.headers | {"amount": found.headers[keys[0]]},
+        units=found.units | ({"amount": unit} if unit else {}),
+    )
+
+
+def _sign(found: Table, cell: Entry) -> int | None:
+    """The sign of a cell's number as -1, 0 or 1; None if it has no number."""
+    number = 0 if cell.value in NIL else next(readable_numbers(found, [cell]), None)
+    return None if number is None else (number > 0) - (number < 0)
+
+
+def is_debit(found: Table, record: Record, options: Reading) -> bool:
+    """Whether the sign of a record's amount says that ``from`` pays."""
+    return (_sign(found, record.required("amount")) == -1) == (options.negative == "debit")
+
+
+def check_signs(found: Table, options: Reading) -> None:
+    """Raises ``OptionNeeded`` if nothing says what negative amounts mean, or if their signs would
+    reverse parties that already stand in the direction of the money."""
+    if options.negative is None:
+        cells = found.column("amount") + found.column("quantity")
+        marked = (it for it in cells if str(it.value).strip("0123456789.,"))
+        first = next((it for it in marked if _sign(found, it) == -1), None)
+        if first and options.unreadable and not options.is_strict:
+            options.summary.warn(f"rows with negative amounts are skipped; to read them, {SIGNS}")
+        elif first:
+            raise signs_needed(f"{first.value} is negative; say what the sign means", first)
+    elif options.negative != IGNORE:
+        rows = [it for it in found.records if "amount" in it.cells]
+        owners = {
+            (key, cell.value)
+            for it in rows
+            if (cell := it.cells.get(key := "from" if is_debit(found, it, options) else "to"))
+            and cell.line
+        }
+        if len(owners) == 2 and len(names := {name for _, name in owners}) == 1:
+            text = f'"{names.pop()}" is the from of each debit and the to of each credit, so the '
+            raise signs_needed(f"{text}columns may give the direction", rows[0].cells["amount"])
+
+
+def signs_needed(text: str, cell: Entry) -> OptionNeeded:
+    """The question what the sign of an amount means."""
+    question = OptionNeeded(text, cell.line, cell.column, negative=OPEN)
+    question.details, question.examples = [SIGNS], [{"negative": "debit"}, {"negative": IGNORE}]
+    return question
