@@ -43,8 +43,11 @@ def holidays(cycle: Cycle) -> None:
 
 
 def upgrades(cycle: Cycle) -> None:
-    """Plan an upgrade of the ledger's rules, perhaps after an attempt without a quorum."""
+    """Plan an upgrade of the ledger's rules, perhaps after an attempt without a quorum, and after
+    the ministry has tried to open an account, which old rules refuse."""
     plan = cycle.plan
+    if mof := plan.participants.mof:
+        cycle.put(mof, tx.AccountOpen(id=plan.name("ministry"), owner=mof))
     members = [seat.id for seat in plan.genesis.validators if seat.id in plan.participants.parties]
     if members:
         *others, proposer = members
