@@ -67,7 +67,7 @@ def steps_due(ledger: Ledger, until: date) -> list[Step]:
     rates = sorted((it for each in live for it in _rates(each, closed, today)), key=lambda r: r[0])
     steps = [
         *(_opening(day, rates) for day in days),
-        *_fixings(ledger, live, last),
+        *(_fixings(ledger, live, last) if last >= until else ()),  # a past day's are not made up
         *(step for _, step in rates),
         *_auctions(ledger),
         *_offers(ledger, today),

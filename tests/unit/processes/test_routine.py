@@ -119,6 +119,13 @@ def test_unopened_days_are_overdue_unless_the_dates_are_historical(
     assert routine.count_overdue(folder, Desk(FUNDED).ledger) == overdue
 
 
+def test_missed_exchange_rate_is_not_overdue_on_the_weekend() -> None:
+    desk = Desk(FUNDED)
+    run_routine(desk, COUPON_DAY)
+    assert [it.type for it in steps_due(desk.ledger, COUPON_DAY)] == ["FX_FIX"]
+    assert steps_due(desk.ledger, COUPON_DAY + timedelta(1)) == []
+
+
 def test_listing_ends_a_year_after_the_business_day() -> None:
     assert routine.due_on(Desk(FUNDED).ledger, date.max).until == RECORD_DAY + timedelta(366)
 
