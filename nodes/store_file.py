@@ -61,7 +61,7 @@ class Start(msgspec.Struct, frozen=True):
     """Blocks up to the snapshot, retained for lagging peers."""
     blocks: list[Block]
     """The blocks after the snapshot, to be executed again."""
-    reset: Effect | None = None
+    reset: Compact | None = None
     """A write to perform first, which removes unusable records from the file."""
 
 
@@ -194,6 +194,12 @@ class StoreFile:
             return [self.snapshot(snapshot)]
         self._last = snapshot.trees
         return []
+
+    def cut(self, records: Sequence[Any], first: Block) -> Effect:
+        """Return the write that removes a wrong block, and all later ``records``, at boot."""
+        kept = tuple(records[: records.index(first)])
+        self._recorded = frozenset(n for n in self._recorded if n < first.header.height)
+        return Compact(kept, "blocks")
 
     def _fold(self, records: Sequence[Any]) -> Snapshot | None:
         """Rebuild the last snapshot from the deltas; None if the result has the wrong roots."""

@@ -15,10 +15,10 @@ import msgspec
 from consensus.checkpoint_state import CheckpointState
 from consensus.crypto import Signer
 from consensus.cycles import break_cycles
-from consensus.effects import Compute, Deliver, Effect, Install, Send, Settle, SupplyBlocks
+from consensus.effects import Compact, Compute, Deliver, Effect, Install, Send, Settle, SupplyBlocks
 from consensus.events import Boot, Event, Executed, Installed, Receive
 from consensus.idle import Idle, Skip
-from consensus.messages import Batch, Certificate, CertifiedBatch, Request
+from consensus.messages import Batch, Certificate, CertifiedBatch, CertifiedState, Request
 from consensus.parameters import DEFAULT_LIMITS
 from consensus.protocol import Environment, completed, find_protocol
 from consensus.records import ExecutedBlock
@@ -32,6 +32,7 @@ from nodes.ledger.kinds import PARTY
 from nodes.ledger.memo import Memo
 from nodes.ledger.receipts import BlockOutcome
 from nodes.mempool import Mempool
+from nodes.repair import Repair, ReplayDiffers
 from nodes.responder import Responder
 from nodes.snapshots import Snapshot, Snapshots
 from nodes.store_file import REWRITE_AFTER, StoreFile
@@ -54,15 +55,20 @@ class Validator:
         memo: Memo | None = None,
         rewrite_after: int = REWRITE_AFTER,
         execute_us: int = 0,
+        repair: Repair | None = None,
     ) -> None:
         """``signers`` are the current key, then keys for later rotations (PBFT rule 27). ``memo``
         shares execution results within the process (see ``Ledger``). ``rewrite_after`` is the block
-        file's compaction threshold, and ``execute_us`` the simulated cost of a transaction."""
+        file's compaction threshold, and ``execute_us`` the simulated cost of a transaction.
+        ``repair`` is for a deployed validator, whose disk another release may have written."""
         genesis, parameters = spec.genesis, spec.parameters
         self.id: Final = id_
         self.chain: Final = Chain(genesis.hash)
         self._declared: Final = spec.declared
-        self.ledger: Final = Ledger(genesis, memo, spec.verifier, self._declared)
+        self.ledger: Final = Ledger(
+            genesis, memo, spec.verifier, self._declared, is_deployed=repair is not None
+        )
+        self.repair: Final = repair
         self.snapshots: Final = Snapshots(lambda: self.ledger.trees, parameters.limits)
         self._file: Final = StoreFile(id_, self.ledger.trees, rewrite_after, self._declared.backs)
         self._proposer: NodeId = ""
@@ -327,7 +333,8 @@ class Validator:
     # -- booting ------------------------------------------------------------------------
 
     def _boot(self, event: Boot) -> list[Effect]:
-        """Load the disk's last stable state, execute the later blocks, then boot the replica."""
+        """Load the disk's last stable state, execute the later blocks, then boot the replica.
+        Raises ``UnknownRules`` and ``ReplayDiffers``."""
         effects: list[Effect] = []
         if event.blocks or event.log:
             self.ledger.stop_sharing()
@@ -341,7 +348,9 @@ class Validator:
         transactions = 0
         for stored in start.blocks:
             block, _ = self._append(stored.header.height, stored.batch, stored.certificate)
-            assert block.header == stored.header, "a block on disk replays to the same header"
+            if block.header != stored.header:
+                records = event.blocks if start.reset is None else start.reset.records
+                effects.extend(self._replace(stored, block, records))
             state = self._state_after(block)
             blocks.append(ExecutedBlock(block.header.height, block.batch, block.certificate, state))
             transactions += len(stored.batch.requests)
@@ -351,6 +360,29 @@ class Validator:
                 effects.extend(self._file.replayed(snapshot))
         if transactions:
             effects.append(Compute(transactions=transactions))
-        boot = Boot(event.now_us, event.log, tuple(blocks), start.certified, start.epochs)
+        log = event.log
+        if self.repair is not None and self._is_upgraded:
+            log = self.repair.corrected(log, blocks, self._last_checkpoint(start.certified))
+            if len(log) < len(event.log):
+                effects.append(Compact(log))
+        boot = Boot(event.now_us, log, tuple(blocks), start.certified, start.epochs)
         effects.extend(self._consume(event.now_us, self.replica.handle(boot)))
         return effects
+
+    @property
+    def _is_upgraded(self) -> bool:
+        return self.ledger.rules_version > self.ledger.genesis.rules_version
+
+    def _replace(self, stored: Block, block: Block, records: tuple[Any, ...]) -> list[Effect]:
+        """Return the writes that replace a block which an earlier release executed wrongly."""
+        if self.repair is None or not self._is_upgraded:
+            raise ReplayDiffers(block.header.height)
+        cut = [] if self.repair.heights else [self._file.cut(records, stored)]
+        self.repair.replace(stored, block)
+        return [*cut, self._file.block(block)]
+
+    def _last_checkpoint(self, stable: CertifiedState | None) -> Sequence:
+        """The checkpoint beyond which no block is ordered until a later one than ``stable`` is."""
+        high = (0 if stable is None else stable.sequence) + self.ledger.genesis.window
+        is_epoch_over = self.ledger.configuration.epoch > (stable.state.epoch if stable else 0)
+        return self.chain.height if is_epoch_over else high - high % self._interval

@@ -137,9 +137,13 @@ def refusing(remedy: str = "Free some space, or write elsewhere") -> Iterator[No
     importable.
     """
 
+    from nodes.ledger.unknown_rules import UnknownRules
+
     own_protocol.allow_local_imports()
     try:
         yield
+    except UnknownRules as error:
+        raise Refused(str(error)) from None
     except Exception as error:
         if disk_full_message(error):
             raise Refused(f"no space is left on the disk. {remedy}") from None

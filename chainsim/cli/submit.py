@@ -74,6 +74,12 @@ PAYMENT_STATES: Final = {
 @request_file.yes
 @request_file.send
 @click.option(
+    "--without",
+    metavar="NODE",
+    multiple=True,
+    help="Send RULES_UPGRADE although this validator is down. Repeatable.",
+)
+@click.option(
     "--timeout",
     "timeout_us",
     metavar="TIME",
@@ -99,6 +105,7 @@ def command(
     sign: Path | None,
     yes: bool,
     send: tuple[Path, ...],
+    without: tuple[str, ...],
     timeout_us: int,
     abandon: bool,
     as_json: bool,
@@ -179,7 +186,7 @@ def command(
             with OperatorClient.opened(sender, client_of(sender, ())) as client:
                 client.abandon()
         else:
-            client = submit(sender, orders, others, timeout_us, on_result=show)
+            client = submit(sender, orders, others, timeout_us, on_result=show, without=without)
     is_list = file is not None or len(client.call) > 1
     return _report(client, shown, is_list=is_list, abandoned=abandon, as_json=as_json)
 

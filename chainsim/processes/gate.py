@@ -14,6 +14,7 @@ from typing import Annotated, Final
 
 import msgspec
 
+from chainsim import __version__
 from chainsim.processes import log
 from chainsim.processes.certificates import MAX_KEYS, Peer, PeerRejected
 from consensus.configurations import Configurations
@@ -24,6 +25,7 @@ from consensus.types import Committee, NodeId
 from nodes.chain_spec import ChainSpec
 from nodes.client import Client
 from nodes.ledger.kinds import PARTY
+from nodes.ledger.versions import LATEST_RULES
 from nodes.observer import Observer
 from nodes.validator import Validator
 from scenarios.schema import client_id
@@ -47,6 +49,16 @@ class Announcement(msgspec.Struct, frozen=True):
         return digest_of("address", chain, self.id, self.address, self.clock_us)
 
 
+class Release(msgspec.Struct, frozen=True):
+    """The release of chainsim that a process runs, and the latest rules version that it knows."""
+
+    name: Annotated[str, msgspec.Meta(pattern=r"^[ -~]{1,64}\Z")]
+    rules: int
+
+
+RELEASE: Final = Release(__version__, LATEST_RULES)
+
+
 class Greeting(msgspec.Struct, frozen=True):
     """Handshake message after TLS. The two sides alternate, and send two each."""
 
@@ -63,6 +75,8 @@ class Greeting(msgspec.Struct, frozen=True):
     addresses: Annotated[tuple[Announcement, ...], msgspec.Meta(max_length=1024)] = ()
     is_successor: bool = False
     """In a refusal: whether the sender's chain continues the receiver's after a recovery."""
+    release: Release | None = None
+    """Sent to admitted peers only. Releases up to 0.4.0 neither send nor read it."""
 
 
 class OtherNetwork(PeerRejected):
@@ -97,6 +111,8 @@ class Gate:
         self.notes_for: Callable[[NodeId], bytes] = lambda _peer: b""
         self.on_notes: Callable[[NodeId, bytes], None] = lambda _peer, _notes: None
         """Receives the notes of an admitted peer's greeting, before any of its messages."""
+        self.releases: Final[dict[NodeId, Release | None]] = {}
+        """The release that each admitted peer stated in its latest handshake."""
         self._verifier: Final = spec.verifier
         self._first_parties: Final = frozenset(party.id for party in spec.genesis.parties)
         self._clients: Final[dict[str, NodeId]] = {}
@@ -152,7 +168,10 @@ class Gate:
         ends = () if heard is None else self._ends(heard.epoch)
         epoch, notes = self._proven.newest.epoch, self.notes_for(peer.id) if admits else b""
         addresses = tuple(self.announced.values()) if admits else ()
-        return Greeting(self._chain, self._clock_us(), epoch, ends, admits, notes, addresses)
+        release, clock_us = RELEASE if admits else None, self._clock_us()
+        return Greeting(
+            self._chain, clock_us, epoch, ends, admits, notes, addresses, False, release
+        )
 
     def refusal(self, heard: Greeting) -> Greeting:
         """The handshake reply that rejects a peer of another network, hiding this chain's id."""
@@ -167,6 +186,7 @@ class Gate:
         if greeting.addresses and self.admits(peer):
             self._learn_addresses(greeting.addresses)
         if greeting.admits and self.admits(peer):
+            self.releases[peer.id] = greeting.release
             self.on_notes(peer.id, greeting.notes)
         ahead_us = greeting.clock_us - self._clock_us()
         if ahead_us > self._drift_us and self.admits(peer):

@@ -109,6 +109,8 @@ class Access(msgspec.Struct, frozen=True, tag="access"):
 
     keys: tuple[bytes, ...]
     observers: dict[NodeId, bytes]
+    release: str = ""
+    """The release that wrote the trace file; empty for 0.4.0 and earlier."""
 
 
 class Connected(msgspec.Struct, frozen=True, tag="connected"):

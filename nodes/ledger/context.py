@@ -42,6 +42,7 @@ class BlockScope:
         "protocol",
         "state",
         "time_us",
+        "unknown_rules",
         "values",
         "verifier",
         "written",
@@ -65,6 +66,8 @@ class BlockScope:
         self.protocol: Final = protocol
         self.changes: Final = Entries()
         self.written: Final = Written(self.changes)
+        self.unknown_rules = 0
+        """A version above ``LATEST_RULES`` that a later release puts in force in this block."""
 
     def get(self, key: ReadKey[Value, *Parts]) -> Value | None:
         """The state value at ``key``, including the block's changes so far; None if absent."""

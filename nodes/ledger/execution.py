@@ -39,6 +39,8 @@ from nodes.ledger.request_execution import execute
 from nodes.ledger.settlement import dvp, queue_cycle
 from nodes.ledger.state import State, closed_days, of_kind
 from nodes.ledger.succession import first_state
+from nodes.ledger.unknown_rules import UnknownRules, check_state
+from nodes.ledger.versions import RULES_V1
 from nodes.state_tree import Proof, StateTree
 
 
@@ -51,15 +53,19 @@ class Ledger:
         memo: Memo | None = None,
         verifier: Verifier | None = None,
         protocol: Declaration | None = None,
+        *,
+        is_deployed: bool = False,
     ) -> None:
         """Start at height 0. Raises ``ValueError`` if ``genesis.problems()`` isn't empty.
 
         ``memo`` shares block results among ledgers of one genesis. ``verifier`` checks the
         signatures in EVIDENCE, which is refused without one. ``protocol`` defines valid evidence
-        and defaults to PBFT.
+        and defaults to PBFT. If the ledger ``is_deployed``, other nodes may run a later release, so
+        a valid upgrade to unknown rules raises ``UnknownRules``; otherwise it is malformed.
         """
         self.genesis: Final = genesis
         self.height = 0
+        self._is_deployed: Final = is_deployed
         self._memo = memo
         self._verifier: Final = verifier
         self._protocol: Final = protocol or declaration_of(DEFAULT)
@@ -98,6 +104,8 @@ class Ledger:
             receipt, result = execute(block, replies, index, request)
             receipts.append(receipt)
             results.append(result)
+        if block.unknown_rules and self._is_deployed:
+            raise UnknownRules(height, block.unknown_rules)
         system += _settle_queues(block, len(system))
         system += _change_committee(block, len(system))
         tree = self._state.rehashed(block.changes)
@@ -121,6 +129,11 @@ class Ledger:
         return self._state.values[kinds.CONFIGURATION]
 
     @property
+    def rules_version(self) -> int:
+        """The version of the rules in force."""
+        return self._state.values.get(kinds.RULES_VERSION) or RULES_V1
+
+    @property
     def closed(self) -> frozenset[date]:
         """The calendar's holidays: those of genesis, and those added since."""
         return closed_days(self.genesis, self._state.values.get(kinds.HOLIDAYS))
@@ -129,7 +142,9 @@ class Ledger:
         """Replace the state with a snapshot taken after block ``height`` (rule 22).
 
         ``time_us`` is that block's time. The cost is proportional to the entries that differ.
+        Raises ``UnknownRules``.
         """
+        check_state(height, entries)
         changes = dict(entry_of(*change) for change in self._state.tree.changes_to(entries))
         self._state.adopt(changes, entries)
         assert not self._state.due(time_us), "a block leaves no live trade past its deadline"

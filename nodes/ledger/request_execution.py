@@ -27,6 +27,8 @@ from nodes.ledger.transactions import (
     decode,
     decode_under,
 )
+from nodes.ledger.unknown_rules import later_upgrade
+from nodes.ledger.versions import LATEST_RULES
 
 
 def handler_of(body: type[Body]) -> Callable[[TxContext, Any], None]:
@@ -126,15 +128,18 @@ def _authorised_upgrade(
     One that fails stays malformed, as it is for validators that run an earlier release. Otherwise
     any party could make old and new releases disagree on a receipt.
     """
-    transaction = decode(request.operation)
+    transaction = decode(request.operation) or later_upgrade(request.operation)
     if transaction is None or not isinstance(transaction.body, RulesUpgrade):
         return None
     if transaction.reference:
         return None
     try:
         ctx = open_envelope(block, replies, window, request, transaction)
-        access.check(approvals.with_approvers(ctx, transaction), transaction.type, transaction.body)
+        access.check(approvals.with_approvers(ctx, transaction), "RULES_UPGRADE", transaction.body)
     except Refused:
+        return None
+    if transaction.body.version > LATEST_RULES:
+        block.unknown_rules = max(block.unknown_rules, transaction.body.version)
         return None
     return transaction
 

@@ -30,6 +30,13 @@ V3_IS_DOWN = "warning: it doesn't reach v3\n"
 """Ends the output of ``/health`` that 835668c recorded."""
 
 
+async def health_of(network: Network) -> str:
+    """The output of v0's ``/health`` without its last line, which names the release."""
+    page, _, release = (await http_get(network.services["v0"], "/health")).partition("release ")
+    assert release.count("\n") == 1
+    return page
+
+
 async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) -> None:
     blocks = expected["blocks"]
     height, tip_hash, _ = blocks[-1]
@@ -42,8 +49,7 @@ async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) 
         assert service.validator.chain.tip_hash.hex() == tip_hash
         assert set(expected["metrics"]) <= set(metric_types(service))
     if "health" in expected:  # recorded since 8c7a066
-        health = await http_get(network.services["v0"], "/health")
-        assert health == expected["health"].removesuffix(V3_IS_DOWN)
+        assert await health_of(network) == expected["health"].removesuffix(V3_IS_DOWN)
         assert set(expected["series"]) <= set(await metric_series(network.services["v0"]))
     result = await network.submit("bank-a", operation_of("TRANSFER", PAYMENT))
     assert (result.code, result.height) == ("OK", height + 1)
@@ -69,7 +75,7 @@ def test_a_released_deployment_replays_its_chain_accepts_a_payment_and_passes_co
 async def lose_the_quorum(network: Network, expected: dict) -> None:
     await network.stop("v1", "v2")
     await trio.sleep(2)
-    status, body = (await http_get(network.services["v0"], "/health")).splitlines()
+    status, body = (await health_of(network)).splitlines()
     assert status == "HTTP/1.1 503 Service Unavailable"
     assert body.startswith(f"not {expected['health'].splitlines()[1]}: ")
 
@@ -83,7 +89,7 @@ async def lose_v3(network: Network, expected: dict) -> None:
     await network.heights()
     await network.kill("v3")
     await trio.sleep(20)
-    assert await http_get(network.services["v0"], "/health") == expected["health"]
+    assert await health_of(network) == expected["health"]
 
 
 @pytest.mark.slow
@@ -113,15 +119,17 @@ def test_an_upgraded_deployment_accepts_a_new_transaction_restarts_and_passes_co
     assert collected(chainsim)["rules_version"] == 1
 
 
-async def upgrade_to_the_latest_rules(network: Network) -> None:
+async def upgrade_to_the_latest_rules(network: Network, rules: int) -> None:
     terms = 'price = 100, settlement_date = 2040-03-23, minimum = "1 PKR"'
     offer = operation_of("OFFER_OPEN", f'id = "new", amount = "100 NO-SERIES", {terms}')
     upgrade = operation_of("RULES_UPGRADE", f"version = {LATEST_RULES}")
-    assert (await network.submit("mof", offer, "sbp")).code == "E_SCHEMA"
+    before = "E_SCHEMA" if rules < 3 else "E_TERMS"
+    assert (await network.submit("mof", offer, "sbp")).code == before
     assert (await network.submit("v0", upgrade, "v1")).code == "E_SCHEMA"
     assert (await network.submit("v0", upgrade, "v1", "v2")).code == "OK"
     await network.stop(*VALIDATORS)
     await network.start()
+    assert {it.validator.ledger.rules_version for it in network.services.values()} == {LATEST_RULES}
     assert (await network.submit("mof", offer, "sbp")).code == "E_TERMS"
     order = order_of(network.folders["bank-a"], "TRANSFER", PAYMENT, "after the upgrade")
     first = await network.submit("bank-a", [order])
@@ -131,10 +139,10 @@ async def upgrade_to_the_latest_rules(network: Network) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("commit", "rules"), [("f4a4dff", 1), ("8c7a066", 2)])
+@pytest.mark.parametrize(("commit", "rules"), [("f4a4dff", 1), ("8c7a066", 2), ("835668c", 3)])
 def test_a_released_deployment_upgrades_to_the_latest_rules_and_pays_a_reference_once(
     chainsim, tmp_path: Path, commit: str, rules: int
 ) -> None:
     restored(commit, "pbft", tmp_path)
-    operate(tmp_path, upgrade_to_the_latest_rules)
+    operate(tmp_path, upgrade_to_the_latest_rules, rules)
     assert collected(chainsim)["rules_version"] == rules

@@ -22,6 +22,8 @@ from typing import Any, Final
 import psutil
 
 from chainsim import wall_clock
+from nodes.ledger.versions import LATEST_RULES
+from tests.live.pilot.commands import eventually
 from tests.live.pilot.machine import Operators, run_sequence
 from tests.live.pilot.network import FOUNDERS, Network
 from tools.acceptance.command import ROOT, Scale, Verdict
@@ -33,6 +35,9 @@ STEPS: Final = 12
 """The least number of steps in a sequence, without the deployment and the final audit."""
 RELEASES: Final = {"f4a4dff": 1, "8c7a066": 2, "835668c": 3}
 """The version of the rules that each release deploys."""
+SPLITS: Final = ((1, 0), (1, 5), (2, 0), (2, 2))
+"""(stale validators, payments after the upgrade). With five, the stale validator stops voting at a
+checkpoint; with two, the window is full, and no checkpoint in it has a quorum."""
 FILES, LINES = 5, 2_000
 """Memory is measured after each of this many files of payments."""
 
@@ -43,6 +48,10 @@ def steps(scale: Scale) -> list[Step]:
     return [
         *(Step(f"sequence/{it}", partial(_in_folder, partial(sequence, it))) for it in seeds),
         *(Step(f"release/{it}", partial(_in_folder, partial(upgrade, it))) for it in RELEASES),
+        *(
+            Step(f"split/{n}-{paid}", partial(_in_folder, partial(split, n, paid)))
+            for n, paid in SPLITS
+        ),
         Step("memory/1", partial(_in_folder, partial(memory, scale.of(LINES)))),
     ]
 
@@ -62,20 +71,27 @@ def sequence(seed: int, root: Path) -> dict[str, Any]:
     return {"steps": run_sequence(root, seed, STEPS)}
 
 
-def upgrade(commit: str, root: Path) -> dict[str, Any]:
-    """A release deploys and pays. Its nodes then change to this code one at a time, the rules are
-    upgraded, and the payer repeats a payment from a backup."""
-    (sources := root / "sources").mkdir()
+def _sources(commit: str, root: Path) -> Path:
+    (sources := root / commit).mkdir()
     archive = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=True)
     subprocess.run(["tar", "-x"], cwd=sources, input=archive.stdout, check=True)
-    operators, network = Operators(root, []), Network(root, release=sources)
+    return sources
+
+
+def upgrade(commit: str, root: Path) -> dict[str, Any]:
+    """A release deploys and pays. Its nodes then change to this code one at a time, the rules are
+    upgraded, but not before the last has changed, and the payer repeats a payment from a backup."""
+    operators, network = Operators(root, []), Network(root, release=_sources(commit, root))
     try:
         operators.operate(network, RELEASES[commit])
         payment = operators.payer.account.new("TRANSFER")
         network.submit("payer", payment.type, "--body", json.dumps(payment.body))
         operators.unrepeatable.add(payment)  # it has no reference
         network.release = None
-        for name in FOUNDERS:
+        file = operators.signed_upgrade(LATEST_RULES)
+        for done, name in enumerate(FOUNDERS):
+            eventually("all run", lambda: all(map(network.health, FOUNDERS)))
+            operators.refuse_upgrade(file, FOUNDERS[done:])
             assert network.stop(name).code == 0
             network.start(name)
             operators.payer.pay(operators.payer.account.new("TRANSFER"))
@@ -86,6 +102,47 @@ def upgrade(commit: str, root: Path) -> dict[str, Any]:
     finally:
         network.close()
     return {"rules": operators.rules}
+
+
+def split(stale: int, payments: int, root: Path, protocol: str = "pbft") -> dict[str, Any]:
+    """Release 0.4.0, which asks no validator, sends an upgrade while ``stale`` validators run
+    0.3.0. Restarted with this code, they must repair themselves and vote."""
+    old, sender = _sources("8c7a066", root), _sources("835668c", root)
+    network = Network(root, f"consensus.protocol={protocol}", release=old)
+    operators, names = Operators(root, []), FOUNDERS[-stale:]
+
+    def restart(*names: str) -> None:
+        for name in names:
+            assert network.stop(name).code == 0
+            network.start(name)
+
+    def pay(count: int) -> None:
+        for _ in range(count):
+            body = json.dumps(operators.payer.account.new("TRANSFER").body)
+            network.submit("payer", "TRANSFER", "--body", body)
+
+    def tips() -> set[str]:
+        return {network.health(name).partition("\n")[0].replace(name, "") for name in FOUNDERS}
+
+    try:
+        operators.operate(network, RELEASES["8c7a066"])
+        network.release = None
+        restart(*FOUNDERS[:-stale])
+        pay(1)
+        file, network.release = operators.signed_upgrade(3), sender
+        network.run("submit", "net/mof", "--send", file, codes=(0, 1))
+        network.release = None
+        pay(payments)
+        restart(*names)
+        pay(5)
+        eventually("all are healthy at one block", lambda: len(tips()) == 1)
+        assert network.stop(FOUNDERS[0]).code == 0  # so that every other vote is needed
+        pay(3)
+        exports = [network.export(name)["blocks"] for name in FOUNDERS[1:]]
+        assert len({tuple(it["hash"] for it in blocks[:10]) for blocks in exports}) == 1
+        return {"rules": network.metric(names[0], "rules_version")}
+    finally:
+        network.close()
 
 
 def memory(lines: int, root: Path) -> dict[str, Any]:
@@ -139,6 +196,9 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     for name, each in journal.matching("release/").items():
         got = each["failed"] or f"rules version {each['rules']}"
         found.append(Verdict(name, "boots, pays and upgrades", got, not each["failed"]))
+    for name, each in journal.matching("split/").items():
+        got = each["failed"] or f"rules version {each['rules']}"
+        found.append(Verdict(name, "stale validators repair themselves", got, not each["failed"]))
     for each in journal.matching("memory/").values():
         got = each["failed"] or f"node {each['node']}, client {each['client']}"
         found.append(Verdict("bytes per referenced payment", "measured", got, not each["failed"]))

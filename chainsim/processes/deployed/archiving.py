@@ -15,6 +15,7 @@ from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.stored_chain import journal_blocks
 from chainsim.processes.driver import Role
 from chainsim.processes.files import Flush
+from chainsim.processes.gate import RELEASE
 from chainsim.processes.journal import Access, Journal
 from chainsim.trace.records import Executed, Installed, Record
 from consensus.effects import Compact
@@ -48,7 +49,7 @@ class ArchivingDriver(DeployedDriver):
 
     def start(self, nursery: trio.Nursery) -> None:
         keys = tuple(signer.public_key for signer in self.role.signers)
-        self.journal.add(Access(keys, self.folder.observers))
+        self.journal.add(Access(keys, self.folder.observers, RELEASE.name))
         super().start(nursery)
         archive, chain = self.archive, self.validator.chain
         for block in chain.between(1, chain.height):

@@ -14,6 +14,7 @@ import trio
 from chainsim import event_loop
 from chainsim.processes.deployed import routine
 from chainsim.processes.deployed.archiving import ArchivingDriver
+from chainsim.processes.gate import RELEASE
 from consensus.types import NodeId
 
 REQUEST_TIMEOUT_S: Final = 5
@@ -75,6 +76,8 @@ def metrics(service: Monitored) -> str:
         "stable_height": ("The last stable checkpoint", stable),
         "view": ("The view or round", view),
         "epoch": ("The epoch of the committee in force", node.committee.epoch),
+        "rules_version": ("The version of the ledger's rules in force", node.ledger.rules_version),
+        "rules_supported": ("The latest version of the rules that it supports", RELEASE.rules),
         "leader": ("1 if this validator leads", node.leader == node.id),
         "peers": ("Validators and clients that are connected", len(service.endpoint.connected)),
         "archive_gaps": ("Ranges of blocks that the archive lacks", len(service.archive.wanted)),
@@ -99,7 +102,8 @@ def metrics(service: Monitored) -> str:
         "messages_dropped": ("Messages dropped here", "cause", traffic.causes),
         "connections_refused": ("Connections closed from here", "cause", service.endpoint.refused),
     }
-    lines: list[str] = []
+    lines = [*_family("release", "gauge", "Always 1; the label names the release that it runs")]
+    lines.append(f'chainsim_release{{version="{RELEASE.name}"}} 1')
     for name, (meaning, value) in gauges.items():
         lines += [*_family(name, "gauge", meaning), f"chainsim_{name} {value:d}"]
     for name, (meaning, label, values) in counters.items():
@@ -149,7 +153,15 @@ class Monitor:
         reached = {node.id, *self._service.endpoint.connected}
         missing = ", ".join(id_ for id_ in node.committee.ids if id_ not in reached)
         warnings = [f"it doesn't reach {missing}"] if missing else []
+        release = (
+            f"release {RELEASE.name} supports rules up to version {RELEASE.rules}; "
+            f"version {node.ledger.rules_version} is in force\n"
+        )
         if wrong := health_problems(self._service):
             reasons = "; ".join((*wrong, *warnings))
-            return HTTPStatus.SERVICE_UNAVAILABLE, plain, f"not ok: {place}: {reasons}\n"
-        return HTTPStatus.OK, plain, "\nwarning: ".join((f"ok: {place}", *warnings)) + "\n"
+            return HTTPStatus.SERVICE_UNAVAILABLE, plain, f"not ok: {place}: {reasons}\n{release}"
+        return (
+            HTTPStatus.OK,
+            plain,
+            "\nwarning: ".join((f"ok: {place}", *warnings)) + f"\n{release}",
+        )

@@ -15,22 +15,24 @@ import trio
 
 from chainsim.exit_codes import DISK_FULL
 from chainsim.processes import log
-from chainsim.processes.deployed import monitoring, queries
-from chainsim.processes.deployed.diagnosis import checked_records, shared_settings
+from chainsim.processes.deployed import monitoring, queries, releases
+from chainsim.processes.deployed.diagnosis import WITHOUT_QUORUM, checked_records, shared_settings
 from chainsim.processes.deployed.driver import amnesia
 from chainsim.processes.deployed.folder import DATA, NODE_KEY, SETTINGS, Folder, Unusable, address
 from chainsim.processes.deployed.own_votes import OwnVotes, Signed
 from chainsim.processes.driver import Role
 from chainsim.processes.files import OUTDATED, replace_file
+from chainsim.processes.gate import RELEASE
 from chainsim.processes.journal import Journal
 from chainsim.trace.records import Accused, Executed, Installed, NodeChanged, Reached, Record
-from consensus.effects import Broadcast, Send
+from consensus.effects import Broadcast, Effect, Send
 from consensus.encoding import encode
 from consensus.events import Event
 from consensus.messages import Message
+from consensus.records import MutedRecord
 from consensus.types import NodeId
-from nodes.ledger.kinds import RULES_VERSION
-from nodes.ledger.versions import RULES_V1
+from nodes.ledger.unknown_rules import UnknownRules
+from nodes.repair import Repair, ReplayDiffers
 from nodes.validator import BLOCKS_KEPT, Validator
 from nodes.wal import decoded
 
@@ -49,9 +51,14 @@ _LEVELS: Final = {
 
 def role_of(folder: Folder) -> Role:
     """Builds the validator of a deployment folder, with its keys. Raises ``Unusable``."""
-    checked_records(folder)
+    is_muted = any(isinstance(record, MutedRecord) for record in checked_records(folder)[0])
+    repair = Repair(
+        is_muted_by_earlier_release=is_muted and releases.is_muted_by_earlier_release(folder)
+    )
     signers, rewrite_after = folder.signers(NODE_KEY), folder.scenario.disk.rewrite_after
-    validator = Validator(folder.id, folder.spec, signers, rewrite_after=rewrite_after)
+    validator = Validator(
+        folder.id, folder.spec, signers, rewrite_after=rewrite_after, repair=repair
+    )
     return Role(validator, signers, folder.spec, folder.observers)
 
 
@@ -97,6 +104,7 @@ class Service(monitoring.Monitored):
                     listen=settings.listen,
                     metrics=settings.metrics,
                     height=node.ledger.height,
+                    release=RELEASE.name,
                 )
                 with self._ends:
                     number = await anext(signals)
@@ -105,6 +113,25 @@ class Service(monitoring.Monitored):
             if self.outdated:
                 raise amnesia(self.folder, self.id, self.outdated)
             log.info("stopped", signal=signal.Signals(number).name, height=node.ledger.height)
+
+    def boot(self, at_us: int) -> None:
+        super().boot(at_us)
+        if self.validator.repair is not None:
+            releases.log_repair(self.validator.repair)
+
+    def _handle(self, event: Event) -> list[Effect]:
+        """Raises ``Unusable`` if the validator can't go on. The event then has no effect, so the
+        files are as after a kill."""
+        try:
+            return super()._handle(event)
+        except UnknownRules as error:
+            log.error("rules-unknown", release=RELEASE.name, reason=str(error))
+            raise Unusable(f"{self.id} has stopped: {error}") from None
+        except ReplayDiffers as error:
+            raise Unusable(
+                f"{self.folder.path / DATA}: {error}. Delete that folder, and give {self.id} "
+                f"another key: chainsim node {self.folder.quoted} --new-key. {WITHOUT_QUORUM}"
+            ) from None
 
     def stop(self) -> None:
         """Stops the validator. On a full disk, it drops unsynced writes, as a kill would."""
@@ -136,7 +163,7 @@ class Service(monitoring.Monitored):
     def _notes_for(self, peer: NodeId) -> bytes:
         """A peer's handshake data: ``_Notes`` for a validator, the rules version for a party."""
         if not self.gate.has_right(peer):
-            return bytes([self.validator.ledger.get(*RULES_VERSION) or RULES_V1])
+            return bytes([self.validator.ledger.rules_version])
         vote = self._votes.latest_of(peer, self.validator.chain.last(BLOCKS_KEPT))
         return encode(_Notes(self._settings, b"" if vote is None else encode(vote)))
 

@@ -83,7 +83,10 @@ class StoredChain:
         """The ledger from which the validator would boot: its last stable checkpoint, and the
         blocks after it. It needs no older block. Without ``data/``, it is at genesis."""
         spec = self.folder.spec
-        ledger, time_us = Ledger(spec.genesis, None, spec.verifier, spec.declared), 0
+        ledger, time_us = (
+            Ledger(spec.genesis, None, spec.verifier, spec.declared, is_deployed=True),
+            0,
+        )
         file = StoreFile(self.folder.id, ledger.trees, REWRITE_AFTER, None)
         start = file.read(self._records, self._log)
         if start.snapshot is not None:

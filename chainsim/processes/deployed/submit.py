@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import signal
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from chainsim import event_loop, wall_clock
 from chainsim.checks.results import outcome_of
-from chainsim.processes.deployed import keys, outcomes, queries
+from chainsim.processes.deployed import keys, outcomes, queries, releases
 from chainsim.processes.deployed.cosigning.signers_needed import check_new_validator
 from chainsim.processes.deployed.driver import DeployedDriver
 from chainsim.processes.deployed.folder import PARTY_KEY, Folder, Unusable
@@ -57,15 +57,16 @@ def submit(
     *,
     signals: bool = True,
     on_result: Callable[[OperatorClient, Intent], None] | None = None,
+    without: Collection[NodeId] = (),
 ) -> OperatorClient:
     """Sends ``operation``, or if it is None, waits for the previous submission. Returns once all
     results are final, on a time-out, a disk error or Ctrl-C. Raises ``Unusable`` or ``OSError`` if
-    nothing was sent."""
+    nothing was sent. ``without`` names the nodes that an upgrade of the rules need not wait for."""
     names = tuple(dict.fromkeys(other.id for other in cosigners))
     for order in [Order(operation)] if isinstance(operation, bytes) else operation or ():
         check_new_validator(folder, order.operation, cosigners)
     with OperatorClient.opened(folder, client_of(folder, cosigners)) as client:
-        client.takes_signals, client.on_result = signals, on_result
+        client.takes_signals, client.on_result, client.without = signals, on_result, without
         try:
             event_loop.run(lambda: client.serve(operation, names, timeout_us))
         except OSError as error:
@@ -129,6 +130,8 @@ class OperatorClient(DeployedDriver):
         self.on_result: Callable[[OperatorClient, Intent], None] | None = None
         """Called as soon as a transaction of this call is final and recorded."""
         self._unreported: set[int] = set()
+        self.without: Collection[NodeId] = ()
+        """The nodes that an upgrade of the rules need not wait for."""
         self.takes_signals = True
         self.interrupted = False
 
@@ -199,8 +202,10 @@ class OperatorClient(DeployedDriver):
 
     async def serve(self, operation: Orders, cosigners: tuple[str, ...], timeout_us: int) -> None:
         """Submits transactions and waits for their results, at most ``timeout_us`` for each next
-        one. Signs nothing until a validator is reached."""
+        one. Signs nothing until a validator is reached. Raises ``Unusable`` instead of sending an
+        upgrade of the rules that could split the chain."""
         orders = [Order(operation)] if isinstance(operation, bytes) else operation
+        obstacles: list[str] = []
 
         async def work() -> None:
             fresh = self._plan(orders)  # synced before the first checkpoint, and so any connection
@@ -211,6 +216,12 @@ class OperatorClient(DeployedDriver):
                 self._report_result(intent)
             if fresh:
                 await until(lambda: self.endpoint.connected)
+                operations = (it.operation for it in fresh)
+                obstacles[:] = await releases.upgrade_obstacles(
+                    self, operations, self._rules, self.without, timeout_us
+                )
+                if obstacles:
+                    return
                 fresh = await self._under_current_rules(fresh)
             before: list[Intent] = []
             for intent in fresh:
@@ -233,6 +244,9 @@ class OperatorClient(DeployedDriver):
                 await self._look_up_payment(self.call[0])
 
         await self._run(work, timeout_us)
+        if obstacles:
+            heading = "nothing was sent, because RULES_UPGRADE could split the chain"
+            raise Unusable(".\n".join([heading, *obstacles]))
 
     async def _look_up_payment(self, intent: Intent) -> None:
         """Asks the validators whether a queued payment has been paid; its receipt doesn't say."""

@@ -52,7 +52,9 @@ class Salvage:
     def __init__(self, spec: ChainSpec, images: Mapping[NodeId, Mapping[str, bytes]]) -> None:
         """``images`` holds each surviving validator's files by name; they are not modified."""
         self._spec: Final = spec
-        self.ledger: Final = Ledger(spec.genesis, None, spec.verifier, spec.declared)
+        self.ledger: Final = Ledger(
+            spec.genesis, None, spec.verifier, spec.declared, is_deployed=True
+        )
         self.chain: Final = Chain(spec.genesis.hash)
         self.notes: Final[list[str]] = []
         """Warnings about evidence that couldn't be used."""

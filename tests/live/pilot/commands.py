@@ -96,6 +96,18 @@ class Command:
         return Done(code, out, errors)
 
 
+def previous_release(root: Path) -> Path:
+    """Makes a release that is this checkout without its latest version of the rules."""
+    (folder := root / "previous-release").mkdir(exist_ok=True)
+    lines = (
+        f"import sys; sys.path.insert(0, {str(ROOT)!r})",
+        "from nodes.ledger import versions",
+        "versions.LATEST_RULES -= 1",
+    )
+    (folder / "sitecustomize.py").write_text("\n".join(lines))
+    return folder
+
+
 def eventually(what: str, probe: Callable[[], T]) -> T:
     """Polls until ``probe`` returns something true."""
     began_ns = wall_clock.now_ns()

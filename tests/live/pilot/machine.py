@@ -34,7 +34,7 @@ from chainsim import wall_clock
 from nodes.ledger.versions import LATEST_RULES
 from tests.live.pilot.account import Payment
 from tests.live.pilot.central_bank import CentralBank
-from tests.live.pilot.commands import eventually
+from tests.live.pilot.commands import eventually, previous_release
 from tests.live.pilot.network import FOUNDERS, Network
 from tests.live.pilot.payer import Payer
 
@@ -232,19 +232,61 @@ class Operators(RuleBasedStateMachine):
         self.network.submit("mof", type_, "--body", body, "--request", file)
         return file
 
-    def _sign_and_send(self, file: str, *others: str) -> None:
+    def _sign(self, file: str, *others: str) -> None:
         for name in dict.fromkeys((*self.members, *others)):
             if name != "mof":
                 self.network.submit(name, "--sign", file, "--yes")
-        self.network.submit("mof", "--send", file)
 
-    @operation()
-    def upgrade(self) -> None:
-        self._upgrade(LATEST_RULES)
+    def signed_upgrade(self, version: int) -> str:
+        """Returns a request file for an upgrade, which all members have signed."""
+        file = self._request("RULES_UPGRADE", f"version = {version}")
+        self._sign(file)
+        return file
 
-    def _upgrade(self, version: int) -> None:
+    def refuse_upgrade(self, file: str, culprits: Sequence[str], *options: str) -> None:
+        """Requires that the upgrade is not sent, and that just the ``culprits`` are named."""
+        done = self.network.run("submit", "net/mof", "--send", file, *options, codes=(2,))
+        named = {line.split()[0] for line in done.errors.splitlines()}
+        assert named & set(self.members) == set(culprits), done
+
+    @operation(pick=PICKS, stale=st.integers(1, 2), is_down=st.booleans())
+    def upgrade(self, pick: int = 0, stale: int = 0, is_down: bool = False) -> None:
+        """Upgrades while ``stale`` members still run the previous release. If one ``is_down``
+        instead, its operator then starts it with that release."""
+        if not stale:
+            self._upgrade(LATEST_RULES)
+            return
+        self._free_the_budget()
+        network, previous = self.network, previous_release(self.root)
+        names = [_chosen(self.members, pick + n) for n in range(1 if is_down else stale)]
+        file = self.signed_upgrade(LATEST_RULES)
+        if is_down:
+            self.impaired = names[0]
+            assert network.stop(self.impaired).code == 0
+            self.refuse_upgrade(file, names)
+            self._upgrade(LATEST_RULES, file)
+            self.payer.pay(*self._new(1 + pick % 6, queued=False))
+            network.start(self.impaired, previous)
+            done = network.nodes.pop(self.impaired).wait()
+            assert (done.code, "Install a release" in done.errors) == (2, True), done
+            return
+        for name in names:
+            self._restart(name, previous)
+        while names:
+            self.refuse_upgrade(file, names, "--without", names[0])
+            self.payer.pay(*self._new(1, queued=False))
+            self._restart(names.pop())
+        self._upgrade(LATEST_RULES, file)
+
+    def _restart(self, name: str, release: Path | None = None) -> None:
+        assert self.network.stop(name).code == 0
+        self.network.start(name, release)
+        self._await_members()
+
+    def _upgrade(self, version: int, file: str = "") -> None:
         if self.rules < version:
-            self._sign_and_send(self._request("RULES_UPGRADE", f"version = {version}"))
+            absent = [f"--without={it}" for it in self.members if it not in self._serving()]
+            self.network.submit("mof", "--send", file or self.signed_upgrade(version), *absent)
             self.rules = version
 
     @operation(co_signing_s=CO_SIGNING_S)
@@ -289,7 +331,8 @@ class Operators(RuleBasedStateMachine):
         if self.change is not None:
             (name, file), self.change = self.change, None
             self.outsiders_get_no_blocks()
-            self._sign_and_send(file, name)
+            self._sign(file, name)
+            self.network.submit("mof", "--send", file)
             self.outsiders.pop(name, None)
             self.members += [name] * (name not in self.members)
             self.epoch += 1

@@ -62,8 +62,8 @@ class Network:
         done = self.run("deploy", "public", "--join", name, "--out", "net", "--hosts", host)
         return done.out.splitlines()
 
-    def start(self, name: str) -> None:
-        self.nodes[name] = self.launch("node", f"net/{name}")
+    def start(self, name: str, release: Path | None = None) -> None:
+        self.nodes[name] = Command(self.root, ("node", f"net/{name}"), release or self.release)
 
     def stop(self, name: str, number: int = signal.SIGTERM) -> Done:
         """Signals a node once it has started, unless it has exited by itself."""

@@ -167,13 +167,14 @@ async def test_health_and_metrics_report_the_loss_of_a_quorum(network, autojump_
     assert await get(v0, "non sense\0") == ""
     assert " 404 " in await get(v0, "/")
     head, _, healthy = (await get(v0, "/health")).partition("\r\n\r\n")
-    assert (" 200 " in head, healthy.count("\n")) == (True, 1)
+    place, release = healthy.splitlines(keepends=True)
+    assert (" 200 " in head, release.startswith("release ")) == (True, True)
     await network.kill("v3")
     head, _, body = (await get(v0, "/health")).partition("\r\n\r\n")
-    assert (" 200 " in head, body) == (True, f"{healthy}warning: it doesn't reach v3\n")
+    assert (" 200 " in head, body) == (True, f"{place}warning: it doesn't reach v3\n{release}")
     await network.kill("v2")
     head, _, body = (await get(v0, "/health")).partition("\r\n\r\n")
-    assert (" 503 " in head, body.endswith("it doesn't reach v2, v3\n")) == (True, True)
+    assert (" 503 " in head, body.endswith("it doesn't reach v2, v3\n" + release)) == (True, True)
     text = (await get(v0, "/metrics")).partition("\r\n\r\n")[2]
     values = {
         (sample.name.removeprefix("chainsim_"), *sample.labels.values()): sample.value
