@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
+from consensus.messages import Checkpoint
 from consensus.records import CheckpointRecord, ExecutedBlock, MutedRecord
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
@@ -41,23 +42,22 @@ class Repair:
         self.changed.extend((old, new) for old, new in pairs if old.code != new.code)
 
     def corrected(
-        self, log: Sequence[Any], blocks: Sequence[ExecutedBlock[Any]], last_checkpoint: int
+        self, log: Sequence[Any], blocks: Sequence[ExecutedBlock[Any]]
     ) -> tuple[Any, ...]:
         """The vote log of an upgraded chain, without the records that would block the validator.
 
-        A CHECKPOINT for a wrong state stays binding, because a later one can become stable in its
-        place. That is not so for ``last_checkpoint``, the last one of the window or the epoch: if
-        more than f validators signed it wrongly, the chain continues only if they sign it again.
+        A muted validator has seen a quorum for the right state. Otherwise more than f validators
+        may have signed a wrong one, and no checkpoint becomes stable until they sign again. That
+        contradicts their earlier CHECKPOINTs, but never a vote on the order of batches.
         """
-        is_muted = any(isinstance(record, MutedRecord) for record in log)
-        if is_muted:  # a quorum has signed the right checkpoint
+        if any(isinstance(record, MutedRecord) for record in log):
             self.votes_again = self._is_muted_by_earlier_release
             return tuple(r for r in log if not (self.votes_again and isinstance(r, MutedRecord)))
-        right = {it.state.digest for it in blocks if it.sequence == last_checkpoint}
+        right = {block.sequence: block.state for block in blocks}
+
+        def is_wrong(vote: Checkpoint) -> bool:
+            return vote.sequence in right and right[vote.sequence].digest != vote.digest
+
         return tuple(
-            record
-            for record in log
-            if not isinstance(record, CheckpointRecord)
-            or record.checkpoint.sequence != last_checkpoint
-            or right <= {record.checkpoint.digest}
+            r for r in log if not (isinstance(r, CheckpointRecord) and is_wrong(r.checkpoint))
         )

@@ -18,7 +18,7 @@ from consensus.cycles import break_cycles
 from consensus.effects import Compact, Compute, Deliver, Effect, Install, Send, Settle, SupplyBlocks
 from consensus.events import Boot, Event, Executed, Installed, Receive
 from consensus.idle import Idle, Skip
-from consensus.messages import Batch, Certificate, CertifiedBatch, CertifiedState, Request
+from consensus.messages import Batch, Certificate, CertifiedBatch, Request
 from consensus.parameters import DEFAULT_LIMITS
 from consensus.protocol import Environment, completed, find_protocol
 from consensus.records import ExecutedBlock
@@ -362,7 +362,7 @@ class Validator:
             effects.append(Compute(transactions=transactions))
         log = event.log
         if self.repair is not None and self._is_upgraded:
-            log = self.repair.corrected(log, blocks, self._last_checkpoint(start.certified))
+            log = self.repair.corrected(log, blocks)
             if len(log) < len(event.log):
                 effects.append(Compact(log))
         boot = Boot(event.now_us, log, tuple(blocks), start.certified, start.epochs)
@@ -380,9 +380,3 @@ class Validator:
         cut = [] if self.repair.heights else [self._file.cut(records, stored)]
         self.repair.replace(stored, block)
         return [*cut, self._file.block(block)]
-
-    def _last_checkpoint(self, stable: CertifiedState | None) -> Sequence:
-        """The checkpoint beyond which no block is ordered until a later one than ``stable`` is."""
-        high = (0 if stable is None else stable.sequence) + self.ledger.genesis.window
-        is_epoch_over = self.ledger.configuration.epoch > (stable.state.epoch if stable else 0)
-        return self.chain.height if is_epoch_over else high - high % self._interval

@@ -1,0 +1,186 @@
+"""Upgrades of the rules in a network whose nodes run different releases."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+import trio
+from msgspec.structs import replace
+
+from chainsim.processes.deployed.folder import Unusable
+from chainsim.processes.deployed.orders import Order
+from chainsim.processes.deployed.service import Service, role_of
+from chainsim.processes.deployed.submit import OperatorClient, client_of, operation_of
+from chainsim.processes.gate import Release
+from nodes.ledger import request_execution, unknown_rules
+from nodes.ledger.execution import Ledger
+from nodes.ledger.transactions import RulesUpgrade, Transaction
+from nodes.ledger.versions import LATEST_RULES
+from tests.stored.deployment import http_get
+from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("autojump_clock")]
+BEFORE = SCENARIO.replace('"cash"', f'"cash", rules_version = {LATEST_RULES - 1}')
+UPGRADE = operation_of("RULES_UPGRADE", f"version = {LATEST_RULES}")
+LATER_UPGRADE = Transaction(RulesUpgrade(version=LATEST_RULES + 1)).encode()
+
+
+@pytest.fixture
+async def network(tmp_path: Path, nursery, autojump_clock, monkeypatch) -> Network:
+    return Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, BEFORE)
+
+
+async def send(network: Network, orders: list[Order], *without: str) -> list[str | None]:
+    folders = network.folders
+    role = client_of(folders["v0"], [folders["v1"], folders["v2"]])
+    with OperatorClient.opened(folders["v0"], role) as client:
+        client.without = without
+        await client.serve(orders, ("v1", "v2"), 30_000_000)
+    return [it.code for it in client.results]
+
+
+def states(service: Service, release: Release | None) -> None:
+    greeting = service.gate.greeting
+    service.gate.greeting = lambda *given: replace(greeting(*given), release=release)
+
+
+@pytest.mark.parametrize("release", [None, Release("0.4.0", LATEST_RULES - 1)])
+async def test_file_with_an_upgrade_is_not_sent_until_a_stale_validator_has_restarted(
+    network: Network, release: Release | None
+) -> None:
+    await network.start()
+    states(network.services["v3"], release)
+    orders = [Order(operation_of("NOOP", ""), "first"), Order(UPGRADE)]
+    with pytest.raises(Unusable, match=r"chain\.\nv3 runs release 0\.4\.0[^\n]*$"):
+        await send(network, orders, "v3")
+    assert await network.heights(0.1) == [0] * 4
+    await network.stop("v3")
+    await network.start("v3")
+    assert await send(network, orders) == ["OK", "OK"]
+    page = await http_get(network.services["v3"], "/health")
+    assert f"up to version {LATEST_RULES}; version {LATEST_RULES} is in force\n" in page
+    assert "chainsim_rules_supported" in await http_get(network.services["v3"], "/metrics")
+
+
+async def test_upgrade_goes_without_a_validator_that_is_down_only_if_a_quorum_answers(
+    network: Network,
+) -> None:
+    await network.start("v0", "v1")
+    with pytest.raises(Unusable, match="A quorum of 3 validators must answer, but 2 did"):
+        await send(network, [Order(UPGRADE)], "v2", "v3")
+    await network.start("v2")
+    with pytest.raises(Unusable, match=r"v3 can't be asked .* --without v3"):
+        await send(network, [Order(UPGRADE)])
+    assert await send(network, [Order(UPGRADE)], "v3") == ["OK"]
+
+
+async def run_until_it_stops(network: Network, name: str) -> None:
+    """Runs a validator, which must stop at the unknown rules."""
+    folder = network.folders[name]
+    stops = pytest.RaisesExc(Unusable, match="Install a release of chainsim that supports version")
+    with (
+        pytest.RaisesGroup(stops, flatten_subgroups=True),
+        Service.opened(folder, role_of(folder)) as service,
+        trio.fail_after(30),
+    ):
+        async with trio.open_nursery() as life:
+            service.start(life)
+
+
+async def test_node_stops_at_an_upgrade_to_unknown_rules_only_if_a_quorum_signed_it(
+    network: Network,
+) -> None:
+    await network.start("v0", "v1", "v2")
+    for service in network.services.values():
+        service.validator.ledger._is_deployed = False  # they stand for a later release
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(run_until_it_stops, network, "v3")
+        assert (await network.submit("v0", LATER_UPGRADE, "v1")).code == "E_SCHEMA"
+        await trio.sleep(3)
+        assert nursery.child_tasks
+        await network.submit("v0", LATER_UPGRADE, "v1", "v2")
+    await run_until_it_stops(network, "v3")  # again, as it catches up
+
+
+async def test_node_stops_at_a_fetched_or_stored_state_with_unknown_rules(
+    network: Network, monkeypatch
+) -> None:
+    await network.start("v0", "v1", "v2")
+    assert await send(network, [Order(UPGRADE)], "v3") == ["OK"]
+    for _ in range(5):
+        await network.pay()
+    for service in network.services.values():
+        service.validator.chain.forget_below(6)
+    monkeypatch.setattr(unknown_rules, "LATEST_RULES", LATEST_RULES - 1)
+    await run_until_it_stops(network, "v3")
+    await network.stop("v2")
+    await run_until_it_stops(network, "v2")
+
+
+async def split(network: Network, monkeypatch, stale: tuple[str, ...], payments: int) -> None:
+    """Upgrades while the ``stale`` validators refuse that as 0.4.0 does, then restarts them."""
+
+    def as_earlier_release(ledger: Ledger) -> None:
+        def execute_block(*block):
+            with monkeypatch.context() as patch:
+                patch.setattr(request_execution, "_authorised_upgrade", lambda *_: None)
+                return Ledger.execute_block(ledger, *block)
+
+        ledger.execute_block = execute_block
+
+    with monkeypatch.context() as patch:
+        patch.setattr("chainsim.processes.deployed.archiving.RELEASE", Release("", 0))
+        await network.start()
+    for name in stale:
+        as_earlier_release(network.services[name].validator.ledger)
+    await send(network, [Order(UPGRADE)])
+    for _ in range(payments):
+        await network.pay()
+    assert len({it.validator.chain.tip_hash for it in network.services.values()}) == 2 or (
+        network.services["v3"].validator.halted
+    )
+    for name in stale:
+        await network.stop(name)
+        await network.start(name)
+
+
+@pytest.mark.parametrize(
+    ("stale", "payments", "protocol"),
+    [(1, 0, "pbft"), (1, 2, "pbft"), (2, 3, "pbft"), (2, 3, "qbft")],
+)
+async def test_validators_that_missed_an_upgrade_repair_their_disks_and_vote_again(
+    tmp_path, nursery, autojump_clock, monkeypatch, stale: int, payments: int, protocol: str
+) -> None:
+    """With two payments v3 is muted at a checkpoint; with three the window is full."""
+    scenario = BEFORE.replace("window = 4", f'window = 4, protocol = "{protocol}"')
+    network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, scenario)
+    await split(network, monkeypatch, VALIDATORS[-stale:], payments)
+    await network.heights(10)
+    await network.stop("v0", "v3")
+    await network.start("v3")
+    assert not network.services["v3"].validator.repair.heights
+    for _ in range(2):
+        assert (await network.pay()).ok
+    await network.heights()
+    nodes = [it.validator for it in network.services.values()]
+    assert {(it.chain.tip_hash, it.ledger.rules_version) for it in nodes} == {
+        (nodes[0].chain.tip_hash, LATEST_RULES)
+    }
+    archives = [it.archive for it in network.services.values()]
+    assert [it.get(1).receipts[0].code for it in archives] == ["OK"] * 3
+
+
+async def test_stored_block_that_differs_without_an_upgrade_stops_the_node_with_a_remedy(
+    network: Network, monkeypatch
+) -> None:
+    await network.start()
+    await network.pay()
+    await network.stop(*VALIDATORS)
+    monkeypatch.setattr(request_execution, "decode_under", lambda *_: None)
+    folder = network.folders["v3"]
+    with (
+        Service.opened(folder, role_of(folder)) as service,
+        pytest.raises(Unusable, match=r"block 1 on the disk differs .* --new-key"),
+    ):
+        service.boot(0)
