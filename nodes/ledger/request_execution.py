@@ -135,7 +135,7 @@ def _authorised_upgrade(
         return None
     try:
         ctx = open_envelope(block, replies, window, request, transaction)
-        access.check(approvals.with_approvers(ctx, transaction), "RULES_UPGRADE", transaction.body)
+        access.check(approvals.with_approvers(ctx, transaction), transaction.type, transaction.body)
     except Refused:
         return None
     if transaction.body.version > LATEST_RULES:

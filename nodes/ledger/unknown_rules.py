@@ -5,7 +5,7 @@ Every release must read RULES_UPGRADE and the state's rules version as this modu
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from typing import Annotated, Final, Literal
 
 import msgspec
 
@@ -28,12 +28,13 @@ class UnknownRules(Exception):
         )
 
 
-class _LaterUpgrade(RulesUpgrade, frozen=True, kw_only=True, tag="RULES_UPGRADE"):
+class _LaterUpgrade(msgspec.Struct, forbid_unknown_fields=True):
+    type: Literal["RULES_UPGRADE"]
     version: Annotated[int, msgspec.Meta(gt=LATEST_RULES)]
 
 
 class _LaterTransaction(Transaction, frozen=True):
-    body: _LaterUpgrade
+    body: _LaterUpgrade  # type: ignore[assignment]
 
 
 _UPGRADES: Final = msgspec.msgpack.Decoder(_LaterTransaction)
@@ -41,7 +42,11 @@ _UPGRADES: Final = msgspec.msgpack.Decoder(_LaterTransaction)
 
 def later_upgrade(operation: bytes) -> Transaction | None:
     """Decode a RULES_UPGRADE to a version above ``LATEST_RULES``; None for any other operation."""
-    return decoded(operation, _UPGRADES)
+    if (found := decoded(operation, _UPGRADES)) is None:
+        return None
+    return Transaction(
+        RulesUpgrade(version=found.body.version), *msgspec.structs.astuple(found)[1:]
+    )
 
 
 def check_state(height: int, entries: StateTree) -> None:

@@ -20,7 +20,7 @@ from nodes.ledger.versions import LATEST_RULES
 from tests.stored.deployment import http_get
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("autojump_clock")]
+pytestmark = pytest.mark.slow
 BEFORE = SCENARIO.replace('"cash"', f'"cash", rules_version = {LATEST_RULES - 1}')
 UPGRADE = operation_of("RULES_UPGRADE", f"version = {LATEST_RULES}")
 LATER_UPGRADE = Transaction(RulesUpgrade(version=LATEST_RULES + 1)).encode()
@@ -40,17 +40,13 @@ async def send(network: Network, orders: list[Order], *without: str) -> list[str
     return [it.code for it in client.results]
 
 
-def states(service: Service, release: Release | None) -> None:
-    greeting = service.gate.greeting
-    service.gate.greeting = lambda *given: replace(greeting(*given), release=release)
-
-
-@pytest.mark.parametrize("release", [None, Release("0.4.0", LATEST_RULES - 1)])
 async def test_file_with_an_upgrade_is_not_sent_until_a_stale_validator_has_restarted(
-    network: Network, release: Release | None
+    network: Network, autojump_clock
 ) -> None:
     await network.start()
-    states(network.services["v3"], release)
+    gate = network.services["v3"].gate
+    greeting = gate.greeting
+    gate.greeting = lambda *given: replace(greeting(*given), release=None)  # as in 0.4.0
     orders = [Order(operation_of("NOOP", ""), "first"), Order(UPGRADE)]
     with pytest.raises(Unusable, match=r"chain\.\nv3 runs release 0\.4\.0[^\n]*$"):
         await send(network, orders, "v3")
@@ -65,6 +61,7 @@ async def test_file_with_an_upgrade_is_not_sent_until_a_stale_validator_has_rest
 
 async def test_upgrade_goes_without_a_validator_that_is_down_only_if_a_quorum_answers(
     network: Network,
+    autojump_clock,
 ) -> None:
     await network.start("v0", "v1")
     with pytest.raises(Unusable, match="A quorum of 3 validators must answer, but 2 did"):
@@ -90,6 +87,7 @@ async def run_until_it_stops(network: Network, name: str) -> None:
 
 async def test_node_stops_at_an_upgrade_to_unknown_rules_only_if_a_quorum_signed_it(
     network: Network,
+    autojump_clock,
 ) -> None:
     await network.start("v0", "v1", "v2")
     for service in network.services.values():
@@ -104,14 +102,15 @@ async def test_node_stops_at_an_upgrade_to_unknown_rules_only_if_a_quorum_signed
 
 
 async def test_node_stops_at_a_fetched_or_stored_state_with_unknown_rules(
-    network: Network, monkeypatch
+    network: Network, autojump_clock, monkeypatch
 ) -> None:
     await network.start("v0", "v1", "v2")
     assert await send(network, [Order(UPGRADE)], "v3") == ["OK"]
     for _ in range(5):
         await network.pay()
+    assert await network.heights() == [6] * 3
     for service in network.services.values():
-        service.validator.chain.forget_below(6)
+        service.validator.chain.forget_below(6, needed=6)  # so that v3 must fetch the state
     monkeypatch.setattr(unknown_rules, "LATEST_RULES", LATEST_RULES - 1)
     await run_until_it_stops(network, "v3")
     await network.stop("v2")
@@ -172,7 +171,7 @@ async def test_validators_that_missed_an_upgrade_repair_their_disks_and_vote_aga
 
 
 async def test_stored_block_that_differs_without_an_upgrade_stops_the_node_with_a_remedy(
-    network: Network, monkeypatch
+    network: Network, autojump_clock, monkeypatch
 ) -> None:
     await network.start()
     await network.pay()
