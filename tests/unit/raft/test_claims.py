@@ -14,7 +14,8 @@ from tests.mutants.edits import Edit, table
 
 
 def led_by_r0() -> Cluster:
-    c = cluster(n=3, protocol="raft")
+    # The scripts rely on the order of the election time-outs, which derive from the chain id.
+    c = cluster(n=3, protocol="raft", settings=["genesis.rules_version=3"])
     c.submit("a")
     c.run_for("300ms")
     return c
