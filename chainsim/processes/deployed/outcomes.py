@@ -17,7 +17,7 @@ from chainsim.processes.deployed.intents import FORGOTTEN, Intent, Result, is_co
 from nodes.ledger import references
 from nodes.ledger.codes import E_DUP
 from nodes.ledger.records import Referenced
-from nodes.ledger.transactions import Transaction, decode
+from nodes.ledger.transactions import RulesUpgrade, Transaction, decode
 
 
 def to_sign(intent: Intent) -> bytes:
@@ -25,6 +25,8 @@ def to_sign(intent: Intent) -> bytes:
     transaction = decode(intent.operation)
     if transaction is None or not (intent.reference and intent.on_ledger):
         return intent.operation
+    if isinstance(transaction.body, RulesUpgrade):
+        return intent.operation  # the ledger refuses it with a reference; repeating it is harmless
     return replace(transaction, reference=intent.reference).encode()
 
 

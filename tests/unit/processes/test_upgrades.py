@@ -47,7 +47,7 @@ async def test_file_with_an_upgrade_is_not_sent_until_a_stale_validator_has_rest
     gate = network.services["v3"].gate
     greeting = gate.greeting
     gate.greeting = lambda *given: replace(greeting(*given), release=None)  # as in 0.4.0
-    orders = [Order(operation_of("NOOP", ""), "first"), Order(UPGRADE)]
+    orders = [Order(operation_of("NOOP", ""), "first"), Order(UPGRADE, "second")]
     with pytest.raises(Unusable, match=r"chain\.\nv3 runs release 0\.4\.0[^\n]*$"):
         await send(network, orders, "v3")
     assert await network.heights(0.1) == [0] * 4
