@@ -38,6 +38,8 @@ class ValidatorState:
         self.catching_up: Final = CatchingUp()
         self.epoch = self.view = self.view_us = 0
         """The validator's current or pending epoch and view, and when that change began."""
+        self.last_views: Final[dict[int, View]] = {}
+        """The view in which it left each earlier epoch."""
         self.entered_us: int | None = 0
         """When the validator entered its current view; None during a view change."""
         self.left_us = -1
@@ -106,6 +108,7 @@ class ClusterState:
         subscribe(Reached, self._on_view, VIEW_EVENTS)
         subscribe(Reached, self._on_proposal, ("pre-prepare-accepted", "committed"))
         subscribe(records.NodeChanged, self._on_process)
+        subscribe(records.Recovered, self._on_recovery)
         subscribe(records.Hindered, self._on_impairments)
         subscribe(records.FaultChanged, self._on_fault)
         subscribe(records.FaultTouched, self._on_fault_effects)
@@ -290,6 +293,7 @@ class ClusterState:
             state.entered_us = now_us
             state.timeouts.view_entered(now_us, record.view)
             if record.event == "epoch-entered":
+                state.last_views[state.epoch] = state.view
                 state.epoch = self.epochs.at(record.sequence + 1).epoch
                 state.timeouts.restarted()
         state.view = record.view
@@ -311,6 +315,13 @@ class ClusterState:
                 state.committed.clear()
                 if not self.context.conduct.remembers_votes:
                     state.view = 0
+
+    def _on_recovery(self, record: records.Recovered) -> None:
+        """Follow a validator back to an earlier epoch, if a power cut erased its fetched state."""
+        state = self.validators.get(record.node)
+        if state is not None and record.epoch < state.epoch:
+            state.epoch, state.view = record.epoch, state.last_views.get(record.epoch, 0)
+            state.entered_us = None
 
     def _on_impairments(self, record: records.Hindered) -> None:
         self._announce(record.at_us)
