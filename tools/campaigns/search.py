@@ -11,6 +11,7 @@ from concurrent.futures import Executor
 import msgspec
 
 from chainsim.checks import SPECIFICATION
+from chainsim.exit_codes import Refused
 from chainsim.explore.generate.ledger import as_script
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted, planted
@@ -120,6 +121,7 @@ def hunt(
     if not found.findings.groups:
         return made
     first = found.findings.groups[0]
+    _require_clean_control(job, first)
     return msgspec.structs.replace(
         made,
         runs=first.seed - seeds.start + 1,
@@ -133,6 +135,21 @@ def hunt(
         ledger_only=first.ledger_only,
         interrupted=False,
     )
+
+
+def _require_clean_control(job: Job, first: Group) -> None:
+    """Raise ``Refused`` if the failing run also fails without the mutant, since a bug of the
+    unmodified code would otherwise count as the detection of every mutant that gets so far."""
+    scenario = scenario_of(job, first.seed, first.scenario)
+    if first.ledger_only:
+        control = run_on_ledger(as_script(scenario))
+    else:
+        control = run_scenario(scenario, memoise=True, further=job.further)
+    if control.found:
+        raise Refused(
+            f"seed {first.seed} of {job.base.name} violates {control.found[0].check} without the "
+            "mutant too; fix that first"
+        )
 
 
 def _specification_detail(job: Job, first: Group) -> str | None:

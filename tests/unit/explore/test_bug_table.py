@@ -7,9 +7,11 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from chainsim.exit_codes import Refused
 from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.mutants import BASE, Mutant
+from chainsim.explore.mutants import BASE, Mutant, Planted, planted
 from chainsim.explore.statistics import wilson
+from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.pools import Here
 from tests.mutants import MUTANTS
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
@@ -209,6 +211,18 @@ def test_a_campaign_sweeps_every_mutant_once_before_it_sweeps_any_twice(tmp_path
     assert all(len(row.hunts) == 2 and row.found for row in table.mutants)
     assert table_of(a_plan(), chosen, Journal(path)) == table
     assert len(Journal(path, fresh=True)) == 0
+
+
+def test_a_seed_that_also_fails_without_the_mutant_is_no_detection(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def broken(*args, **options):
+        with planted(Planted("tests.mutants", 2)):
+            return run_scenario(*args, **options)
+
+    monkeypatch.setattr("tools.campaigns.search.run_scenario", broken)
+    with pytest.raises(Refused, match="without the mutant too"):
+        hunted(a_plan(), [MUTANTS[2]], Journal())
 
 
 def test_an_interrupted_search_is_not_journalled(monkeypatch: pytest.MonkeyPatch) -> None:
