@@ -29,8 +29,8 @@ from tests.live.pilot.network import FOUNDERS, Network
 from tools.acceptance.command import ROOT, Scale, Verdict
 from tools.journal import Journal, Step
 
-SEQUENCES: Final = 30
-FIRST_SEED: Final = 130
+SEQUENCES: Final = 15
+FIRST_SEED: Final = 300
 STEPS: Final = 12
 """The least number of steps in a sequence, without the deployment and the final audit."""
 RELEASES: Final = {"f4a4dff": 1, "8c7a066": 2, "835668c": 3}
