@@ -75,6 +75,7 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         return holder | {"amount": amount} | _freeze(record, options)
 
     rows, found = converted(found, row, options)
+    holders.question_conflicts()
     _check_denominations(rows, found, options)
     balances = Counter((it["account"], it["amount"].split()[-1], "frozen_by" in it) for it in rows)
     if added := [f"{key[0]} ({count:,} rows)" for key, count in balances.items() if count > 1]:
@@ -117,6 +118,8 @@ class _Holders:
         self.owners: Final[list[str]] = []
         self.custodians: Final[list[str]] = []
         self._owner_of: dict[str, str] = {}
+        self._stated: Final[dict[tuple[str, str], str]] = {}
+        self._conflicts: Final[dict[int, str]] = {}
 
     def of(self, record: Record, kind: str) -> Raw:
         """A row's account, owner and custodian. Without an account, it is ``OWNER/kind``."""
@@ -136,7 +139,9 @@ class _Holders:
                 owner = Entry(holder, record.line, cells["account"].column)
         if owner is not None:
             row["owner"] = self._owner(owner, record)
-        party = directory.parties.get(row.get("owner", ""), {})
+            if (role := cells.get("role")) and role.line:
+                self._state(row["owner"], "role", names.renamed(role, self._options), role.line)
+        party, firm = directory.parties.get(row.get("owner", ""), {}), ""
         if custodian is not None and custodian.line:
             firm = names.firm(custodian, self._options, self.custodians)
             is_own = firm == row.get("owner") and firm in directory.created
@@ -147,6 +152,8 @@ class _Holders:
             row["account"] = f"{row['owner']}/{kind}"
             self._options.summary.note("default: the accounts are HOLDER/cash and HOLDER/bonds")
         directory.accounts.setdefault(row["account"], {})
+        if firm:
+            self._state(row["account"], "custodian", firm, record.line)
         if (
             "owner" in row
             and self._owner_of.setdefault(row["account"], row["owner"]) != row["owner"]
@@ -155,6 +162,22 @@ class _Holders:
             text = f'the account "{row["account"]}" belongs to "{earlier}" in an earlier row'
             raise FileError(text, record.line)
         return row
+
+    def _state(self, subject: str, attribute: str, value: str, line: int) -> None:
+        """Record an attribute of a holder or an account, and a conflict with an earlier row."""
+        first = self._stated.setdefault((subject, attribute), value)
+        if first != value:
+            self._conflicts[line] = (
+                f'"{subject}" has the {attribute} "{value}", but "{first}" in an earlier row'
+            )
+
+    def question_conflicts(self) -> None:
+        """Report the rows that disagree with an earlier row of their holder or account."""
+        if lines := list(self._conflicts):
+            cause = f"{self._conflicts[lines[0]]} (such rows: line {listed(lines)})"
+            question = "give each holder one role and, in a column account, an account for each "
+            question += "of its custodians; or, to leave those rows out"
+            self._options.doubt(cause, question, lines[0], skip=lines)
 
     def _owner(self, cell: Entry, record: Record) -> str:
         directory, options = self._directory, self._options

@@ -8,8 +8,6 @@ from collections.abc import Callable
 from decimal import Decimal
 from typing import Final
 
-from msgspec.structs import replace
-
 from scenarios.files import names, table
 from scenarios.files.amounts import (
     FACE_VALUE,
@@ -21,8 +19,9 @@ from scenarios.files.amounts import (
 from scenarios.files.directory import Directory, Raw
 from scenarios.files.formats import written
 from scenarios.files.header import Column, find
-from scenarios.files.money_words import CURRENCY_WORDS, MONEY
+from scenarios.files.money_words import MONEY
 from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.quotes import BASES, PERCENT, factor_of, unknown_word
 from scenarios.files.records import SECTION, Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
@@ -30,14 +29,7 @@ from scenarios.files.summary import listed
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.units import Amount, UnitError, parse_amount, places_of, show_amount
 
-_PERCENT: Final = frozenset(
-    ("%", "per", "100", "pct", "percent", "cent", "in", "of", "par", *CURRENCY_WORDS)
-)
-_PER_YEAR: Final = _PERCENT | {"annum", "p", "a", "pa", "bp", "bps"}
-_FACTORS: Final = {
-    "fraction": Decimal(100), "bp": Decimal("0.01"), "bps": Decimal("0.01"), "1000": Decimal("0.1"),
-}  # fmt: skip
-"""Multipliers that convert a quote to percent."""
+_PER_YEAR: Final = PERCENT | {"annum", "p", "a", "pa", "bp", "bps"}
 
 COLUMNS: Final = (
     Column("number", ("bid no", "bid number", "bid", "no", "number", "reference", "sr no", "s no",
@@ -46,7 +38,7 @@ COLUMNS: Final = (
                       "offered amount", "amount bid", "amount tendered", "bid amount face value",
                       *FACE_VALUE), numeric=True, units=MONEY, summed=True),
     Column("price", ("price", "bid price", "clean price", "offered price", "price offered"),
-           numeric=True, units=_PERCENT, alternative="rate", meaning="per 100"),
+           numeric=True, units={*PERCENT, "unit"}, alternative="rate", meaning="per 100"),
     Column("rate", ("yield", "bid yield", "rate", "bid rate", "ytm", "yield to maturity",
                     "rental rate"), required=False, numeric=True, units=_PER_YEAR,
            meaning="the yield, in %", ranked=True),
@@ -68,12 +60,7 @@ _OF_AUCTION: Final = re.compile(
 
 def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     """Read the ``bids`` of an auction; add new dealers and clients. Raises ``FileError``."""
-    try:
-        header = find(sheets, COLUMNS, options)
-    except FileError:  # ask about a column "Unit" too, which may hold the missing amount
-        columns = tuple(replace(it, names=()) if it is UNIT_COLUMN else it for it in COLUMNS)
-        header = find(sheets, columns, options)
-    found = table.read(header, COLUMNS, options)
+    found = table.read(find(sheets, COLUMNS, options), COLUMNS, options)
     directory, auction = options.directory, options.parent
     series = directory.series.get(str(auction.get("series")), {})
     currency = options.currencies.get(series.get("id", ""), "")
@@ -104,6 +91,7 @@ def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         return row
 
     rows, found = converted(found, bid, options)
+    names.note_skipped(options)
     _check_size(rows, found, series, options)
     _add_bidders(rows, key, auction, options, directory)
     return rows, found
@@ -164,15 +152,14 @@ def _quote_key(found: Table, options: Reading, series: Raw) -> str:
 def _factor(found: Table, options: Reading, key: str, series: Raw) -> Decimal:
     """The multiplier that converts a column's quotes to percent. Raises ``OptionNeeded`` if their
     size contradicts the default, as when a workbook stores 8.38 % as 0.0838."""
-    unit = found.units.get(key, "").split()
-    for word in unit:
-        if word in _FACTORS:
-            return _FACTORS[word]
-        if word not in _PER_YEAR:
-            raise FileError(
-                f'unknown unit "{word}" of the {key}; use %, fraction, bp, per 1000',
-                remedy=Remedy.STATED,
-            )
+    unit = found.units.get(key, "")
+    if word := unknown_word(unit, _PER_YEAR):
+        text = f'unknown unit "{word}" of the {key}; use %, fraction, bp, per 1000, per unit'
+        raise FileError(text, remedy=Remedy.STATED)
+    if (factor := factor_of(unit, options.units.get("amount", ""))) and (
+        factor != 1 or "unit" in unit
+    ):
+        return factor
     cells = [
         r.cells[key] for r in found.records if key in r.cells and not _is_non_competitive(r, key)
     ]
@@ -191,18 +178,16 @@ def _factor(found: Table, options: Reading, key: str, series: Raw) -> Decimal:
         text = f'the highest {key} is {highest}; if that means {highest * 100:f} % (else: "%")'
         raise OptionNeeded(text, cells[0].line, cells[0].column, units={key: "fraction"})
     if key == "price" and quotes[3 * len(quotes) // 4] > 300 and quotes[len(quotes) // 2] < 2000:
-        text = f'the prices reach {highest}; if they are per 1,000 of face value (else: "%")'
+        text = f"the prices reach {highest}; they may be {BASES}; if they are per 1,000"
         raise OptionNeeded(text, cells[0].line, cells[0].column, units={key: "per 1000"})
     return Decimal(1)
 
 
 def _quote(found: Table, cell: Entry, factor: Decimal) -> Decimal:
     number, unit = found.number(cell)
-    named = words(unit).split()
-    if any(word not in _PER_YEAR for word in named):
+    if any(word not in _PER_YEAR for word in words(unit).split()):
         raise FileError(f'unknown unit "{unit}"', cell.line, cell.column)
-    factor = Decimal(1) if "%" in named else factor
-    factor = next((_FACTORS[word] for word in named if word in _FACTORS), factor)
+    factor = factor_of(words(unit)) or factor
     return number if factor == 1 else (number * factor).normalize()
 
 

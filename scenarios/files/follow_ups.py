@@ -15,6 +15,7 @@ from scenarios.files.formats import DateOrder, Dates, Unclear, written
 from scenarios.files.headerless import kind_of
 from scenarios.files.meanings import Samples
 from scenarios.files.options import OPEN, OptionNeeded, Reading, merged
+from scenarios.files.quotes import BASES
 from scenarios.files.records import Entry
 
 DEFAULTS: Final = {"from": "from", "to": "to", "account": "owner"}
@@ -24,6 +25,7 @@ SIGNS: Final = (
     'negative is "debit" if from is the statement\'s own account and pays the negative amounts, '
     '"credit" if it receives them, or "ignore" if from pays or delivers in every row'
 )
+PRICES: Final = f'units.price is "clean", or "dirty" with accrued interest, followed by {BASES}'
 
 
 def add_follow_ups(
@@ -57,7 +59,7 @@ def _entries(
     if options.directory.series and "quantity" in fields:
         yield "units.quantity", 'units.quantity is "ones", or the face value of each bond counted'
     if options.directory.series and "price" in fields:
-        yield "units.price", 'units.price is "clean", or "dirty" with accrued interest'
+        yield "units.price", PRICES
     for values in ([*dict.fromkeys(it)] for it in samples.values()):
         if any(_is_negative(it) for it in values):
             yield "negative", SIGNS

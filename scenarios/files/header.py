@@ -7,6 +7,7 @@ from itertools import combinations
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, nearest, quoted
 from scenarios.files.follow_ups import DEFAULTS, add_follow_ups
@@ -125,11 +126,20 @@ def _without_header(
     sheets: list[Sheet], columns: tuple[Column, ...], options: Reading
 ) -> FileError | None:
     """The question about a file that begins with data in place of a header; else None."""
-    sheet = bare_sheet(sheets)
+    skipped = SkippedLines(options)
+    sheet = bare_sheet(
+        replace(it, rows=tuple(row for row in it.rows if row.line not in skipped)) for it in sheets
+    )
     if sheet is None or any(match(it, columns) for row in sheet.rows[:20] for it in row.cells):
         return None
     names = numbered(sheet.rows[0])
-    error = _lacking_columns(Header(with_header(sheet, tuple(names)), 0, {}), columns, options)
+    sheet = with_header(sheet, tuple(names))
+    header = Header(sheet, 0, _mapped(sheet, 0, columns, options))
+    if not _lacking(header, columns, options):
+        return OptionNeeded(
+            "begins with data, so it has no header; to name its columns", header=names
+        )
+    error = _lacking_columns(header, columns, options)
     if isinstance(error, OptionNeeded):
         error.certain = {"header": names}
         error.examples = [it | error.certain for it in error.examples]
@@ -164,7 +174,7 @@ def _places(
 ) -> tuple[Places, FileError | None]:
     """Match a row's cells to the expected columns; also return an error if two match the same."""
     row = sheet.rows[index]
-    places, clash = _mapped(row, columns, options), None
+    places, clash = _mapped(sheet, index, columns, options), None
     taken: dict[str, int] = {}
     for number, cell in enumerate(row.cells):
         if not isinstance(cell, str) or not 0 < len(cell) <= MAX_TEXT or number in places:
@@ -215,9 +225,13 @@ def _rank(header: Cell, column: Column) -> int:
     return next(n for n, it in enumerate(column.names) if f"{words(header)} ".startswith(f"{it} "))
 
 
-def _mapped(row: Row, columns: tuple[Column, ...], options: Reading) -> Places:
+def _mapped(sheet: Sheet, index: int, columns: tuple[Column, ...], options: Reading) -> Places:
     """Find the columns that the option ``columns`` names, with the units in their headers."""
     places: Places = {}
+    row = sheet.rows[index]
+    if any(str(it).startswith("column ") for it in options.columns.values()):
+        width = max(len(it.cells) for it in sheet.rows[index : index + SAMPLED_ROWS])
+        row = replace(row, cells=row.cells + ("",) * (width - len(row.cells)))
     units = {column.key: column.units for column in columns}
     is_title = sum(cell != "" for cell in row.cells) < min(2, sum(c.required for c in columns))
     for key, name in options.columns.items():
@@ -260,6 +274,7 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
         column = next((it for it in columns if it.key == key), None)
         name = words(names[n]).removesuffix(header.places[n][1]).strip()
         is_open = column and (name in column.doubtful or column.replaces in lacking)
+        is_open = is_open or (key == "unit" and "amount" in lacking)
         if is_open and key not in options.columns:
             del read[n]
     sampled = {

@@ -38,7 +38,9 @@ def bare_sheet(sheets: Iterable[Sheet]) -> Sheet | None:
     if sheet is None or not sheet.rows[0].line:
         return None
     first, *others = (list(map(kind_of, row.cells)) for row in sheet.rows[:_SAMPLED])
-    return sheet if {*first} != {"text"} and first in others else None
+    filled = [sum(cell != "" for cell in row.cells) for row in sheet.rows[:_SAMPLED]]
+    is_preamble = 2 * filled[0] <= max(filled)
+    return sheet if {*first} != {"text"} and first in others and not is_preamble else None
 
 
 def counts_rows(cells: Sequence[str]) -> bool:

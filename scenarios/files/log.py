@@ -15,10 +15,12 @@ from scenarios.errors import quoted
 from scenarios.files import names, table
 from scenarios.files.amounts import UNIT_COLUMN, money
 from scenarios.files.clock_times import HEADER_ZONES, ClockTimes
+from scenarios.files.follow_ups import PRICES
 from scenarios.files.header import Column, find
 from scenarios.files.meanings import commonest
 from scenarios.files.money_words import MONEY
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
+from scenarios.files.quotes import PERCENT, factor_of, unknown_word
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
@@ -76,7 +78,8 @@ COLUMNS: Final = (
                         "face value", "face amount", "par", "par amount", "par value"),
            required=False, numeric=True, units=MONEY, meaning="of securities"),
     Column("price", ("price", "clean price", "dirty price", "trade price"), required=False,
-           numeric=True, units=("clean", "dirty", "%", "per", "100"), meaning="per 100"),
+           numeric=True, units=("clean", "dirty", "%", "per", "100", "1000", "unit"),
+           meaning="per 100 or per unit"),
     Column("date", ("date", "business date", "business day", "trade date", "transaction date",
                     "payment date"), required=False, replaces="time"),
     Column("settlement_date", ("settlement date", "value date", "settle date", "isd",
@@ -213,6 +216,9 @@ class _Reader:
         account_for(found, COLUMNS, options)
         names.refuse_unknown_assets(found, options)
         check_signs(found, options)
+        if word := unknown_word(found.units.get("price", ""), {*PERCENT, "clean", "dirty"}):
+            cause = f'unknown unit "{word}" of the price'
+            options.doubt(cause, f"{PRICES}; for example", units={"price": "clean per 100"})
 
     def _check_sides(self) -> bool:
         """Whether the ``side`` column says which of a row's two parties pays or delivers."""
@@ -283,11 +289,7 @@ class _Reader:
         elif "price" in cells:
             if code not in ("", own):
                 raise FileError(f"the row is in {code}, but {series} is in {own}", record.line)
-            cell = cells["price"]
-            what[self._price_key(cell)] = price = found.number(cell)[0]
-            if price <= 0:
-                text = "expected a price per 100 of face value, above zero"
-                raise FileError(text, cell.line, cell.column)
+            what |= self._price(cells["price"], series)
         return what
 
     def _asset(self, record: Record) -> tuple[str, str]:
@@ -314,12 +316,28 @@ class _Reader:
             text += f"if it counts bonds of {scale:,}"
             raise OptionNeeded(text, record.line, units={"quantity": str(scale)})
 
-    def _price_key(self, cell: Entry) -> str:
-        said = f"{self._found.units.get('price', '')} {words(self._found.headers.get('price', ''))}"
-        if ("clean" in said) == ("dirty" in said):
-            text = 'a price may be "dirty", with accrued interest, or "clean"; if it is clean'
-            raise OptionNeeded(text, cell.line, cell.column, units={"price": "clean"})
-        return "clean_price" if "clean" in said else "dirty_price"
+    def _price(self, cell: Entry, series: str) -> dict[str, Decimal]:
+        """A row's clean or dirty price, converted to a price per 100 of face value."""
+        found, options = self._found, self._options
+        unit, header = found.units.get("price", ""), words(found.headers.get("price", ""))
+        counted = options.units.get("quantity", "")
+        factor = factor_of(unit, counted) or factor_of(header, counted)
+        kinds = [it for it in ("clean", "dirty") if it in f"{unit} {header}"]
+        if not kinds and factor and self._directory.series[series].get("instrument") == "bill":
+            kinds = ["dirty"]  # no interest accrues
+        if len(kinds) != 1:
+            text = f"{PRICES}; if it is clean, and per 100"
+            raise OptionNeeded(text, cell.line, cell.column, units={"price": "clean per 100"})
+        price = found.number(cell)[0]
+        if price <= 0:
+            raise FileError("expected a price above zero", cell.line, cell.column)
+        if factor is None:
+            options.summary.note("default: prices are per 100 of face value")
+            if not 2 <= price <= 300:
+                cause = "a price is far from 100, but is taken to be per 100 of face value"
+                question = f"{PRICES}; if it is per unit"
+                options.doubt(cause, question, cell.line, units={"price": f"{kinds[0]} per unit"})
+        return {f"{kinds[0]}_price": price * (factor or 1)}
 
     def _parties(self, record: Record, *, has_securities: bool) -> tuple[str, str]:
         """A row's (paying or selling party, receiving or buying party)."""

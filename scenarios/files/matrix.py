@@ -317,6 +317,7 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
     if options.units.keys() - {"latency"}:
         raise FileError("units accepts only the key latency", remedy=Remedy.OPTION)
     found = table.read(header, columns, replace(options, units={}))
+    options.summary.rows += len(square.sheet.rows) - len(sheet.rows)
     account_for(found, (), options, used=others)
     corner = Row(sheet.rows[index].line, sheet.rows[index].cells[side : side + 1])
     unit = unit or _remarked((*found.remarks, corner))

@@ -191,7 +191,10 @@ def _guessed(data: bytes) -> str | None:
 
     lengths = [len(found[0]) for found in _FOREIGN.finditer(data)]
     if 4 * lengths.count(1) >= 3 * len(lengths):
-        latin = from_bytes(data, cp_isolation=list(_LATIN))
+        # Mac Roman has its small accented letters below 0xA0, where the others have punctuation.
+        low, high = (len(re.findall(it, data)) for it in (rb"[\x80-\x9f]", rb"[\xc0-\xff]"))
+        pages = [it for it in _LATIN if it != "mac_roman" or low >= high]
+        latin = from_bytes(data, cp_isolation=pages)
         best = latin.best()
         if best is not None and not best.coherence:  # no language was detected
             best = next((one for one in latin if _LATIN[0] in one.could_be_from_charset), best)

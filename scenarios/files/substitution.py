@@ -274,4 +274,10 @@ def _chosen(found: list[Sheet], options: FileTable) -> list[Sheet]:
             raise FileError(
                 f'the file has no sheet "{options.sheet}"; {there}', remedy=Remedy.OPTION
             )
-    return [with_header(it, options.header) for it in found] if options.header else found
+    if not options.header:
+        return found
+    width = len(options.header)  # prefer the separator that gives most rows this many cells
+    found = sorted(
+        found, key=lambda it: -sum(len(row.cells) == width for row in it.rows if it.separator)
+    )
+    return [with_header(it, options.header) for it in found]

@@ -208,7 +208,7 @@ def _consensus(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError(f"consensus.{name}", "expected a duration above zero")
     round_trip = largest_round_trip_us(scenario) * (PPM + scenario.network.jitter) // PPM
     if 0 < settings.status_interval <= 2 * round_trip:
-        wanted = f"expected more than twice the largest round trip ({2 * round_trip // 1000} ms)"
+        wanted = f"expected more than twice the largest round trip (2 x {round_trip // 1000} ms)"
         got = f"got {settings.status_interval // 1000} ms"
         if (matrix := _matrix(scenario)) and (pair := _furthest(scenario, matrix)):
             other = "itself" if pair[0] == pair[1] else pair[1]

@@ -138,7 +138,7 @@ class Directory:
         """The cash for securities at a price per 100, if they settle on ``day``."""
         series = self._series[face.asset]
         field, price = ("clean_price", clean) if dirty is None else ("dirty_price", dirty)
-        if price is None or not Decimal("0.0001") <= price <= 100_000 or series.metal:
+        if price is None or not Decimal("0.0001") <= price <= 10**15 or series.metal:
             raise BadRow(field, "expected a price per 100 of face value, above zero")
         price_e4 = Fraction(price) * UNIT_E4
         if dirty is None:

@@ -181,7 +181,7 @@ def test_clean_price_gets_accrued_interest_and_waits_for_its_settlement_date(
         "Trade ID,Trade date,Time,Party,Counterparty,Side,ISIN,Nominal,Price,Settlement date\n"
         f"T1,27.03.2026,10:00,CREDIT NORD,south,Buy,{BOND},100000,99.123456,30.03.2026\n"
     )
-    with pytest.raises(ScenarioErrors, match=r'units = { price = "clean" }'):
+    with pytest.raises(ScenarioErrors, match=r'units = { price = "clean per 100" }'):
         loaded(tmp_path, content, more=DAYS)
     with pytest.raises(ScenarioErrors, match='add a workload of kind = "days"'):
         loaded(tmp_path, content, 'units = { price = "clean" }')
