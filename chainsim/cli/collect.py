@@ -39,6 +39,14 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
         summary = run_recorded(found.scenario, out, "milestones", player=found.play)
         shutil.copyfile(found.folder.path / GENESIS, Path(summary.run_dir) / GENESIS)
     show(summary, as_json=as_json)
+    if (real := found.real_calendar) is None:
+        output.note("Lateness follows the ledger's days, because its dates are historical.")
+    else:
+        is_mixed = found.folder.spec.genesis.first_business_day < real.since
+        output.note(
+            "Lateness follows the real calendar: a payment day ends at midnight on this machine."
+            + (f" Before {real.since}, it follows the ledger's days." if is_mixed else "")
+        )
     if found.cut:
         output.note(
             f"The traces of {', '.join(found.cut)} have lost their ends, as in a power cut. "

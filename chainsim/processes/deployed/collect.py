@@ -22,10 +22,12 @@ from chainsim.processes.deployed.diagnosis import checked_records
 from chainsim.processes.deployed.folder import Folder, Unusable, is_folder
 from chainsim.processes.deployed.history import SILENT_US, History
 from chainsim.processes.deployed.intents import INTENTS, Intents
+from chainsim.processes.deployed.routine import first_real_day
 from chainsim.processes.deployed.stored_chain import StoredChain
 from chainsim.processes.deployed.survey import Survey
 from chainsim.processes.journal import Traffic
 from chainsim.results.measurement import Reading
+from chainsim.results.obligations.clock import RealCalendar
 from chainsim.results.summary import Ending
 from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import Played
@@ -119,11 +121,15 @@ class Collection:
         calendar = replace(self.folder.scenario.calendar, day=CLOCK_DAY_US)
         self.scenario: Final = replace(self.folder.scenario, calendar=calendar)
         """The deployed scenario in real time; its ``calendar.day`` applies only to simulations."""
+        self.real_calendar: RealCalendar | None = None
+        """After ``play``: the calendar that lateness was measured by; None for the ledger's."""
 
     def play(self, scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         """Runs the checks on the nodes' merged trace and returns the run, timed from its start."""
         judge = _Judge(self, new_recorder())
         judge.measurement.service.untraced.update(self.absent)
+        register, origin_us = judge.measurement.obligations, self.folder.began_us + self._origin_us
+        register.calendar = RealCalendar(origin_us, first_real_day(self.folder))
         # Blocks are dated from the deployment on, and may be twice this far ahead of a record.
         drift_us = judge.parameters.clock_drift_us + self._error_us + max(0, self._origin_us) // 2
         context = replace(
@@ -154,6 +160,7 @@ class Collection:
             judge.recorder.note(violation)
         ended: Ending = "duration" if judge.suite.is_waiting() else "settled"
         result = judge.measurement.judge(ended, last, last, instead=instead)
+        self.real_calendar = register.real_calendar()
         return Played(scenario, judge, result)
 
     def _feed(self, judge: _Judge, admissions: Admissions) -> Iterator[Record]:

@@ -54,10 +54,15 @@ def local_date() -> datetime.date:
     return now.astimezone().date()
 
 
+def first_real_day(folder: Folder) -> datetime.date:
+    """The earliest business day on which a ledger counts as following the real calendar."""
+    return folder.settings.began.date() - HISTORICAL
+
+
 def calendar_date(folder: Folder, business_day: datetime.date | None) -> datetime.date:
     """The date that the ledger should have reached: today, unless its dates are historical."""
     day = business_day or folder.spec.genesis.first_business_day
-    return day if folder.settings.began.date() - day > HISTORICAL else local_date()
+    return day if day < first_real_day(folder) else local_date()
 
 
 def due_on(ledger: Ledger, until: datetime.date, party: str | None = None) -> Due:

@@ -9,10 +9,11 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Mapping
 from collections.abc import Set as AbstractSet
-from datetime import date
-from typing import Final
+from datetime import date, datetime, time
+from typing import Final, NamedTuple
 
-from nodes.ledger.calendar import next_business_day
+from nodes.ledger.calendar import ONE_DAY, next_business_day
+from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.transactions import DayOpen, decode
 from scenarios.opening_hours import OpeningHours
 from scenarios.workload import Submission
@@ -42,6 +43,23 @@ def starts_of(
             starts[day] = min(at_us, starts.get(day, at_us))
             wanted = next_business_day(day, closed)
     return starts
+
+
+class RealCalendar(NamedTuple):
+    """The real dates of a deployment's times, in this machine's time zone."""
+
+    origin_us: int
+    """The run's time 0, in microseconds since 1970."""
+    since: date
+    """Earlier business days are historical: they have no real end."""
+
+    def date_at(self, at_us: int) -> date:
+        return datetime.fromtimestamp((self.origin_us + at_us) // 10**6).astimezone().date()
+
+    def end_of(self, day: date, closed: frozenset[date]) -> int:
+        """The midnight that ends ``day``, or else the next business day."""
+        midnight = datetime.combine(payment_day(day, closed) + ONE_DAY, time())
+        return round(midnight.timestamp()) * 10**6 - self.origin_us
 
 
 class BusinessClock:

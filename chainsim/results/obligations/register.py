@@ -19,7 +19,7 @@ from chainsim.checks.money.entries import Income, Offer, Trade
 from chainsim.checks.money.obligations import WITHOUT_OBLIGATION, Cash, SettledObligations
 from chainsim.checks.results import body_in
 from chainsim.results.obligations import deals, issuer, offers
-from chainsim.results.obligations.clock import BusinessClock, starts_of
+from chainsim.results.obligations.clock import BusinessClock, RealCalendar, starts_of
 from chainsim.results.obligations.values import Batch
 from chainsim.trace.records import Executed
 from consensus.messages import Request
@@ -67,6 +67,8 @@ class Register:
         """The open allotments, keyed by auction and bid number."""
         self.queued: Final[dict[Digest, Batch]] = {}
         """Every payment that entered the queue, by the digest of its request."""
+        self.calendar: RealCalendar | None = None
+        """Set for a deployment, whose payment days also end in real time."""
         if books.genesis.predecessor:
             self._inherit()
 
@@ -105,6 +107,20 @@ class Register:
             starts, self._day_us, timed=self._planned is not None, hours=self._hours
         )
 
+    def real_calendar(self) -> RealCalendar | None:
+        """The real calendar if the ledger follows it; None in a simulation or a rehearsal."""
+        day = self._today or self._books.genesis.first_business_day
+        return self.calendar if self.calendar and day >= self.calendar.since else None
+
+    def _real_end_us(self, batch: Batch) -> int | None:
+        """The real end of an obligation's payment day; None if only the ledger's days count."""
+        real, day = self.real_calendar(), batch.due_date
+        if real is None or day is None or day < real.since:
+            return None
+        if batch.agreed_us is not None:  # a trade without a date isn't due before it is agreed
+            day = max(day, real.date_at(batch.agreed_us))
+        return real.end_of(day, frozenset(self._books.holidays))
+
     def _requested_us(self) -> int:
         """The planned time of the request being processed, which may precede its execution."""
         planned_us = self._planned_us(self._request)
@@ -115,6 +131,8 @@ class Register:
         ``idle_until_us``, those due by then or by the end of today also count as unpaid."""
         clock = self.clock()
         today = clock.today(now_us)
+        if real := self.real_calendar():
+            today = max(today or date.min, real.date_at(now_us))
         until_us = now_us
         if idle_until_us is not None:
             until_us = max(now_us, idle_until_us, clock.end_of_day_at(now_us))
@@ -130,7 +148,7 @@ class Register:
             map(self._with_deadline, self._payments.values()),
         ]
         return [
-            _judged(batch, clock, now_us, until_us)
+            _judged(batch, clock, now_us, until_us, self._real_end_us(batch))
             for some in batches
             for batch in some
             if batch.amounts
@@ -270,9 +288,11 @@ class Register:
     """The receipt types that create or end obligations."""
 
 
-def _judged(batch: Batch, clock: BusinessClock, now_us: int, until_us: int) -> Batch:
+def _judged(
+    batch: Batch, clock: BusinessClock, now_us: int, until_us: int, real_end_us: int | None
+) -> Batch:
     """Copy a group of obligations, filling in its due time, outcome and delay."""
-    day, limits = batch.due_date, [batch.due_us]
+    day, limits = batch.due_date, [batch.due_us, real_end_us]
     if batch.agreed_us is not None and clock.hours:  # after the close, it is the next day's trade
         limits.append(close_us := clock.cut_off(batch.agreed_us))
         day = clock.today(close_us - 1) if clock.has_day_at(close_us - 1) else None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 from types import SimpleNamespace
 from typing import Any
 
@@ -156,6 +156,57 @@ async def test_deployment_lists_an_overdue_coupon_and_measures_its_lateness_in_r
     owed = found.play(found.scenario, Recorder).result.obligations
     assert [(it.outcome, it.late_minutes) for it in owed.totals] == [("late", 1)] * 2
     assert re.fullmatch(r"4[5-7](\.\d+)? s late", wording.result(owed.worst[0], owed.day_us))
+    assert found.real_calendar is None
+
+
+BOND = """
+name = "bond"
+duration = "5s"
+validators = 4
+calendar.start = {day}
+[genesis]
+include = "none"
+parties = [
+    {{ id = "mof", role = "ministry" }}, {{ id = "sbp", role = "sbp" }},
+    {{ id = "bank", role = "dealer" }},
+]
+accounts = [
+    {{ id = "mof/cash", owner = "mof", balance = ["2000.00 PKR"] }},
+    {{ id = "bank/main", owner = "bank", balance = ["1000.00 PKR B"] }},
+]
+[[genesis.series]]
+id = "B"
+instrument = "bond"
+issue_date = 2026-07-01
+maturity_date = {day}
+denomination = "1000.00 PKR"
+issuer_account = "mof/cash"
+coupon = 5
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("days_ago", "pays", "outcome"), [(3, True, "late"), (3, False, "unpaid"), (0, True, "on-time")]
+)
+async def test_lateness_follows_the_real_calendar_although_the_ledger_is_behind(
+    tmp_path, nursery, autojump_clock, monkeypatch, days_ago: int, pays: bool, outcome: str
+) -> None:
+    now = datetime.fromtimestamp(18 * 10**8).astimezone()  # the network's clock
+    day = now.date() - timedelta(days_ago)
+    network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, BOND.format(day=day))
+    bank, file = network.folders["sbp"], tmp_path / "due.jsonl"
+    await network.start()
+    due = routine.due_on(network.services["v0"].validator.ledger, routine.calendar_date(bank, None))
+    assert {due.is_overdue(it) for it in due.steps if it.due == day} == {outcome != "on-time"}
+    if pays:
+        file.write_text(routine.file_text(due.ready_for("sbp"), 0))
+        assert (await network.submit("sbp", read_orders(bank, file))).ok
+    await network.stop(*VALIDATORS)
+    found = Collection([network.root], 100_000)
+    owed = found.play(found.scenario, Recorder).result.obligations
+    minutes = days_ago and ((days_ago - 1) * 24 + now.hour) * 60 + now.minute
+    assert [(it.outcome, it.late_minutes) for it in owed.totals] == [(outcome, minutes)] * 2
 
 
 KINDS = {
