@@ -8,15 +8,18 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import msgspec
 import rich_click as click
 
 from chainsim.cli import output
 from chainsim.cli.options import refusing
 from chainsim.exit_codes import ExitCode, Refused
+from chainsim.text.amounts import amount
 from chainsim.text.quantities import plural
 
 if TYPE_CHECKING:
     from chainsim.processes.deployed.routine import Due
+    from scenarios.units import Decimals
 
 due = click.option(
     "--due", "shows_due", is_flag=True, help="Without TYPE: show the day and the steps due."
@@ -51,6 +54,11 @@ def show(
             out.write_text(routine.file_text(ready, height), "utf-8")
         except OSError as error:
             raise Refused(f"--out: can't write {out}: {error.strerror}") from None
+        if early := [it.due for it in ready if it.due > routine.local_date()]:
+            output.note(
+                f"Warning: {out} has {plural(len(early), 'step')} dated after today, up to "
+                f"{max(early)}. Sending it opens days and pays early, which can't be undone."
+            )
     if found.until < (date.date() if date else routine.local_date()):
         remedy = "send these steps, and ask again" if date else "give --date for later days"
         output.note(f"The ledger is far behind, so the list ends on {found.until}: {remedy}.")
@@ -58,19 +66,20 @@ def show(
         steps = [
             {"due": it.due, "type": it.type, "body": dict(it.fields), "senders": it.senders}
             | {"needs": it.needs, "overdue": found.is_overdue(it), "ready": it in ready}
+            | {"cost": msgspec.to_builtins(it.cost)}
             for it in found.steps
         ]
         days = {"business_day": found.business_day, "until": found.until}
         listing = {"steps": steps, "queued": found.queued, "exit_code": int(ExitCode.OK)}
         output.write_json({"height": height, **days, **listing})
         return ExitCode.OK
-    output.write("\n".join(_lines(found, height)) + "\n")
+    output.write("\n".join(_lines(found, height, dict(folder.spec.genesis.decimals))) + "\n")
     if out is not None:
         output.write(f"Wrote {plural(len(ready), 'step')} of {folder.id} to {out}.\n")
     return ExitCode.OK
 
 
-def _lines(found: Due, height: int) -> Iterator[str]:
+def _lines(found: Due, height: int, decimals: Decimals) -> Iterator[str]:
     day = f"the business day is {found.business_day}" if found.business_day else "no day is open"
     count = plural(len(found.steps), "step") if found.steps else "nothing"
     yield f"At height {height}, {day}. Due by {found.until}: {count}."
@@ -78,6 +87,12 @@ def _lines(found: Due, height: int) -> Iterator[str]:
         state = "overdue" if found.is_overdue(it) else "due"
         body = ", ".join(f"{k} = {v if k == 'date' else json.dumps(v)}" for k, v in it.fields)
         needs = f"; needs {it.needs}" if it.needs else ""
-        yield f"  {state:7} {it.due}  {' or '.join(it.senders)}: {it.type} {body}{needs}"
+        yield f"  {state:7} {it.due}  {' or '.join(it.senders)}: {it.type} {body}".rstrip() + needs
+        if cost := it.cost:
+            owed, short = (
+                amount(n, cost.currency, decimals=decimals) for n in (cost.amount, cost.shortfall)
+            )
+            lack = f", and is {short} short" if cost.shortfall else ""
+            yield f"{'':22}{cost.account} owes {owed}{lack}"
     if found.queued:
         yield f"Queued payments and matched trades, which settle by themselves: {found.queued:,}."

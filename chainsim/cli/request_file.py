@@ -52,8 +52,8 @@ def write_or_show(folder: Folder, path: Path, operation: bytes | None) -> int:
     version, transaction = folder.spec.genesis.rules_version, written.transaction
     needed = max(transaction.rules_needed(), RuleSet.envelope_fields.since)
     if needed > version and transaction.type != "RULES_UPGRADE":
-        after = f"send this after RULES_UPGRADE to version {needed}"
-        output.note(f"This chain began under rules version {version}: {after}.")
+        remedy = "If the network isn't upgraded to it yet, send RULES_UPGRADE first"
+        output.note(f"This needs rules version {needed} or later. {remedy}.")
     return ExitCode.OK
 
 

@@ -21,12 +21,26 @@ from nodes.ledger.calendar import business_days, next_business_day
 from nodes.ledger.currencies import USD
 from nodes.ledger.execution import Ledger
 from nodes.ledger.instruments.periods import periods
+from nodes.ledger.instruments.registry import LATEST_YEAR
 from nodes.ledger.instruments.schedule import payment_day, redemption_day, schedule
 from nodes.ledger.records import Series
+from nodes.ledger.servicing.days import has_calendar
+from nodes.ledger.servicing.redemption import face_owed
+from nodes.ledger.settlement.entitlement import Income
 from nodes.ledger.state import latest_fx_key
 
 Servicing = tx.CouponDeclare | tx.CouponPay | tx.Redeem
 DAY_OPEN: Final = tx.TYPES[tx.DayOpen]
+
+
+class Cost(msgspec.Struct, frozen=True):
+    """The cash that a step takes from the issuer's account, in minor units."""
+
+    account: str
+    currency: str
+    amount: int
+    shortfall: int
+    """The part that the account's free balance doesn't cover after the earlier steps."""
 
 
 class Step(msgspec.Struct, frozen=True):
@@ -40,6 +54,8 @@ class Step(msgspec.Struct, frozen=True):
     """A value that a person must supply, or a step that must come first; empty if it is ready."""
     senders: tuple[str, ...] = ()
     """The parties of which one must send it."""
+    cost: Cost | None = None
+    """Set by ``routine.with_costs`` for a coupon or redemption."""
 
 
 def servicing(series: Series, closed: frozenset[date]) -> Iterator[tuple[date, Servicing]]:
@@ -54,7 +70,8 @@ def steps_due(ledger: Ledger, until: date) -> list[Step]:
     """The steps that are due by ``until`` or by the business day, in the order to send them.
 
     Each day that is not open yet is followed by its own steps, so a late operator catches up day by
-    day. No day is ready to open if that would pass the last date for a floating coupon's fixing.
+    day. No day is ready to open if that would pass the last date for a floating coupon's fixing,
+    or if the holidays of its year are unknown.
     """
     opened, closed = ledger.get(*kinds.DAY), ledger.closed
     first = next_business_day(opened.date, closed) if opened else ledger.genesis.first_business_day
@@ -66,7 +83,8 @@ def steps_due(ledger: Ledger, until: date) -> list[Step]:
     live = [it for it in ledger.values(kinds.SERIES) if not ledger.get(kinds.REDEEMED, it.id)]
     rates = sorted((it for each in live for it in _rates(each, closed, today)), key=lambda r: r[0])
     steps = [
-        *(_opening(day, rates) for day in days),
+        *(_opening(ledger, day, rates) for day in days),
+        *_holidays(ledger, today, last),
         *(_fixings(ledger, live, last) if last >= until else ()),  # a past day's are not made up
         *(step for _, step in rates),
         *_auctions(ledger),
@@ -81,11 +99,31 @@ def steps_due(ledger: Ledger, until: date) -> list[Step]:
     return sorted((it for it in dated if it.due <= last), key=lambda it: max(it.due, today))
 
 
+def amount_owed(ledger: Ledger, series: Series, number: int | None) -> int:
+    """The cash that the issuer still owes on coupon ``number``, or with None on the redemption.
+    Before the record date, it follows from the current holdings and the latest fixing."""
+    ctx = ledger.reader()
+    if number is None:
+        return sum(face_owed(ctx, series, it) for it in ctx.group("holders", series.id))
+    if declared := ledger.get(kinds.COUPON, series.id, str(number)):
+        return declared.total - declared.paid
+    return sum(amount for _, amount in Income(ctx, series, number).entitled())
+
+
 def _step(due: date, body: type[tx.Body], needs: str = "", **fields: str | int) -> Step:
     return Step(due, tx.TYPES[body], tuple(fields.items()), needs)
 
 
-def _opening(day: date, rates: list[tuple[date, Step]]) -> Step:
+def _holidays(ledger: Ledger, today: date, last: date) -> Iterator[Step]:
+    """The missing holidays of a year are due a month before it begins."""
+    for year in range(today.year, min(last.year + 1, LATEST_YEAR) + 1):
+        if not has_calendar(ledger.reader(), date(year, 1, 1)):
+            yield _step(date(year - 1, 12, 1), tx.HolidaysAdd, f"the holidays of {year}")
+
+
+def _opening(ledger: Ledger, day: date, rates: list[tuple[date, Step]]) -> Step:
+    if not has_calendar(ledger.reader(), day):
+        return _step(day, tx.DayOpen, "HOLIDAYS_ADD first", date=str(day))
     missed = (dict(step.fields)["series"] for record_date, step in rates if record_date < day)
     needs = next((f"the RATE_FIX of {series} first" for series in missed), "")
     return _step(day, tx.DayOpen, needs, date=str(day))
@@ -98,7 +136,9 @@ def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[Step]:
         fix = ledger.get(*latest_fx_key(genesis, currency))
         if fix is None or fix.date < day:
             named = {} if currency == genesis.currency else {"currency": currency}
-            yield _step(day, tx.FxFixing, "the rate", date=str(day), **named)
+            yield _step(
+                day, tx.FxFixing, f"the rate of {currency} per {USD}", date=str(day), **named
+            )
     for metal in sorted({it.metal for it in live if it.metal}):
         if ledger.get(kinds.PRICE, metal, str(day)) is None:
             yield _step(day, tx.PriceFixing, "the price", date=str(day), metal=metal)

@@ -197,6 +197,11 @@ class Ledger:
         held = self._state.values.get((kinds.BALANCE, account, asset)) or NO_BALANCE
         return {"free": held.free, "reserved": held.reserved, "frozen": held.frozen}[partition]
 
+    def reader(self) -> TxContext:
+        """A context for applying the handlers' arithmetic to the state; its writes are lost."""
+        block = BlockScope(self.genesis, self._state, self.height, 0, None, self._protocol)
+        return TxContext(block, None)
+
     def holdings(self) -> Iterator[tuple[str, str, Balance]]:
         """Yield (account, asset, balance) for every holding. Scans the whole state."""
         for key, value in self._state.values.items():

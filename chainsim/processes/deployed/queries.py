@@ -129,7 +129,8 @@ def _answer(node: Validator, party: str, question: Question) -> Answer | None:
         except ValueError:
             raise InvalidFrame("invalid question") from None
         reader = None if party in node.committee else party
-        return Answer(height, due=routine.due_on(node.ledger, until, reader))
+        due = routine.due_on(node.ledger, until, reader)
+        return Answer(height, due=routine.with_costs(node.ledger, due, reader))
     if question.kind == "balance":
         return Answer(height, holdings=_holdings(node, party, question.subject, height))
     return Answer(height, receipt=_receipt(node, party, question.subject, height))

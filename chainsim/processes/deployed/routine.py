@@ -9,14 +9,15 @@ from __future__ import annotations
 
 import datetime
 import json
-from typing import Final
+from typing import Any, Final
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim import wall_clock
 from chainsim.processes.deployed.folder import Folder
 from nodes.ledger import kinds
-from nodes.ledger.due import DAY_OPEN, Step, steps_due
+from nodes.ledger.due import DAY_OPEN, Cost, Step, amount_owed, steps_due
 from nodes.ledger.execution import Ledger
 
 MAX_AHEAD: Final = datetime.timedelta(days=366)
@@ -75,6 +76,27 @@ def due_on(ledger: Ledger, until: datetime.date, party: str | None = None) -> Du
         steps = [it for it in steps if it.type != "DVP_SETTLE" or party in it.senders]
     queue = ledger.get(kinds.QUEUE, party) if party else ledger.get(kinds.QUEUE)
     return Due(day, until, tuple(steps), queue.waiting if queue else 0)
+
+
+def with_costs(ledger: Ledger, due: Due, party: str | None = None) -> Due:
+    """Adds the cost of each coupon and redemption; with ``party``, only if it sends or owes it."""
+    steps, left = list(due.steps), dict[tuple[str, str], int]()
+    ctx = ledger.reader()
+    for place, step in enumerate(steps):
+        if step.type not in ("COUPON_PAY", "REDEEM"):
+            continue
+        fields: dict[str, Any] = dict(step.fields)
+        series = ctx.existing((kinds.SERIES, fields["series"]))
+        issuer = ctx.existing((kinds.ACCOUNT, series.issuer_account))
+        if party in (None, issuer.owner, *step.senders):
+            cash, owed = (
+                (issuer.id, series.currency),
+                amount_owed(ledger, series, fields.get("number")),
+            )
+            free = left.get(cash, ledger.balance(*cash))
+            left[cash] = max(0, free - owed)
+            steps[place] = replace(step, cost=Cost(*cash, owed, max(0, owed - free)))
+    return replace(due, steps=tuple(steps))
 
 
 def business_day(ledger: Ledger) -> datetime.date | None:

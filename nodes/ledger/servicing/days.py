@@ -28,6 +28,11 @@ class DayOpen(Body, frozen=True, kw_only=True, tag="DAY_OPEN"):
     date: datetime.date
 
 
+def has_calendar(ctx: TxContext, day: datetime.date) -> bool:
+    """Whether the holidays of the year of ``day`` are known, so that its days can be opened."""
+    return ctx.genesis.knows(day) or any(it.year == day.year for it in ctx.closed)
+
+
 def open_day(ctx: TxContext, body: DayOpen) -> None:
     """DAY_OPEN: advance the business date to the next business day."""
     current = ctx.get(DAY)
@@ -37,7 +42,7 @@ def open_day(ctx: TxContext, body: DayOpen) -> None:
         if current is None
         else next_business_day(current.date, ctx.closed)
     )
-    if not genesis.knows(wanted) and all(day.year != wanted.year for day in ctx.closed):
+    if not has_calendar(ctx, wanted):
         remedy = "add that year's to genesis.calendar"  # receipts are hashed, so this text stays
         if ctx.rules.added_holidays:
             remedy += ", or send HOLIDAYS_ADD"

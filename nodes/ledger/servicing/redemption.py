@@ -59,7 +59,7 @@ def redeem(ctx: TxContext, body: Redeem) -> None:
     holders = ctx.group("holders", series.id)
     page = list(islice(holders, body.limit))
     is_over = next(holders, None) is None
-    total = sum(_face(ctx, series, account) for account in page)
+    total = sum(face_owed(ctx, series, account) for account in page)
     check_covered(ctx, series.issuer_account, series.currency, total, E_FUNDS)
     if total:
         ctx.post(series.issuer_account, series.currency, "free", -total)
@@ -113,7 +113,7 @@ def _mature(ctx: TxContext, id_: str) -> Series:
     return series
 
 
-def _face(ctx: TxContext, series: Series, account: str) -> int:
+def face_owed(ctx: TxContext, series: Series, account: str) -> int:
     """The redemption amount of a holding: its face value, or 0 for the issuer's own."""
     return 0 if is_issuers(ctx, series, account) else ctx.balance(account, series.id).total
 
@@ -122,7 +122,7 @@ def _redeem_one(ctx: TxContext, series: Series, account: str) -> int:
     """Pay out and burn one holding; return the US cents that this frees of the issuance cap."""
     held = ctx.balance(account, series.id)
     assert not (held.reserved and is_issuers(ctx, series, account)), "the ministry trades no debt"
-    face = _face(ctx, series, account)
+    face = face_owed(ctx, series, account)
     discount = (ctx.get((DISCOUNT, account, series.id)) or 0) if face else 0
     withheld = tax.withhold(ctx, series, account, discount)
     net = partial(tax.net_part, gross=face, tax=withheld)

@@ -212,7 +212,7 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
     "securities": [
         (drop(redemption, "_mature", 'E_NOT_MATURE, f"{id_} is'),
          play(DAY, tx("sbp", "REDEEM", series=BILL.id))),
-        ((redemption, "_face", ".total", ".total - 1"), FROZEN_BILLS),
+        ((redemption, "face_owed", ".total", ".total - 1"), FROZEN_BILLS),
         (drop(series, "define_series", "E_TERMS, problems"),
          play(sample(s.define_series, maturity_date=date(2026, 3, 4)))),
         (drop(series, "define_series", "E_TERMS, problems"),

@@ -10,24 +10,29 @@ from typing import Any
 
 import pytest
 import trio
+from click.testing import CliRunner
 from msgspec.structs import replace
 
+from chainsim.cli import submit
 from chainsim.explore.generate.ledger import seeded
 from chainsim.explore.generate.small_market import small_market
 from chainsim.explore.sweep.ledger_run import _Run
-from chainsim.processes.deployed import routine
+from chainsim.processes.deployed import reading, routine
 from chainsim.processes.deployed.collect import Collection
+from chainsim.processes.deployed.deploy import deploy
+from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.monitoring import metrics
 from chainsim.processes.deployed.orders import order_of, read_orders
 from chainsim.processes.deployed.submit import OperatorClient, client_of
 from chainsim.results.obligations import wording
 from chainsim.trace.recorder import Recorder
 from nodes.ledger.due import Step, steps_due
+from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import OpeningBalance
 from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.kinds import REDEEMED
 from nodes.ledger.terms import Terms
-from scenarios.loader import load
+from scenarios.loader import load, load_text
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, Desk, money
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 
@@ -124,6 +129,57 @@ def test_missed_exchange_rate_is_not_overdue_on_the_weekend() -> None:
     run_routine(desk, COUPON_DAY)
     assert [it.type for it in steps_due(desk.ledger, COUPON_DAY)] == ["FX_FIX"]
     assert steps_due(desk.ledger, COUPON_DAY + timedelta(1)) == []
+
+
+def test_cost_of_a_partly_paid_coupon_is_the_rest_and_is_hidden_from_holders() -> None:
+    desk = Desk(UNFUNDED)
+    run_routine(desk, COUPON_DAY)
+    desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(7 * MILLION))
+    desk.ok("sbp", "COUPON_PAY", series=PIB.id, number=2, limit=1)
+    due, rest = routine.due_on(desk.ledger, COUPON_DAY), desk.ledger.balance("mof/proceeds", "PKR")
+    for party, costs in (("mof", [(rest, 0)]), ("ali", [])):
+        steps = routine.with_costs(desk.ledger, due, party).steps
+        assert [(it.cost.amount, it.cost.shortfall) for it in steps if it.cost] == costs
+
+
+def test_no_day_is_written_for_a_year_without_holidays() -> None:
+    desk = Desk(
+        replace(GENESIS, first_business_day=date(2021, 12, 30), holidays=(date(2021, 1, 1),))
+    )
+    assert "the holidays of 2022" in [it.needs for it in steps_due(desk.ledger, date(2021, 12, 30))]
+    until = date(2022, 1, 4)
+    assert run_routine(desk, until) == [("DAY_OPEN", "OK")] * 2
+    desk.ok("sbp", "HOLIDAYS_ADD", dates=[date(2022, 1, 3)])
+    assert run_routine(desk, until) == [("DAY_OPEN", "OK")]
+    assert [it.needs for it in steps_due(desk.ledger, until)] == ["the rate of PKR per USD"]
+
+
+@pytest.mark.parametrize(("days_ahead", "warns"), [(0, False), (1, True)])
+def test_listing_shows_the_shortfall_and_warns_of_steps_after_today(
+    tmp_path, monkeypatch, days_ahead: int, warns: bool
+) -> None:
+    day, bank = date(2027, 1, 1), tmp_path / "net/sbp"
+    deploy(load_text(BOND.format(day=day).replace("2000.00", "600.00")), bank.parent, (), 7000)
+    ledger = Ledger(Folder(bank).spec.genesis)
+    found = routine.with_costs(ledger, routine.due_on(ledger, day))
+    monkeypatch.setattr(reading, "due", lambda *_, **__: (0, found))
+    monkeypatch.setattr(routine, "local_date", lambda: day - timedelta(days_ahead))
+    words = [str(bank), "--due", "--out", str(tmp_path / "due.jsonl")]
+    out = CliRunner().invoke(submit.command, words).output
+    assert "mof/cash owes 25.00 PKR\n" in out
+    assert "mof/cash owes 1,000.00 PKR, and is 425.00 PKR short\n" in out
+    assert ("4 steps dated after today" in out) == warns
+
+
+def test_request_file_names_the_upgrade_only_as_a_condition(tmp_path) -> None:
+    scenario = BOND.format(day=date(2027, 1, 1)).replace(
+        "[genesis]", "[genesis]\nrules_version = 3"
+    )
+    deploy(load_text(scenario), tmp_path / "net", (), 7000)
+    body = 'series = "B", party = "bank", rate = 0'
+    words = [str(tmp_path / "net/mof"), "TAX_RATE_SET", "--body", body, "--request"]
+    out = CliRunner().invoke(submit.command, [*words, str(tmp_path / "tax.json")]).output
+    assert "needs rules version 4 or later. If the network isn't upgraded" in out
 
 
 def test_listing_ends_a_year_after_the_business_day() -> None:
