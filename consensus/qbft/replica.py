@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from typing import ClassVar
+from typing import ClassVar, Final
 
 from consensus.common import replica
 from consensus.common.containers import Bound, LedgerFacts
@@ -16,6 +16,7 @@ from consensus.protocol import Environment
 from consensus.qbft import containers, invariants
 from consensus.qbft.agreement import HELD, Agreement
 from consensus.qbft.catch_up import CatchUp
+from consensus.qbft.copies import Copies
 from consensus.qbft.core import Core
 from consensus.qbft.declaration import QBFT
 from consensus.qbft.gossip import Gossip
@@ -45,6 +46,7 @@ class Replica(replica.Replica):
         core.schedule = Schedule(core)
         core.gossip = Gossip(core)
         core.preexecution = Preexecution(core)
+        self.count: Final = Copies(core).count
         super().__init__(
             core,
             messages={

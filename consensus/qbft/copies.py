@@ -1,0 +1,49 @@
+"""A fast path for copies of messages that the replica holds, which with gossip are most messages.
+
+A copy costs no signature check and has no effect. All other messages are left to their handlers,
+untouched. Every copy could take the full path instead, with the same result:
+``tests/unit/explore/test_short_ways.py`` compares the two.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from consensus.common.ballot import MORE
+from consensus.messages import Message
+from consensus.qbft.core import Core
+from consensus.qbft.messages import Commit, Prepare, Proposal
+
+
+class Copies:
+    """Fast path that discards copies of the proposal and votes of this height and the last."""
+
+    def __init__(self, core: Core) -> None:
+        self._core: Final = core
+
+    def count(self, message: Message, now_us: int) -> int:
+        """Discard a copy of a message that is held, bypassing the full message handler.
+
+        Return 0, the number of signatures checked, or ``MORE`` if ``handle`` must take the message.
+        """
+        kind = type(message)
+        if kind is not Prepare and kind is not Commit and kind is not Proposal:
+            return MORE
+        core = self._core
+        copy: Any = message
+        is_decided = copy.sequence <= core.executed
+        height = core.agreement.passed.height if is_decided else core.agreement.current
+        if height is None or copy.epoch != core.committee.epoch:
+            return MORE
+        if kind is Proposal:
+            held: Message | None = height.proposal
+        else:
+            ballot = height.prepares if kind is Prepare else height.commits.get(copy.view)
+            position = core.committee.positions.get(copy.sender, -1)
+            held = None if ballot is None else ballot.votes.get(position)
+        if held is not message or not (is_decided or core.is_open):  # it may be buffered
+            return MORE
+        if core.transfer.due or core.catch_up.back_off.active:  # these act after any event
+            return MORE
+        core.elapsed.at(now_us)  # as for any event, in case the clock is set back later
+        return 0
