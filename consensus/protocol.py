@@ -207,8 +207,8 @@ class FullProtocol(ConsensusProtocol, Protocol):
     """The replica interface with all optional methods, for which ``completed`` adds defaults."""
 
     def count(self, message: Message, now_us: int) -> int:
-        """Fast path for a vote that only needs counting. Return the number of signatures checked,
-        or -1 if the message must go to ``handle``."""
+        """Fast path for a vote that only needs counting, or a copy that has no effect. Return the
+        number of signatures checked, or -1 if the message must go to ``handle``."""
         ...
 
     def states_since(self, epoch: int) -> tuple[CertifiedState, ...]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Final
 
 from consensus.certificates import in_mask
@@ -26,7 +27,7 @@ class Gossip:
         """Send a message that was just stored to all members except its author."""
         core = self.core
         if core.options.gossip and core.votes:
-            to = tuple(id_ for id_ in core.others if id_ != message.sender)
+            to = _without(core.others, message.sender)
             if to:
                 core.out.append(Broadcast(to, message))
 
@@ -79,3 +80,8 @@ class Gossip:
             has_it = any(in_mask(position, mask) for mask in masks)
             if not has_it and message.sender not in (core.id, now.sender):
                 core.send(now.sender, message)
+
+
+@lru_cache(maxsize=1024)
+def _without(members: tuple[NodeId, ...], author: NodeId) -> tuple[NodeId, ...]:
+    return tuple(id_ for id_ in members if id_ != author)

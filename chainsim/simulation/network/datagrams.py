@@ -17,7 +17,7 @@ from chainsim.simulation import draws
 from chainsim.simulation.devices.downlink import Downlink
 from chainsim.simulation.draws import EVERYBODY, Draws, Key
 from chainsim.simulation.host import Host
-from chainsim.simulation.latency import INDEX_MASK, Table, delay_us, fixed_latency
+from chainsim.simulation.latency import INDEX_MASK, SCALE_BITS, Table, fixed_latency
 from chainsim.simulation.links import Plan, Target
 from chainsim.simulation.network.gates import Gates
 from chainsim.simulation.network.transmission import Transmission
@@ -120,7 +120,8 @@ class Network:
         ahead = plan.ahead
         for word, sink, packed, base_us, spread_us in plan.fast:
             free_ns += per_message_ns
-            took_us = delay_us(base_us, spread_us, table[words[word] & INDEX_MASK])
+            # As ``latency.delay_us``, without the cost of a call.
+            took_us = base_us + (spread_us * table[words[word] & INDEX_MASK] >> SCALE_BITS)
             at_us = (free_ns + 999) // 1000 + took_us
             if ahead:
                 heappush(sink.arrivals, (at_us, event_id | packed, message))

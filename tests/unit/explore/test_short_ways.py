@@ -17,6 +17,7 @@ from chainsim.simulation.inbox import Inbox
 from chainsim.trace.recorder import Recorder
 from consensus.common.ballot import MORE
 from consensus.pbft.tally import Tally
+from consensus.qbft.copies import Copies
 from scenarios.loader import load_text
 from tests.cases import sized
 from tests.unit.explore.both_ways import came_to, compared, drawn_foreseen, went_ahead
@@ -100,6 +101,42 @@ def test_fast_and_plain_paths_agree_when_a_clock_is_set_back(
         text = text.replace('"40/s"', '"100/s"').replace('"2s"', '"400ms"')
         scenario = load_text(text + SET_BACK.format(at=200_000 + 3371 * seed), "busy")
         assert came_to(scenario, plain=False)[0] == came_to(scenario, plain=True)[0], seed
+
+
+RELAYED = """
+schema = 2
+name = "relayed"
+duration = "8s"
+validators = 4
+consensus = { protocol = "besu", signatures = "fast", checkpoint_interval = 2, window = 4 }
+cpu = { verify = "2ms" }
+network = { loss = 0.05, duplicate = 0.1 }
+genesis = { include = "cash" }
+workload = [{ kind = "transfers", rate = "2/s", start = "1s", stop = "7s" }]
+faults = [
+  { kind = "crash", nodes = ["v1"], at = "1010ms", for = "3s" },
+  { kind = "jump", nodes = ["v0"], at = "2030ms", by = "-40ms" },
+]
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("ahead_from", [1, 16])
+def test_relayed_copies_take_the_fast_path_and_change_nothing(
+    ahead_from: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    counted: list[int] = []
+    count = Copies.count
+
+    def counting(self: Copies, message: Any, now_us: int) -> int:
+        counted.append(count(self, message, now_us))
+        return counted[-1]
+
+    monkeypatch.setattr(Copies, "count", counting)
+    monkeypatch.setattr(world, "MIN_LOOK_AHEAD_NODES", ahead_from)
+    scenario = load_text(RELAYED, "relayed")
+    assert came_to(scenario, plain=False)[0] == came_to(scenario, plain=True)[0]
+    assert counted.count(0) > len(counted) // 3
 
 
 def test_an_event_triggered_fault_disables_cpu_lookahead() -> None:
