@@ -73,7 +73,7 @@ def naive() -> NaiveLedger:
 def beginning(start: Genesis) -> dict[str, Any]:
     """Convert a genesis to the constructor arguments of the reference ledger."""
     with ROLES_CSV.open(encoding="utf-8", newline="") as file:
-        rows = list(csv.DictReader(file))
+        rows = [row for row in csv.DictReader(file) if not row["since"]]  # those of version 1
     names = (
         "id", "role", "licence", "custodian", "country", "verified", "goaml", "incorporated",
         "public_key",
