@@ -20,6 +20,7 @@ from nodes.ledger.versions import RULES_V1
 from scenarios.data_files import shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, printable
 from scenarios.faults import FAULTS, Fault
+from scenarios.faults.network import Link
 from scenarios.files import expand
 from scenarios.files.references import named_files
 from scenarios.files.summary import FileSummary, Report
@@ -35,7 +36,7 @@ from scenarios.notation import Notation, written
 from scenarios.overridden import override_warnings
 from scenarios.plan.submissions import context_of
 from scenarios.qbft_spec import expand_preset
-from scenarios.schema import Calendar, Scenario, declared
+from scenarios.schema import Calendar, Network, Scenario, declared, is_long
 from scenarios.sources import Source, check_depth, read_text
 from scenarios.syntax import overrides as setting
 from scenarios.syntax import shorthands
@@ -76,9 +77,6 @@ MAX_USUAL_LOSS_PPM: Final = 200_000
 FAMILIES: Final[Families] = {Fault: FAULTS, Workload: WORKLOADS}
 
 _HOMES: Final[Homes] = {**homes_of(struct_type(Scenario)), "extends": [""], "replace": [""]}
-
-MANY_INTERVALS: Final = 1_000_000
-"""The length of a run, in status intervals, from which it is slow unless idle time is skipped."""
 
 
 def load(
@@ -196,14 +194,15 @@ def _loss_warning(document: dict[str, Any], scenario: Scenario) -> str:
 
 
 def _idle_warning(scenario: Scenario) -> str:
-    """A warning if unreliable links keep a long run from skipping its idle time."""
-    names = [it for it in ("loss", "duplicate", "reorder") if getattr(scenario.network, it)]
-    intervals = scenario.duration // scenario.consensus.status_interval
-    if not names or scenario.skip_idle is False or intervals < MANY_INTERVALS:
+    """A warning if unreliable links make the skipped idle time of a long run an estimate."""
+    links: list[Network | Link] = [it for it in scenario.faults if isinstance(it, Link)]
+    links.append(scenario.network)
+    is_unreliable = any(it.loss or it.duplicate or it.reorder for it in links)
+    if not is_unreliable or scenario.skip_idle is False or not is_long(scenario):
         return ""
     return (
-        f"with network.{names[0]}, idle time is not skipped, and each quiet day takes seconds to "
-        "simulate; a link fault limits it to a period"
+        "idle time on unreliable links is an estimate: no message is lost while it is skipped; "
+        "skip_idle = false simulates every message"
     )
 
 

@@ -38,6 +38,7 @@ from scenarios.units import (
     takes_file,
 )
 from scenarios.workload import Workload
+from scenarios.workload.base import HOUR_US
 
 CoreCount = Annotated[int, msgspec.Meta(ge=1, le=1024)]
 
@@ -351,6 +352,11 @@ def declared(scenario: Scenario) -> Declaration:
 def conduct(scenario: Scenario) -> Conduct:
     """The behaviour that the checks may expect of the scenario's honest validators."""
     return declared(scenario).conduct(settings_of(Parameters, scenario.consensus))
+
+
+def is_long(scenario: Scenario) -> bool:
+    """Whether a run may last an hour or more, so that its cost depends on skipping idle time."""
+    return scenario.duration >= HOUR_US
 
 
 def seats(scenario: Scenario) -> list[Validator]:

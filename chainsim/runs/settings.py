@@ -58,6 +58,7 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         status_interval_us=shared.status_interval_us,
         empty_blocks=schema.conduct(scenario).empty_block_us is not None,
         skip_idle=scenario.skip_idle is not False,
+        is_long=schema.is_long(scenario),
         answer_us=answer_us,
         # After an outage, a client has to retransmit before it can get its result.
         patience_us=patience_us or max_retry_us(shared) + answer_us,

@@ -41,6 +41,8 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     """Whether the protocol decides blocks while no request waits."""
     skip_idle: bool = False
     """Whether to skip time in which all nodes only repeat themselves."""
+    is_long: bool = False
+    """Whether idle time is also skipped on unreliable links and under Byzantine validators."""
     answer_us: int = 2_100_000
     """The time within which a healthy network gives a result."""
     patience_us: int = 6_100_000

@@ -8,6 +8,9 @@ While suspended, the repeating timers are out of the event queue. Before the nex
 kind, they move ahead by whole periods, which keeps their phases, and the rest (less than two
 periods) is simulated. The traffic and work of the sampled period count once for each skipped one.
 
+On unreliable links the result is an estimate. Only a period without losses serves as a sample,
+since a loss may be the reason why nothing changed. So the skipped time has no losses either.
+
 No decision depends on future events, on where ``World.run`` returns, or on who watches. So a run
 that gets its faults or submissions on the way equals one that had them from the start.
 """
@@ -73,9 +76,7 @@ class Skipper:
         self._interval_us: Final = world.settings.status_interval_us
         self.looks = 0
         """The number of events that the skipper itself has run so far."""
-        self.skipped_messages = 0
-        """The part of the sent messages that was counted without being simulated."""
-        self._activity = (-1, -1)
+        self._activity: tuple[int, ...] = ()
         self._first: Sample | None = None
         self._records: list[MessageMoved | Worked] | None = None
         """The detailed records of the sampled period; None if nothing is being sampled."""
@@ -83,10 +84,16 @@ class Skipper:
         self._periods = 0
         """The number of skipped periods whose traffic is already counted in the current skip."""
 
+    @property
+    def skipped_messages(self) -> int:
+        """The part of the sent messages that was counted without being simulated."""
+        return self._world.network.skipped
+
     def start(self) -> None:
-        """Begin to watch for idle time, unless the network randomly loses, copies or reorders."""
+        """Begin to watch for idle time, except in a short run on an unreliable network."""
         recorder, network = self._world.recorder, self._world.settings.network
-        if network.loss or network.duplicate or network.reorder:
+        is_unreliable = network.loss or network.duplicate or network.reorder
+        if is_unreliable and not self._world.settings.is_long:
             return
         for kind, is_wanted in ((MessageMoved, recorder.messages), (Worked, recorder.work)):
             if is_wanted:
@@ -113,6 +120,8 @@ class Skipper:
         first, self._first = self._first, None
         before = self._activity
         self._activity = self._faults.changes, sum(it.disk.appended for it in world.validators)
+        if world.settings.is_long:
+            self._activity += world.network.lost, self._faults.irregularities()
         declared = self._declarations(now_us) if self._activity == before else None
         if declared is None:
             self._records = None
@@ -150,7 +159,8 @@ class Skipper:
 
     def _counters(self) -> list[dict[Any, int]]:
         network = self._world.network
-        return [network.sent, network.dropped, *(it.touched.counts for it in self._faults.active)]
+        effects = (it.touched.counts for it in self._faults.active)
+        return [network.sent, network.dropped, network.transmission.duplicated, *effects]
 
     def _meters(self) -> list[Meter]:
         return [meter for host in self._world.validators for meter in host.meters()]
@@ -265,7 +275,7 @@ class Skipper:
         for counter, before, after in zip(self._counters(), first.counts, last.counts, strict=True):
             for key, count in after.items():
                 counter[key] += times * (count - before.get(key, 0))
-        self.skipped_messages += times * (
+        self._world.network.skipped += times * (
             sum(last.counts[0].values()) - sum(first.counts[0].values())
         )
         for meter, start_us, end_us in zip(

@@ -19,6 +19,7 @@ class BadBlockTime(OwnProposals):
 
     STOPPED_BY = (8,)
     AS_PRIMARY = True
+    STEADY = True
     IDLE = "it led, and proposed no transactions"
 
     def __init__(self, attacker: Attacker) -> None:

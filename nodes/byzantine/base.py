@@ -175,6 +175,9 @@ class Behaviour:
     """Whether the behaviour acts only while its node is the leader."""
     IDLE: ClassVar[str] = "it had no opportunity to act"
     """The explanation reported when the behaviour had no effect in a run."""
+    STEADY: ClassVar[bool] = False
+    """Whether the behaviour treats each repetition of a message alike, without counting it or
+    drawing a random number. The simulator may then skip idle time."""
     NEEDS: ClassVar[tuple[type[Message], ...]] = ()
     """The message types that a protocol must have for this behaviour to apply."""
     CHANGES: ClassVar[tuple[str, ...]] = ()

@@ -20,6 +20,7 @@ class Censor(Behaviour):
 
     STOPPED_BY = (18, 21)
     AS_PRIMARY = True
+    STEADY = True
     IDLE = "it led, and received no such transaction"
 
     def inbound(self, event: Event) -> Iterable[Event]:

@@ -37,6 +37,7 @@ class Equivocate(Rewriter):
 
     STOPPED_BY = (1, 33)
     AS_PRIMARY = True
+    STEADY = True
     IDLE = "it led, and proposed no transactions"
     CHANGES = (*BOTH, "request", CERTIFICATE)
 

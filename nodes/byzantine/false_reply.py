@@ -26,6 +26,7 @@ class FalseReply(Behaviour):
     """
 
     STOPPED_BY = (31,)
+    STEADY = True
     IDLE = "it received no such request"
 
     def __init__(self, attacker: Attacker) -> None:

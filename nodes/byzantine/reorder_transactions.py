@@ -18,6 +18,7 @@ class ReorderTransactions(OwnProposals):
 
     STOPPED_BY = (30,)
     AS_PRIMARY = True
+    STEADY = True
     IDLE = "it led, and reordering changed none of its batches"
 
     def proposed(self, batch: Batch) -> Batch:

@@ -10,6 +10,7 @@ class Silent(Behaviour):
     """Sends no message at all, or none of ``options.types``."""
 
     STOPPED_BY = (18,)
+    STEADY = True
     IDLE = "it had no such message to send"
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:

@@ -12,6 +12,7 @@ class Withhold(Rewriter):
     all). If the protocol hides its message types, every message counts as a vote."""
 
     STOPPED_BY = (1, 17)
+    STEADY = True
     IDLE = "it had no such message to send"
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:

@@ -26,6 +26,7 @@ class WrongDigest(Rewriter):
     """
 
     STOPPED_BY = (3,)
+    STEADY = True
     IDLE = "it had nothing to propose and nothing to vote for"
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:

@@ -6,17 +6,24 @@ from decimal import Decimal
 
 from msgspec.structs import replace
 
+from chainsim.explore.generate.environment import with_faults
 from chainsim.simulation.latency import model_of
 from chainsim.testing.generator import validated
+from nodes.byzantine import BEHAVIOURS
 from scenarios.cities import city_matrix
-from scenarios.faults.network import Isolate, Mangle, Partition
+from scenarios.faults import When
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.network import Isolate, Link, Mangle, Partition
 from scenarios.faults.process import Crash
 from scenarios.loader import load_text
 from scenarios.rng import Stream
-from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario
+from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario, is_long
 from scenarios.syntax.toml_writer import to_document, to_toml
 from scenarios.units import UNITS, UnitError
-from scenarios.validation.rules import largest_round_trip_us
+from scenarios.validation.rules import largest_round_trip_us, problems
+from scenarios.workload.base import HOUR_US
+from scenarios.workload.requests import Requests
+from scenarios.workload.script import Script
 from scenarios.workload.transfers import Transfers
 from tests.properties.generated import CAPPED, Run, run
 
@@ -73,7 +80,8 @@ def longer(scenario: Scenario) -> Scenario:
 
 def with_idle_time(scenario: Scenario) -> Scenario:
     """Make the links reliable, and add a quiet period, a long fault and transfers in and after it.
-    Two in three scenarios also lose their jitter. ``unskipped`` compares two runs of the result."""
+    Two in three scenarios also lose their jitter, and some become long runs (``_as_long_run``).
+    ``unskipped`` compares two runs of the result."""
     stream, interval_us = Stream(scenario.seed, "idle-time"), scenario.consensus.status_interval
     network = replace(scenario.network, loss=0, duplicate=0, reorder=0)
     if stream.chance(667_000):
@@ -96,13 +104,47 @@ def with_idle_time(scenario: Scenario) -> Scenario:
     )
     starts_us = at_us + interval_us, at_us + for_us + stream.between(0, 2 * interval_us)
     transfers = (Transfers(rate=3600, start=it, stop=it + 1) for it in starts_us)
-    return replace(
+    idle = replace(
         scenario,
         duration=starts_us[-1] + interval_us,
         network=network,
         workload=(*scenario.workload, *transfers),
         faults=(*scenario.faults, *faults),
     )
+    return _as_long_run(idle)
+
+
+def _as_long_run(scenario: Scenario) -> Scenario:
+    """In two of three seeds, allow an hour, and add something under which only long runs skip idle
+    time. Workloads that would fill the hour rule that out."""
+    stream = Stream(scenario.seed, "long-run")
+    ends = all(isinstance(it, Transfers | Script | Requests) for it in scenario.workload)
+    if not ends or not stream.chance(667_000):
+        return scenario
+    long = replace(scenario, duration=max(scenario.duration, HOUR_US))
+    node, ppm = stream.pick(scenario.validators).id, stream.pick((1_000, 1_000, 20_000))
+    match stream.below(6):
+        case 0 | 1:
+            field = stream.pick(("loss", "loss", "loss", "duplicate", "reorder"))
+            unreliable = replace(long, network=replace(long.network, **{field: ppm}))
+            return long if problems(unreliable) else unreliable
+        case 2:
+            fault = Link(to=node, loss=5 * ppm, at=1)
+        case 3:
+            when = When(event="sent", type="commit", count=stream.between(1, 300))
+            fault = Isolate(node=node, when=when, for_=scenario.consensus.request_timeout)
+        case _:
+            steady = [name for name, behaviour in BEHAVIOURS.items() if behaviour.STEADY]
+            fault = ByzantineFault(node=node, behaviour=stream.pick(steady))
+    return with_faults(long, [fault])
+
+
+def _is_random(scenario: Scenario) -> bool:
+    """Whether messages may still meet random delays or losses after idle time was skipped."""
+    network = scenario.network
+    links = (network, *(it for it in scenario.faults if isinstance(it, Link) and is_long(scenario)))
+    is_unreliable = any(it.loss or it.duplicate or it.reorder for it in links)
+    return bool(is_unreliable or network.jitter or model_of(network.latency).spreads)
 
 
 RELATIONS = {
@@ -138,12 +180,11 @@ def _skipping_changes(scenario: Scenario, fast: Run) -> str | None:
     """Describe what differs if idle time is simulated; None if none was skipped."""
     if not fast.skipped or (slow := run(replace(scenario, skip_idle=False))).not_judged == CAPPED:
         return None
-    is_fixed = not (scenario.network.jitter or model_of(scenario.network.latency).spreads)
     if _verdict(slow) != _verdict(fast):
         return f"relation/unskipped: {_verdict(slow)} becomes {_verdict(fast)}"
     if slow.balances != fast.balances:
         return "relation/unskipped: the balances differ"
-    if is_fixed and slow.finals_us != fast.finals_us:
+    if not _is_random(scenario) and slow.finals_us != fast.finals_us:
         pairs = [it for it in zip(slow.finals_us, fast.finals_us, strict=False) if it[0] != it[1]]
         return f"relation/unskipped: finality times differ, in microseconds: {pairs[:3]}"
     return ""

@@ -123,6 +123,48 @@ def test_time_is_not_skipped_where_the_result_could_differ(case: str) -> None:
     assert world.skipper.skipped_messages == 0
 
 
+def long_run(*lines: str) -> Scenario:
+    return replace(scenario(*lines), duration=3600 * SECOND)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "line",
+    [
+        NOT_SKIPPED["byzantine"],
+        (
+            'faults = [{ kind = "crash", node = "v1", for = "1s", '
+            'when = { event = "sent", type = "commit", count = 30 } }]'
+        ),
+    ],
+)
+def test_a_long_run_skips_exactly_under_a_silent_validator_or_a_waiting_trigger(line: str) -> None:
+    fast, skipped = outcome(long_run(line))
+    slow, _ = outcome(replace(long_run(line), skip_idle=False))
+    assert skipped > 0
+    assert fast.ok
+    assert fast.measures.tables.requests.rows == slow.measures.tables.requests.rows
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("line", "skips"),
+    [
+        (NOT_SKIPPED["loss"], True),
+        (fault("link", 'to = "v1", loss = 0.01'), True),
+        ('network.loss = "40%"', False),  # no period is free of losses
+        (fault("link", 'to = "v1", loss = 0.9'), False),
+        (NOT_SKIPPED["triggered"], False),
+        (fault("byzantine", 'node = "v1", behaviour = "stale-replay"'), False),
+    ],
+)
+def test_a_long_run_skips_only_after_a_period_without_random_events(line: str, skips: bool) -> None:
+    world = build(long_run(line)).world
+    world.run(150 * SECOND)
+    world.skipper.count(world.now_us)
+    assert (world.skipper.skipped_messages > 0) == skips
+
+
 @pytest.mark.slow
 def test_an_idle_year_takes_no_more_events_than_an_idle_hour() -> None:
     world = build(scenario()).world

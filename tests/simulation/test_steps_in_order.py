@@ -71,9 +71,9 @@ def test_obligations_that_fall_due_during_an_outage_are_paid_when_it_ends(seed):
     }
 
 
-def test_long_run_on_lossy_links_warns_that_idle_time_is_simulated():
+def test_long_run_on_lossy_links_warns_that_idle_time_is_an_estimate():
     said = []
-    load_text(OUTAGE, overrides=["network.loss=0.001"], report=said.append)
+    load_text(OUTAGE, overrides=["network.loss=0.001", "skip_idle=false"], report=said.append)
     assert not said
-    load_text(OUTAGE, overrides=["network.loss=0.001", "duration=720h"], report=said.append)
-    assert "idle time is not skipped" in said[0]
+    load_text(OUTAGE, overrides=["network.loss=0.001"], report=said.append)
+    assert "idle time on unreliable links is an estimate" in said[0]

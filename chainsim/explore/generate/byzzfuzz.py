@@ -13,6 +13,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Budget, CantDraw
+from chainsim.explore.generate.bursts import around_traffic
 from chainsim.explore.generate.byzantine import with_minimal_deviations
 from chainsim.explore.generate.declared import excluded_kinds
 from chainsim.explore.generate.draw import Draw
@@ -68,6 +69,7 @@ def mutable_fields(protocol: Declaration) -> dict[str, tuple[str, ...]]:
     }
 
 
+@around_traffic
 def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Draw one to six faults, each confined to one protocol round of the first views."""
     protocol = declared(base)

@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.explore.generate.budget import Budget
+from chainsim.explore.generate.bursts import around_traffic
 from chainsim.explore.generate.byzantine import draw_hostile, with_minimal_deviations
 from chainsim.explore.generate.declared import admitted
 from chainsim.explore.generate.draw import Draw
@@ -34,6 +35,7 @@ OTHERS: Final = ("crash", "restart", "pause", "late-start", "power-loss")
 MAX_OTHERS: Final = 2
 
 
+@around_traffic
 def pct(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Add faults for probabilistic concurrency testing: message delays by validator priority, which
     changes up to three times, plus Byzantine validators and process faults."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from chainsim.explore.generate.budget import Budget
+from chainsim.explore.generate.bursts import around_traffic
 from chainsim.explore.generate.byzantine import draw_hostile, with_minimal_deviations
 from chainsim.explore.generate.declared import admitted
 from chainsim.explore.generate.draw import Draw
@@ -35,12 +36,14 @@ from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, declared
 
 
+@around_traffic
 def random(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Return the scenario ``base`` plus random faults of any kind that the model allows."""
     model = admitted(model, declared(base))
     return _drawn(base, model, seed, Stream(seed, "explore/random"), model)
 
 
+@around_traffic
 def swarm(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Draw faults from a random subset of kinds (Groce et al., "Swarm Testing", ISSTA 2012).
 
@@ -50,6 +53,7 @@ def swarm(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     return _drawn(base, narrowed(model, stream), seed, stream, model)
 
 
+@around_traffic
 def coverage(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Generate a fresh scenario for coverage-guided search, from a random subset of fault kinds."""
     stream, model = Stream(seed, "explore/coverage"), admitted(model, declared(base))

@@ -13,6 +13,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Budget, CantDraw
+from chainsim.explore.generate.bursts import around_traffic
 from chainsim.explore.generate.declared import excluded_kinds
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.drawing import drawn_kinds
@@ -42,6 +43,7 @@ Sides = dict[tuple[str, int], int]
 """(validator, copy) -> its partition, 0 or 1. A validator without a twin has only copy 0."""
 
 
+@around_traffic
 def twins(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Duplicate one to f validators and partition each of the first views differently. In later
     views both copies reach all peers. Raises ``CantDraw``."""

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from chainsim.explore.generate import timed
 from chainsim.explore.generate.aimed import aimed_kinds, short_run
 from chainsim.explore.generate.budget import CantDraw, explorable
+from chainsim.explore.generate.bursts import Generator
 from chainsim.explore.generate.byzzfuzz import byzzfuzz, byzzfuzz_kinds
 from chainsim.explore.generate.drawing import drawn_kinds
 from chainsim.explore.generate.guided import Corpus
@@ -37,10 +38,6 @@ from scenarios.schema import Scenario
 
 DEFAULT: Final = TIMED
 WORST: Final = "worst"
-
-Generator = Callable[[Scenario, FaultModel, int], Scenario]
-"""A pure function from a base, a fault model and a seed to a scenario, which gives the same run
-when it is saved to a file. Raises ``CantDraw``."""
 
 
 def _run_drawn(job: Job, _seed: int, scenario: Scenario) -> Outcome:

@@ -22,6 +22,7 @@ from consensus.cycles import break_cycles
 from consensus.encoding import encode
 from consensus.messages import Message
 from consensus.types import NodeId
+from nodes.touched import LOST
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED
 from scenarios.faults.primitives import EVERYBODY, Gate
@@ -172,14 +173,25 @@ class FaultScheduler:
         return any(host.instance in window.disguises for window in self.active)
 
     def is_steady(self) -> bool:
-        """Whether idle time may be skipped: no fault varies or is triggered by idle traffic."""
-        if self.watcher is not None:
+        """Whether the faults allow skipping idle time. A long run allows more, provided that
+        ``irregularities`` stays the same for a whole period."""
+        if self.watcher is not None or not all(window.is_steady for window in self.active):
             return False
-        return all(window.is_steady for window in self.active) and not any(
+        if self._world.settings.is_long:
+            return True
+        return not any(it.disguises or it.is_random for it in self.active) and not any(
             planned.fault.when is not None and planned.matches < planned.fault.when.count
-            for event in (SENT, "timer-fired")
-            for planned in self.awaited.get(event, ())
+            for planned in self._awaiting_idle_events()
         )
+
+    def irregularities(self) -> int:
+        """Count the active faults' random losses, and the messages and timers that triggers have
+        counted. A period with any of these is not a sample of idle time."""
+        lost = sum(it.touched.counts.get(LOST, 0) for it in self.active if it.is_random)
+        return lost + sum(planned.matches for planned in self._awaiting_idle_events())
+
+    def _awaiting_idle_events(self) -> list[Planned]:
+        return [*self.awaited.get(SENT, ()), *self.awaited.get("timer-fired", ())]
 
     def discard(self) -> None:
         for planned in self._planned:

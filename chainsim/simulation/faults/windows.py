@@ -13,7 +13,8 @@ from chainsim.simulation.host import Host
 from chainsim.simulation.links import LinkRule, chance
 from chainsim.simulation.mangling import Clogged, Flapping, Mangler, Ranks
 from chainsim.trace.records import FaultTouched
-from nodes.byzantine import Disguise, HostileNode
+from nodes.byzantine import BEHAVIOURS, Disguise, HostileNode
+from nodes.byzantine.base import Behaviour
 from nodes.touched import STOPPED, Touched
 from scenarios.faults import Fault
 from scenarios.faults.primitives import (
@@ -24,6 +25,7 @@ from scenarios.faults.primitives import (
     Flap,
     Freeze,
     Gate,
+    Hostile,
     Link,
     Mangle,
     Pace,
@@ -103,11 +105,18 @@ class Window:
 
     @property
     def is_steady(self) -> bool:
-        """Whether the fault acts the same way at every moment, and on every message of a link."""
-        return not (self.disguises or any(self.of(Freeze)) or any(self.of(Pace))) and all(
-            rule.cut or (type(action) is Link and not (rule.loss or rule.duplicate or rule.reorder))
-            for action, rule in self.rules
-        )
+        """Whether the fault acts the same way at every moment, apart from ``is_random``."""
+        if any(self.of(Freeze)) or any(self.of(Pace)):
+            return False
+        behaviours = [BEHAVIOURS.get(it.behaviour, Behaviour) for it in self.of(Hostile)]
+        if self.disguises and not (behaviours and all(it.STEADY for it in behaviours)):
+            return False
+        return all(rule.cut or type(action) is Link for action, rule in self.rules)
+
+    @property
+    def is_random(self) -> bool:
+        """Whether the fault loses, copies or reorders messages at random."""
+        return any(rule.loss or rule.duplicate or rule.reorder for _, rule in self.rules)
 
     def hit(self, selectors: Iterable[str]) -> tuple[Host, ...]:
         """The hosts that ``selectors`` matched when the fault began."""

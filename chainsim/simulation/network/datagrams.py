@@ -73,7 +73,10 @@ class Network:
         """Whether any host has a downlink limit, so that each send must look at its backlog."""
         self.sent: dict[type[Message], int] = defaultdict(int)
         self.dropped: dict[tuple[type[Message], str], int] = defaultdict(int)
-        self._lost = 0
+        self.lost = 0
+        """The number of losses that no fault explains."""
+        self.skipped = 0
+        """The number of sent messages that belong to skipped idle time, and so can't be lost."""
         self._least_us: dict[str, int] = {}
         """The minimum latency, by city of the receiver."""
         self.allows_look_ahead = True
@@ -410,8 +413,9 @@ class Network:
 
     def count_loss(self, now_us: int) -> None:
         """Tell the checks about a loss that no fault explains."""
-        self._lost += 1
-        self._recorder.detail(Lost(now_us, "", -(-PPM * self._lost // sum(self.sent.values()))))
+        self.lost += 1
+        simulated = sum(self.sent.values()) - self.skipped
+        self._recorder.detail(Lost(now_us, "", -(-PPM * self.lost // simulated)))
 
     def moved(
         self,

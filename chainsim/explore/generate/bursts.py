@@ -1,0 +1,108 @@
+"""Places the drawn faults of a long scenario around one burst of its traffic.
+
+A scenario in real days is idle nearly all the time. A fault at a random moment would hit nothing,
+and one that lasts could prevent skipping the nights. So each seed picks a burst, draws faults as
+for a short scenario whose traffic is that burst, and moves them there.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.environment import STEADY, with_faults
+from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
+from scenarios.faults import Fault
+from scenarios.faults.windows import windows
+from scenarios.genesis import make_genesis
+from scenarios.plan.submissions import submissions
+from scenarios.rng import Stream
+from scenarios.schema import Scenario, is_long
+from scenarios.validation.genesis import cheap_keys
+from scenarios.validation.rules import problems
+from scenarios.workload.base import Workload
+from scenarios.workload.requests import Requests
+from scenarios.workload.script import Script
+from scenarios.workload.transfers import Transfers
+
+Generator = Callable[[Scenario, FaultModel, int], Scenario]
+"""A pure function from a base, a fault model and a seed to a scenario, which gives the same run
+when it is saved to a file. Raises ``CantDraw``."""
+
+RADIUS: Final = 4
+"""A burst consists of the moments within this many time-outs of the chosen one."""
+AFTERMATH: Final = STEADY + 16
+"""The time-outs for which Byzantine validators outlast a burst, and thus any added traffic."""
+HORIZON: Final = 256
+"""Generators count times within this many time-outs from the burst. Later ones are times of the
+run, such as the end of all traffic."""
+
+
+class Burst(NamedTuple):
+    """The part of a long run in which a seed's timed faults begin."""
+
+    start_us: int
+    length_us: int
+    timeout_us: int
+
+    def moved(self, at_us: int) -> int:
+        """Convert a time that a generator drew to a time of the run."""
+        return at_us + self.start_us if at_us < HORIZON * self.timeout_us else at_us
+
+    def fault(self, fault: Fault) -> Fault:
+        """Move a timed fault to the burst, and give a permanently Byzantine validator an end."""
+        if fault.when or fault.ENDS_THEN:
+            return fault
+        at_us = self.moved(fault.at or 0)
+        if fault.kind == BYZANTINE and not (fault.for_ or fault.until):
+            return replace(fault, at=at_us, for_=self.length_us + AFTERMATH * self.timeout_us)
+        return replace(fault, at=at_us, until=fault.until and fault.until + at_us - (fault.at or 0))
+
+    def workload(self, added: Workload, end_us: int) -> Workload:
+        """Move the traffic that a generator added to the burst; it stops by ``end_us``."""
+        if isinstance(added, Script):
+            steps = (replace(it, at=min(end_us, self.moved(it.at))) for it in added.steps)
+            return replace(added, steps=tuple(steps))
+        assert isinstance(added, Transfers | Requests)
+        start_us = self.moved(added.start)
+        return replace(added, start=start_us, stop=min(end_us, start_us + added.stop - added.start))
+
+
+def around_traffic(generate: Generator) -> Generator:
+    """Make a generator put its faults around one burst of a long scenario."""
+
+    @wraps(generate)
+    def generate_in_burst(base: Scenario, model: FaultModel, seed: int) -> Scenario:
+        if not is_long(base):
+            return generate(base, model, seed)
+        burst = pick_burst(replace(base, seed=seed), model)
+        drawn = generate(base, replace(model, faults_before=burst.length_us), seed)
+        faults, workloads = len(base.faults), len(base.workload)
+        if drawn.workload[:workloads] != base.workload:  # it is a short run with its own traffic
+            return drawn
+        quiet = replace(drawn, faults=drawn.faults[:faults], workload=drawn.workload[:workloads])
+        added = (burst.workload(it, base.duration) for it in drawn.workload[workloads:])
+        busier = replace(quiet, workload=(*quiet.workload, *added))
+        moved = [burst.fault(it) for it in drawn.faults[faults:]]
+        return with_faults(quiet if problems(busier) else busier, moved)
+
+    return generate_in_burst
+
+
+def pick_burst(scenario: Scenario, model: FaultModel) -> Burst:
+    """Pick a moment at which a transaction is planned, or one of the scenario's own faults begins
+    or ends. Return the period around it, with a margin of a quarter time-out."""
+    keys, timeout_us = cheap_keys(scenario), cast_of(scenario).timeout_us
+    times_us = {it.at_us for it in submissions(scenario, make_genesis(scenario, keys), keys)}
+    for fault in scenario.faults:
+        for window in () if fault.when else windows(fault, scenario.duration):
+            times_us |= {window.from_us, window.until_us or window.from_us}
+    limit_us = min(model.faults_before or scenario.duration, scenario.duration)
+    moments_us = sorted(it for it in times_us if it < limit_us) or [0]
+    chosen_us = Stream(scenario.seed, "explore/burst").pick(moments_us)
+    near_us = [it for it in moments_us if abs(it - chosen_us) <= RADIUS * timeout_us]
+    start_us = max(0, near_us[0] - timeout_us // 4)
+    return Burst(start_us, near_us[-1] + 1 + timeout_us // 4 - start_us, timeout_us)
