@@ -9,7 +9,7 @@ process.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import cache
 from typing import Any, ClassVar, Final, Literal, cast
@@ -82,6 +82,10 @@ class Packet(Message, frozen=True, dict=True, tag="packet"):
     def wire_size(self) -> int:
         """The wire size in bytes, counting the batches that the packet refers to by token."""
         return len(encode(self)) + self.payload_bytes
+
+    def sign_in_place(self, sign: Callable[[bytes], bytes]) -> None:
+        Message.sign_in_place(self, sign)
+        self.__dict__["wire_size"] += self.payload_bytes
 
 
 @cache

@@ -12,6 +12,7 @@ import shlex
 import signal
 import subprocess
 import weakref
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final, NoReturn, TypeVar
 
@@ -27,6 +28,11 @@ T = TypeVar("T")
 TIMEOUT_VARIABLE: Final = "CHAINSIM_EXEC_TIMEOUT"
 TIMEOUT_S: Final = 10.0
 POLL_MS: Final = 100
+CHUNK_BYTES: Final = 1 << 16
+BULK_PAUSE_S: Final = 0.002
+"""The time between two reads in ``Child.repeats``, so that not every answer wakes chainsim."""
+BULK_SILENCE_S: Final = 1.0
+"""The time without an answer after which ``Child.repeats`` gives up."""
 STDERR_BYTES: Final = 4_000
 """The length of the end of standard error that a failure shows, and a timeline for each event."""
 SHOWN_BYTES: Final = 600
@@ -77,6 +83,7 @@ class Child:
             os.set_blocking(descriptor, False)
         for descriptor in (self._out, self._err):
             self._poll.register(descriptor, select.POLLIN)
+        self._only_output: Final = [(self._out, select.POLLIN)]
         answer = self.exchange(wire.ENCODER.encode(wire.Hello(wire.VERSION)))
         self.greeting: Final = self.decode(wire.GREETING, answer)
         if self.greeting.version != wire.VERSION:
@@ -87,7 +94,19 @@ class Child:
         """Write one line and return the answer, both without their newline."""
         self.is_ready, self._line = False, line
         unsent = self._write(line + b"\n")
+        chunk = b""
+        if not unsent and self._poll.poll(POLL_MS) == self._only_output:
+            chunk = os.read(self._out, CHUNK_BYTES)
+            answer, newline, more = chunk.partition(b"\n")
+            if newline and not more:  # nearly always
+                self.is_ready = True
+                return answer
+        return self._await_answer(unsent, chunk)
+
+    def _await_answer(self, unsent: bytes, begun: bytes) -> bytes:
+        """Finish an exchange that is long or slow, writes to standard error, or fails."""
         answer = bytearray()
+        self._append(answer, begun)
         waited_s = 0.0
         while True:
             start_ns = wall_clock.now_ns()
@@ -113,6 +132,31 @@ class Child:
                     "loop or a blocking call in its handling of this event. End each answer with "
                     f"a newline and flush it. If it is only slow, raise {TIMEOUT_VARIABLE}",
                 )
+
+    def repeats(self, transcript: Sequence[tuple[bytes, bytes]]) -> bool:
+        """Write a transcript's lines without waiting for each answer, and return whether all
+        answers are the recorded ones. False proves nothing: the child may be slow, or unable to
+        read several lines at once. The child is unusable afterwards."""
+        self.is_ready = False
+        unsent = bytearray(b"".join(line + b"\n" for line, _ in transcript))
+        expected = bytearray(b"".join(answer + b"\n" for _, answer in transcript))
+        start_ns = wall_clock.now_ns()
+        while expected and wall_clock.seconds_since(start_ns) < BULK_SILENCE_S:
+            try:
+                del unsent[: os.write(self._in, unsent)]
+            except BlockingIOError:
+                pass
+            except BrokenPipeError:
+                return False
+            wall_clock.sleep(BULK_PAUSE_S)
+            self._read_stderr()
+            if any(descriptor == self._out for descriptor, _ in self._poll.poll(0)):
+                chunk = os.read(self._out, CHUNK_BYTES)
+                if not chunk or not expected.startswith(chunk):
+                    return False
+                del expected[: len(chunk)]
+                start_ns = wall_clock.now_ns()
+        return not expected
 
     def decode(self, decoder: msgspec.json.Decoder[T], answer: bytes) -> T:
         """Decode and validate an answer."""
@@ -163,9 +207,12 @@ class Child:
 
     def _read(self, answer: bytearray) -> bool:
         """Append the available output to ``answer``; True once the line is complete."""
-        chunk = os.read(self._out, 1 << 16)
+        chunk = os.read(self._out, CHUNK_BYTES)
         if not chunk:
             self._exited()
+        return self._append(answer, chunk)
+
+    def _append(self, answer: bytearray, chunk: bytes) -> bool:
         answer += chunk
         if len(answer) > wire.MAX_LINE_BYTES:
             self.fail("oversized", f"wrote a line of more than {wire.MAX_LINE_BYTES:,} bytes")

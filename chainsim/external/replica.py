@@ -22,7 +22,7 @@ from consensus.common.submitter import Submitter
 from consensus.declaration import LEADER_ELECTED
 from consensus.errors import InvalidClaim
 from consensus.external import INVALID_DECISION, DiskRecord, Packet
-from consensus.messages import NULL_BATCH, Batch, Request, signed
+from consensus.messages import NULL_BATCH, Batch, Request
 from consensus.opaque import Decision
 from consensus.protocol import Environment
 from consensus.types import NodeId, Sequence
@@ -35,6 +35,8 @@ MAX_TIMERS_AT_ONCE: Final = 10_000
 """More timer events at one instant mean that virtual time will never advance."""
 RECENT_PACKETS: Final = 16
 """The number of received packets that are kept for the dashboard."""
+SIGNATURE: Final = do.Compute(signatures=1)
+VERIFICATION: Final = do.Compute(verifications=1)
 
 Effects = list[do.Effect]
 
@@ -49,6 +51,7 @@ class ExternalReplica:
         self._session: Final = session
         self._env: Final = environment
         self.committee: Final = environment.committee
+        self._keys: Final = {it: self.committee.public_key(it) for it in self.committee.ids}
         self.view = 0
         """The term of ``elected_leader``."""
         self.elected_leader: NodeId = ""
@@ -79,23 +82,24 @@ class ExternalReplica:
         """Handle one event and return its effects."""
         now_us = event.now_us
         effects: Effects = []
-        match event:
-            case events.Receive(message=Packet() as packet):
-                effects = self._receive(now_us, packet)
-            case events.TimerFired(key=key):
-                effects = self._timer(now_us, key)
-            case events.Receive(message=Request() as request):
-                effects = self._submitter.add(request)
-            case events.Executed():
-                self.executed = event.sequence
-                self._submitter.executed(self._executing.popleft())
-                if self._executing:
-                    return []
-                effects, self._postponed = self._postponed, []
-            case events.LinkChanged(peer=peer, up=up) if peer in self.committee:
-                effects = self._ask(wire.Link(self._instance, now_us, peer, up))
-            case events.Boot():
-                effects = self._boot(event)
+        if type(event) is events.Receive:
+            message = event.message
+            if isinstance(message, Packet):
+                effects = self._receive(now_us, message)
+            elif type(message) is Request:
+                effects = self._submitter.add(message)
+        elif type(event) is events.TimerFired:
+            effects = self._timer(now_us, event.key)
+        elif type(event) is events.Executed:
+            self.executed = event.sequence
+            self._submitter.executed(self._executing.popleft())
+            if self._executing:
+                return []
+            effects, self._postponed = self._postponed, []
+        elif type(event) is events.LinkChanged and event.peer in self.committee:
+            effects = self._ask(wire.Link(self._instance, now_us, event.peer, event.up))
+        elif type(event) is events.Boot:
+            effects = self._boot(event)
         if not self._executing:
             return effects + self._submitter.submit_due(now_us)
         # Decisions are executed first, so that their requests aren't submitted again.
@@ -148,10 +152,10 @@ class ExternalReplica:
 
     def _receive(self, now_us: int, packet: Packet) -> Effects:
         env, sender = self._env, packet.sender
-        if packet.to != env.id or packet.chain != env.chain or sender not in self.committee:
+        key = self._keys.get(sender)
+        if key is None or packet.to != env.id or packet.chain != env.chain:
             return []
-        effects: Effects = [do.Compute(verifications=1)] if self._signs else []
-        key = self.committee.public_key(sender)
+        effects: Effects = [VERIFICATION] if self._signs else []
         if env.verifier.verify(key, packet.signing_bytes, packet.signature):
             self._received.append(packet)
             effects += self._ask(wire.Receive(self._instance, now_us, sender, Raw(packet.data)))
@@ -182,7 +186,10 @@ class ExternalReplica:
     def _ask(self, event: wire.Event) -> Effects:
         effects: Effects = []
         for effect in () if self.halted else self._session.ask(event):
-            effects += self._translate(event.now_us, effect)
+            if type(effect) is wire.Send:
+                effects += self._send(effect)
+            else:
+                effects += self._translate(event.now_us, effect)
             if self.halted:
                 break
         return effects
@@ -197,51 +204,53 @@ class ExternalReplica:
     # Effects
 
     def _translate(self, now_us: int, effect: wire.Effect) -> Effects:
+        """Translate any effect but a send. Comparing types is much faster than ``match``."""
         effects: Effects = []
-        match effect:
-            case wire.Send():
-                effects = self._send(effect)
-            case wire.SetTimer(name, after_us):
-                effects = [do.SetTimer((name, TIMER), after_us)]
-            case wire.Cancel(name):
-                effects = [do.CancelTimer((name, TIMER))]
-            case wire.Write(data):
-                effects = self._write(do.Persist("log", DiskRecord(bytes(data))))
-            case wire.Replace(records):
-                effects = self._write(do.Compact(tuple(DiskRecord(bytes(it)) for it in records)))
-            case wire.Sync():
-                effects = self._sync(effect)
-            case wire.Decide():
-                effects = self._decide(effect)
-            case wire.Snapshot():
-                effects = self._snapshot(effect)
-            case wire.Leader():
-                effects = self._leader(effect)
-            case wire.Note(text):
-                effects = self._session.note(self._env.id, now_us, self.view, harmless(text))
-            case wire.Claim() if self._env.id not in self._session.hostile:
-                effects = self._claim(effect)
-            case wire.Panic(text):
-                effects = self._fail("panic", f"panicked: {text[:2000]}")
+        if type(effect) is wire.SetTimer:
+            effects = [do.SetTimer((effect.name, TIMER), effect.after_us)]
+        elif type(effect) is wire.Write:
+            effects = self._write(do.Persist("log", DiskRecord(bytes(effect.data))))
+        elif type(effect) is wire.Sync:
+            effects = self._sync(effect)
+        elif type(effect) is wire.Leader:
+            effects = self._leader(effect)
+        elif type(effect) is wire.Decide:
+            effects = self._decide(effect)
+        elif type(effect) is wire.Cancel:
+            effects = [do.CancelTimer((effect.name, TIMER))]
+        elif type(effect) is wire.Replace:
+            effects = self._write(do.Compact(tuple(DiskRecord(bytes(it)) for it in effect.records)))
+        elif type(effect) is wire.Snapshot:
+            effects = self._snapshot(effect)
+        elif type(effect) is wire.Note:
+            effects = self._session.note(self._env.id, now_us, self.view, harmless(effect.text))
+        elif type(effect) is wire.Claim and self._env.id not in self._session.hostile:
+            effects = self._claim(effect)
+        elif type(effect) is wire.Panic:
+            effects = self._fail("panic", f"panicked: {effect.text[:2000]}")
         return effects
 
     def _send(self, send: wire.Send) -> Effects:
-        env = self._env
-        if send.to == env.id and not (send.mutable and env.id in self._session.altering):
+        env, session, to = self._env, self._session, send.to
+        if to == env.id and not (send.mutable and to in session.altering):
             self._loopback.append(send.data.copy())
             return [do.SetTimer(LOOPBACK, 0)]
-        if send.to not in self.committee:
-            return self._fail("misuse", f'sent to "{send.to}", which is not one of its peers')
+        if to not in self._keys:
+            return self._fail("misuse", f'sent to "{to}", which is not one of its peers')
         view = self.view if send.term is None else send.term
-        size = sum(self._session.sizes.get(token, 0) for token in send.tokens)
-        kind = self._session.packet_type(send.kind)
-        packet = kind(env.chain, 0, env.id, send.to, view, send.index, bytes(send.data), size)
-        effect = do.Send(send.to, packet := signed(packet, env.signer))
-        if send.mutable and self._signs:
-            vars(packet)["mutable"] = send.mutable
-            if missing := self._session.missing_fields(packet):
+        size = 0
+        for token in send.tokens:
+            size += session.sizes.get(token, 0)
+        kind = session.packet_type(send.kind)
+        packet = kind(env.chain, 0, env.id, to, view, send.index, bytes(send.data), size)
+        packet.sign_in_place(env.signer.sign)
+        if not self._signs:
+            return [do.Send(to, packet)]
+        if send.mutable:
+            packet.__dict__["mutable"] = send.mutable
+            if missing := session.missing_fields(packet):
                 return self._fail("misuse", f'declared "{missing}" mutable, but its data lacks it')
-        return [effect, do.Compute(signatures=1)] if self._signs else [effect]
+        return [do.Send(to, packet), SIGNATURE]
 
     def _claim(self, claim: wire.Claim) -> Effects:
         """Validate a node's claim and emit it at once; the child itself awaits its disk writes."""

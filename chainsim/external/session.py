@@ -5,6 +5,7 @@ from __future__ import annotations
 import weakref
 from collections import Counter
 from collections.abc import Callable
+from contextlib import closing
 from typing import Final
 
 from chainsim.external import commands, wire
@@ -30,6 +31,8 @@ Exchange = tuple[wire.Event, list[wire.Effect], str]
 
 _runs: Final[Counter[str]] = Counter()
 """The number of finished runs of each protocol in this process."""
+_line_by_line: Final[set[str]] = set()
+"""The protocols for which a replay in bulk has failed in this process."""
 
 
 class Session:
@@ -102,11 +105,12 @@ class Session:
 
     def ask(self, event: wire.Event) -> list[wire.Effect]:
         """Give the child an event and return its effects. Raises ``ChildFailure``."""
-        child, line = self.child, wire.ENCODER.encode(event)
+        child, line = self._child or self.child, wire.ENCODER.encode(event)
         effects: list[wire.Effect] = []
         try:
             answer = child.exchange(line)
-            effects = child.decode(wire.EFFECTS, answer)
+            if answer != b"[]":
+                effects = child.decode(wire.EFFECTS, answer)
         finally:
             if self.exchanges is not None:
                 self.exchanges.append((event, effects, child.take_stderr()))
@@ -126,11 +130,21 @@ class Session:
         if not has_failed and _runs[self._protocol] % CHECK_EVERY != 1:
             return ""
         try:
-            return self._repeat()
+            return "" if self._repeats_in_bulk() else self._repeat()
         except ChildFailure as failure:
             if not must_return:
                 raise
             return f"nondeterminism, so a replay may differ: {' '.join(str(failure).split())}"
+
+    def _repeats_in_bulk(self) -> bool:
+        """The fast path of the determinism check. Only ``_repeat`` may find a failure."""
+        if self._protocol in _line_by_line:
+            return False
+        with closing(commands.acquire(self._protocol, fresh=True)) as second:
+            if second.repeats(self._transcript):
+                return True
+        _line_by_line.add(self._protocol)
+        return False
 
     def _repeat(self) -> str:
         second, warning = commands.acquire(self._protocol, fresh=True), ""

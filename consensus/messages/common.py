@@ -76,6 +76,15 @@ class Message(msgspec.Struct, frozen=True, dict=True):
         """Bytes on the wire."""
         return len(encode(self))
 
+    def sign_in_place(self, sign: Callable[[bytes], bytes]) -> None:
+        """Sign this message by mutating it, and fill its cached values; call it before sharing the
+        message. This takes half the time of ``signed``, which matters for replies and packets."""
+        payload = canonical(self.TYPE, self.chain, self.epoch, self.sender, *self.body())
+        msgspec.structs.force_setattr(self, "signature", sign(payload))
+        cached = self.__dict__
+        cached["signing_bytes"], cached["digest_bytes"] = payload, digest_of("message", payload)
+        cached["wire_size"] = len(encode(self))
+
 
 def uncovered_in(messages: Iterable[Message]) -> str:
     """Describe unsigned content in any of ``messages``, independently of their order."""
@@ -193,15 +202,6 @@ class Reply(Message, frozen=True, dict=True, tag="reply"):
 
     def slot(self) -> tuple[View, Sequence]:
         return self.view, self.number
-
-    def sign_in_place(self, sign: Callable[[bytes], bytes]) -> None:
-        """Sign this reply by mutating it, and fill its cached values; call it before sharing the
-        reply. This takes half the time of ``signed``, and most messages under load are replies."""
-        payload = canonical(self.TYPE, self.chain, self.epoch, self.sender, *self.body())
-        msgspec.structs.force_setattr(self, "signature", sign(payload))
-        cached = self.__dict__
-        cached["signing_bytes"], cached["digest_bytes"] = payload, digest_of("message", payload)
-        cached["wire_size"] = len(encode(self))
 
 
 class Checkpoint(Message, frozen=True, dict=True, tag="checkpoint"):
