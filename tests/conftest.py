@@ -101,6 +101,12 @@ def _temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Generator[None]
         yield
 
 
+@pytest.fixture(autouse=True)
+def _long_grace(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Lets results be saved after a time limit, however slow the machine is."""
+    monkeypatch.setattr("chainsim.stopping.GRACE_S", 600.0)
+
+
 @pytest.fixture
 def collector() -> None:
     """Restores normal garbage collection for one test: enabled, with nothing frozen."""

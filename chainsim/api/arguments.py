@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Iterable
+from datetime import timedelta
 from numbers import Integral
 from typing import Final
 
 from chainsim.api import loading
 from chainsim.api.loading import Source
+from chainsim.api.values import plain
 from chainsim.exit_codes import Refused
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
+from scenarios.units import UnitError, parse_duration
 
 MAX_JOBS: Final = 1024
 MAX_VARIED_SEEDS: Final = 1000
@@ -39,3 +42,11 @@ def whole_number(name: str, value: object, maximum: int) -> int:
     if not isinstance(value, Integral) or not 1 <= int(value) <= maximum:
         raise Refused(f"{name}: expected a whole number from 1 to {maximum}, got {value!r}")
     return int(value)
+
+
+def time_limit_s(time: str | timedelta | None) -> float | None:
+    """The argument ``time`` in seconds. Raises ``Refused``."""
+    try:
+        return None if time is None else parse_duration(plain(time, "time")) / 1e6
+    except UnitError as error:
+        raise Refused(f"time: {error}, got {time!r}") from None

@@ -16,6 +16,7 @@ from chainsim.planning.capacity import Capacity as OneSeed
 from chainsim.planning.capacity import CapacitySearch, Steps, Trial
 from chainsim.planning.steady_load import LENGTHENING, MAX_REQUESTS
 from chainsim.planning.variation import Limit, Point, Row, Search, measure, parse_limit
+from chainsim.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
 from chainsim.text.quantities import long_duration, per_second, seconds
 from scenarios.metrics import DURATION, METRICS, shown
 from scenarios.schema import Scenario
@@ -38,10 +39,12 @@ def search(
     seeds: int,
     jobs: int,
     burst: bool,
+    limit_s: float | None = None,
     progress: Callable[[str], None] = lambda _line: None,
 ) -> Capacity:
     """Finds the highest value of the setting ``path``, between ``ends``, that meets ``limit``.
-    ``load`` builds the scenario for a seed (None: its own) and overrides. Raises ``Refused``."""
+    ``load`` builds the scenario for a seed (None: its own) and overrides. After ``limit_s``,
+    the result has only the bounds so far. Raises ``Refused`` or ``SearchInterrupted``."""
     try:
         bound, number = parse_limit(limit), Search(*ends).number
     except ValueError as error:
@@ -61,17 +64,22 @@ def search(
     answer = partial(Capacity, path, bound, number=number, has_faults=bool(first.faults))
     found: dict[int, OneSeed] = {}
     try:
-        with workers(jobs) as (executor, _):
+        with time_limit(limit_s), workers(jobs) as (executor, _):
             for result in _finished(
                 executor, [it.steps(Search(*ends)) for it in searches.values()]
             ):
                 found[result.seed] = result
-    except KeyboardInterrupt:
+    except (KeyboardInterrupt, Abandoned) as error:
+        is_timed_out = isinstance(error, Abandoned) and not is_interrupted()
         so_far = [
             found.get(seed) or it.so_far(Search(*ends), seed) for seed, it in searches.items()
         ]
         if not any(it.trials for it in so_far):
+            if is_timed_out:
+                raise Refused("the time was up before a value was decided; allow more") from None
             raise
+        if is_timed_out:
+            return answer(so_far, is_timed_out=True)
         raise SearchInterrupted(answer(so_far)) from None
     return answer([found[seed] for seed in searches])
 
@@ -82,13 +90,17 @@ def _finished(executor: Executor, searches: Sequence[Steps[OneSeed]]) -> Iterato
     for steps in searches:
         running[executor.submit(measure, *next(steps))] = steps
     while running:
-        wait(running, return_when=FIRST_COMPLETED)
+        while not wait(running, POLL_S, FIRST_COMPLETED).done:
+            checkpoint()
         future = next(it for it in running if it.done())
         steps = running.pop(future)
         try:
-            running[executor.submit(measure, *steps.send(future.result()))] = steps
+            task = steps.send(future.result())
         except StopIteration as end:
             yield end.value
+        else:
+            checkpoint()
+            running[executor.submit(measure, *task)] = steps
 
 
 class Capacity(Variation):
@@ -103,6 +115,7 @@ class Capacity(Variation):
         number: Callable[[str], Decimal],
         *,
         has_faults: bool,
+        is_timed_out: bool = False,
     ) -> None:
         """``number`` converts a value of the setting ``path`` for comparisons."""
         self.path: Final = path
@@ -131,7 +144,9 @@ class Capacity(Variation):
         self.exit_code = ExitCode.SAFETY if unsafe else ExitCode.OK
         self.verdict = self._conclusion()
         if not self.is_finished:
-            self.exit_code, self.verdict = ExitCode.INTERRUPTED, self._bounds()
+            self.exit_code = self.exit_code if is_timed_out else ExitCode.INTERRUPTED
+            cause = "the time is up" if is_timed_out else "interrupted"
+            self.verdict = f"{cause}: {self._bounds()}"
         self.details: Final = tuple(self._explained())
         """(label, text) lines on the evidence, the bottleneck and the spread between seeds."""
 
@@ -147,7 +162,7 @@ class Capacity(Variation):
         passed = f"{self.passed.value if self.passed else 'no value'} has passed"
         passed += " with every seed" * (len(self.seeds) > 1)
         failed = f"{self.fails_at} has failed" if self.failed else "none has failed"
-        return f"interrupted: for {self.limit}, {passed} and {failed} so far"
+        return f"for {self.limit}, {passed} and {failed} so far"
 
     def _explained(self) -> Iterator[tuple[str, str]]:
         passed, failed = self.passed, self.failed

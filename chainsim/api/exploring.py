@@ -4,19 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from concurrent.futures import Executor
-from contextlib import closing
-from functools import partial
-from math import inf
+from contextlib import closing, suppress
 from typing import Final
 
 import msgspec
 
-from chainsim import __version__, wall_clock
+from chainsim import __version__
 from chainsim.api.findings import Observer, Saver, keep_regression
 from chainsim.api.loading import load
 from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.api.workers import require_importable, workers
 from chainsim.api.worst_attacks import worst_of
+from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.generate.budget import explorable
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
@@ -25,6 +24,7 @@ from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.strategies import scenario_of
+from chainsim.stopping import Abandoned, is_interrupted, left_s, time_limit
 from scenarios.schema import Scenario
 
 SAVED: Final = 10
@@ -44,24 +44,22 @@ def explore(
 
     Raises ``Refused`` before the first run if any of the sweeps is impossible.
     """
-    deadline_s = _now_s() + (inf if plan.limit_s is None else plan.limit_s)
-    jobs = [
-        job_for(_explorable(base, observer), plan, fixed_size="validators" in row)
-        for row, base in bases
-    ]
-    require_importable((job.base for job in jobs), plan.jobs)
-    done: list[tuple[Job, SweepReport, Sweep]] = []
-    with workers(plan.jobs, plan.where, twice=plan.twice, say=observer.note) as (executor, count):
-        for job, (row, _) in zip(jobs, bases, strict=True):
-            share_s = (deadline_s - _now_s()) / (len(jobs) - len(done))
-            run = _search if job.goal else _sweep
-            result, found = run(job, row, plan, executor, count, share_s, observer)
-            done.append((job, result, found))
-            if found.interrupted or (found.failures and plan.stop_on_failure):
-                break
-    return [
-        (job, _saved(job, found, swept, plan, deadline_s, observer)) for job, found, swept in done
-    ]
+    with time_limit(plan.limit_s):
+        jobs = [
+            job_for(_explorable(base, observer), plan, fixed_size="validators" in row)
+            for row, base in bases
+        ]
+        require_importable((job.base for job in jobs), plan.jobs)
+        done: list[tuple[Job, SweepReport, Sweep]] = []
+        with workers(plan.jobs, plan.where, twice=plan.twice, say=observer.note) as pool:
+            for job, (row, _) in zip(jobs, bases, strict=True):
+                run = _search if job.goal else _sweep
+                with time_limit(left_s() / (len(jobs) - len(done))):
+                    result, found = run(job, row, plan, *pool, observer)
+                done.append((job, result, found))
+                if found.interrupted or (found.failures and plan.stop_on_failure):
+                    break
+        return [(job, _saved(job, result, found, plan, observer)) for job, result, found in done]
 
 
 def _explorable(loaded: Scenario, observer: Observer) -> Scenario:
@@ -74,25 +72,20 @@ def _explorable(loaded: Scenario, observer: Observer) -> Scenario:
     return base
 
 
-def _now_s() -> float:
-    return wall_clock.now_ns() / 1e9
-
-
 def _search(
     job: Job,
     row: dict[str, str],
     plan: Plan,
     executor: Executor,
     jobs: int,
-    share_s: float,
     observer: Observer,
 ) -> tuple[SweepReport, Sweep]:
     """Sweeps for the worst attacks, then shrinks and saves them."""
-    deadline_s, search = _now_s() + share_s, Search(job)
-    limit_s = (deadline_s - _now_s()) * (SEARCH_SHARE if plan.shrink else 1)
-    _, found = _sweep(job, row, plan, executor, jobs, limit_s, observer, search)
-    left_s = deadline_s - _now_s() if plan.shrink else 0
-    worst = worst_of(search, found, folder_of(plan.out, job), left_s, observer)
+    search = Search(job)
+    with time_limit(left_s() * (SEARCH_SHARE if plan.shrink else 1)):
+        _, found = _sweep(job, row, plan, executor, jobs, observer, search)
+    shrink_s = left_s() if plan.shrink else 0
+    worst = worst_of(search, found, folder_of(plan.out, job), shrink_s, observer)
     found.findings.add(search.failures)
     found.failures = min(found.failures + len(search.failures), max(1, found.runs))
     untried = tuple(name for name in search.attacks.methods if name not in search.tried)
@@ -106,7 +99,6 @@ def _sweep(
     plan: Plan,
     executor: Executor,
     jobs: int,
-    share_s: float,
     observer: Observer,
     search: Search | None = None,
 ) -> tuple[SweepReport, Sweep]:
@@ -120,22 +112,22 @@ def _sweep(
             f"Version {journal.version} began this sweep, and its results count as recorded. "
             f"To run all seeds with version {__version__}, leave out --resume."
         )
-    limit_s = None if share_s == inf else share_s
     with closing(journal), observer.watching_sweep(title, last - first) as show:
 
         def tell(found: Sweep) -> None:
             show(found)
-            if limit_s is not None:  # no time may be left after the sweep
+            if plan.limit_s is not None:  # no time may be left after the sweep
                 for group in found.findings.representatives:
                     Saver(job, out, observer).record(group)
 
-        run = partial(sweep, jobs=jobs, journal=journal, limit_s=limit_s, tell=tell, search=search)
-        found = run(job, first, last, executor)
+        found = sweep(
+            job, first, last, executor, jobs=jobs, journal=journal, tell=tell, search=search
+        )
     return report(job, first, row, found), found
 
 
 def _saved(
-    job: Job, done: SweepReport, found: Sweep, plan: Plan, deadline_s: float, observer: Observer
+    job: Job, done: SweepReport, found: Sweep, plan: Plan, observer: Observer
 ) -> SweepReport:
     """Saves a sweep's first run of each failure group, and its first runs without a verdict. If
     ``plan`` asks for it, also shrinks one failure per class and saves it as a regression."""
@@ -143,22 +135,26 @@ def _saved(
     classes: dict[tuple[str, str], Group] = {}
     for group in done.groups[:SAVED]:
         is_first = classes.setdefault((group.check, group.category), group) is group
-        if is_first or _now_s() < deadline_s:
+        if is_first or left_s() > 0:
             saver.record(group)
     for group in classes.values():
-        limit_s = min(SHRINK_S, deadline_s - _now_s())
-        if plan.shrink and not done.interrupted and limit_s > 0:
-            saver.shrink(group, limit_s)
-        elif plan.shrink and not done.interrupted:
-            observer.note(f"No time is left to shrink the violation of {group.check}.")
+        if plan.shrink and not done.interrupted:
+            try:
+                saver.shrink(group, min(SHRINK_S, left_s()))
+            except Abandoned:
+                observer.note(f"No time is left to shrink the violation of {group.check}.")
         if plan.regressions:
             small = load(group.shrunk) if group.shrunk else saver.scenario_of(group)
             how = f"--worst {job.goal.metric}" if job.goal else f"--strategy {job.strategy}"
             origin = f"explore {job.base.name} {how}, seed {group.seed}"
             keep_regression(observer, small, group.check, f"{origin}: {group.detail}")
-    undecided = (
-        saver.run_folder(scenario_of(job, seed, found.undecided_scenarios.get(seed, "")))
-        for place, seed in enumerate(found.undecided[:UNDECIDED_SAVED])
-        if not place or (not done.interrupted and _now_s() < deadline_s)
-    )
+    undecided: list[str] = []
+    with suppress(Abandoned):
+        for seed in found.undecided[:UNDECIDED_SAVED]:
+            if not undecided or left_s() > 0:
+                toml = found.undecided_scenarios.get(seed, "")
+                undecided.append(saver.run_folder(scenario_of(job, seed, toml)))
+    if is_interrupted():
+        code = decisive((ExitCode(done.exit_code), ExitCode.INTERRUPTED))
+        done = msgspec.structs.replace(done, interrupted=True, exit_code=int(code))
     return msgspec.structs.replace(done, undecided_runs=tuple(undecided))

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Callable
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from pathlib import Path
 from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim import wall_clock
+from chainsim.checks import SPECIFICATION
 from chainsim.exit_codes import writing
 from chainsim.explore.generate.ledger import LEDGER, as_script
 from chainsim.explore.shrink.listing import remaining_lines
@@ -27,6 +29,8 @@ from chainsim.results.run_folder import as_argument
 from chainsim.runs import regressions
 from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import RunFailed, run_recorded
+from chainsim.simulation.status import Progress
+from chainsim.stopping import Abandoned, checkpoint, grace
 from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
 from scenarios.workload.script import Script
@@ -35,6 +39,8 @@ SMALLEST: Final = "smallest.toml"
 """File name of the shrunk scenario in a run folder."""
 STEP_US: Final = 1_000_000
 """Virtual time per script step when a failure of a standalone ledger is rerun on a network."""
+SILENT_S: Final = 2.0
+"""The time after which the saving of a run is announced."""
 
 
 class Observer:
@@ -71,25 +77,38 @@ class Saver:
         return scenario_of(self._job, group.seed, group.scenario)
 
     def run_folder(self, scenario: Scenario) -> str:
-        """Run a scenario again, into a run folder; return that folder."""
-        return run_folder(scenario, self._out, self._job.further)
+        """Run a scenario again, into a run folder; return that folder. Raises ``Abandoned``."""
+        start_ns, is_announced = wall_clock.now_ns(), False
+
+        def progress(_so_far: Progress) -> None:
+            nonlocal is_announced
+            checkpoint()
+            if not is_announced and wall_clock.seconds_since(start_ns) >= SILENT_S:
+                is_announced = True
+                self._observer.note(f"Saving seed {scenario.seed}, which runs again for its trace.")
+
+        return run_folder(scenario, self._out, self._job.further, progress)
 
     def record(self, group: Group) -> None:
-        """Save the first run of a group of similar failures, unless it is already saved."""
+        """Save the first run of a group of similar failures, unless it is already saved. If there
+        is no time to run it again, save its scenario."""
         if group.run_dir or group.repeat:
             return
         scenario = self.scenario_of(group)
         if not group.ledger_only:
-            group.run_dir = self.run_folder(scenario)
-            return
-        file = folder_of(self._out, self._job) / f"ledger-{scenario.seed}.toml"
+            with suppress(Abandoned):
+                group.run_dir = self.run_folder(scenario)
+                return
+        file = self._file(group, scenario, ".toml")
         with writing(file):
             file.write_text(brief_toml(scenario), encoding="utf-8")
-        group.repeat = self._on_ledger(file, scenario)
+        group.repeat = self._command(group, file, scenario)
 
     def shrink(self, group: Group, limit_s: float) -> None:
         """Shrink the first run of a failure group. If the failure occurred on a standalone ledger
-        and the shrunk scenario also fails on a network, save it as an ordinary run."""
+        and the shrunk scenario also fails on a network, save it as an ordinary run. Raises
+        ``Abandoned`` if no time is left to begin."""
+        checkpoint()
         scenario, observer = self.scenario_of(group), self._observer
         run = run_on_ledger if group.ledger_only else None
         with observer.watching_shrink(limit_s) as tell:
@@ -102,15 +121,17 @@ class Saver:
         needs: list[str] = []
         if group.ledger_only:
             small = replace(small, scenario=_with_time_for_steps(small.scenario))
-            if run_scenario(small.scenario).fails_like(failure):
-                group.run_dir, group.repeat = self.run_folder(small.scenario), ""
-            else:
-                needs = needed_for(failure, small.scenario)
+            with suppress(Abandoned):
+                if run_scenario(small.scenario).fails_like(failure):
+                    group.run_dir, group.repeat = self.run_folder(small.scenario), ""
+                else:
+                    needs = needed_for(failure, small.scenario)
         target = Path(group.run_dir) / SMALLEST
         if group.repeat:
-            target = folder_of(self._out, self._job) / f"ledger-{scenario.seed}-{SMALLEST}"
-            group.repeat = self._on_ledger(target, small.scenario)
-        line = group.repeat or _continuation(small, target, observer)
+            target = self._file(group, scenario, f"-{SMALLEST}")
+            group.repeat = self._command(group, target, small.scenario)
+        on_ledger = group.ledger_only and group.repeat
+        line = on_ledger or _continuation(small, target, observer)
         _write(small, target, line)
         group.shrunk = target.as_posix()
         lines = [f"Shrunk the violation of {group.check}.", *remaining_lines(small.scenario)]
@@ -122,20 +143,34 @@ class Saver:
         if not small.complete:
             observer.note(f"Shrinking ran out of time. Continue with: {line}")
 
-    def _on_ledger(self, file: Path, scenario: Scenario) -> str:
-        """The command that runs a saved scenario on a standalone ledger, without a network."""
-        options = f"--strategy {LEDGER} --seeds {scenario.seed}:{scenario.seed + 1}"
+    def _file(self, group: Group, scenario: Scenario, ending: str) -> Path:
+        """The path for a scenario of a failure group that has no run folder."""
+        stem = f"ledger-{scenario.seed}" if group.ledger_only else f"seed-{group.seed}"
+        return folder_of(self._out, self._job) / (stem + ending)
+
+    def _command(self, group: Group, file: Path, scenario: Scenario) -> str:
+        """The command that repeats a failure from its saved scenario."""
+        verb, options = "run", " --spec" if group.check == SPECIFICATION else ""
+        if group.ledger_only:
+            verb = "explore"
+            options = f" --strategy {LEDGER} --seeds {scenario.seed}:{scenario.seed + 1}"
         options += flag(scenario.consensus.protocol)
-        return f"{self._observer.invocation()} explore {shlex.quote(as_argument(file))} {options}"
+        return f"{self._observer.invocation()} {verb} {shlex.quote(as_argument(file))}{options}"
 
 
-def run_folder(scenario: Scenario, out: Path, further: tuple[str, ...] = ()) -> str:
-    """Run a failing scenario into a run folder under ``out``; return that folder."""
+def run_folder(
+    scenario: Scenario,
+    out: Path,
+    further: tuple[str, ...] = (),
+    progress: Callable[[Progress], None] = checkpoint,
+) -> str:
+    """Run a failing scenario into a run folder under ``out``; return that folder. Raises
+    ``Abandoned`` once the grace after the deadline is over."""
     built: list[Simulation] = []
     try:
-        with watchdog(lambda: built[0].world.now_us if built else None):
+        with grace(), watchdog(lambda: built[0].world.now_us if built else None):
             return run_recorded(
-                scenario, out, "milestones", further=further, listen=built.append
+                scenario, out, "milestones", progress, further=further, listen=built.append
             ).run_dir
     except RunFailed as failed:
         return str(failed.folder)

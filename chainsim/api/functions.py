@@ -19,12 +19,18 @@ from typing import get_args
 import msgspec
 
 from chainsim.api import exploring, loading
-from chainsim.api.arguments import MAX_JOBS, MAX_VARIED_SEEDS, load_with_warnings, whole_number
+from chainsim.api.arguments import (
+    MAX_JOBS,
+    MAX_VARIED_SEEDS,
+    load_with_warnings,
+    time_limit_s,
+    whole_number,
+)
 from chainsim.api.findings import Observer
 from chainsim.api.loading import Source
 from chainsim.api.results import Run, Sweep, Variation
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
-from chainsim.api.values import Settings, as_text, overrides, plain
+from chainsim.api.values import Settings, as_text, overrides
 from chainsim.api.varying import MAX_SEED, measure_all
 from chainsim.api.workers import require_importable, workers
 from chainsim.exit_codes import Refused
@@ -37,7 +43,6 @@ from chainsim.trace.recorder import Level
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
-from scenarios.units import UnitError, parse_duration
 
 
 def load(
@@ -174,7 +179,7 @@ def sweep(
         last=span.stop,
         jobs=whole_number("jobs", jobs, MAX_JOBS),
         strategy=strategy,
-        limit_s=None if time is None else _seconds(time),
+        limit_s=time_limit_s(time),
         sizes=_joined(sizes),
         kinds=_joined(kinds),
         behaviours=_joined(behaviours),
@@ -201,13 +206,6 @@ def _choices(path: str, choices: object) -> dict[str, object]:
     if not found:
         raise Refused(f"{path}: expected a list of values to try, got {choices!r}")
     return found
-
-
-def _seconds(time: str | timedelta) -> float:
-    try:
-        return parse_duration(plain(time, "time")) / 1e6
-    except UnitError as error:
-        raise Refused(f"time: {error}, got {time!r}") from None
 
 
 def _attackers(attackers: int | Iterable[str] | None) -> str | None:

@@ -114,6 +114,9 @@ def of_sweep(name: str, report: SweepReport) -> Suite:
     if undecided := report.undecided_seeds:
         message = f"not judged in {len(undecided)} of {report.runs} runs, first seed {undecided[0]}"
         cases.append(Case("liveness of undecided runs", "skipped", message))
+    if cut := report.interrupted_seeds:
+        message = f"not judged: {len(cut)} seeds were cut short, first seed {cut[0]}"
+        cases.append(Case("interrupted seeds", "skipped", message))
     if report.late and not report.failures_by_kind.get("liveness"):
         message = f"missed in {report.late} of {report.runs} runs; a failure only with --fail-late"
         cases.append(Case("expect within", "skipped", message))

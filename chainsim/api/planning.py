@@ -4,10 +4,17 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Iterable, Mapping
+from datetime import timedelta
 from numbers import Integral
 
 from chainsim.api import loading
-from chainsim.api.arguments import MAX_JOBS, MAX_VARIED_SEEDS, load_with_warnings, whole_number
+from chainsim.api.arguments import (
+    MAX_JOBS,
+    MAX_VARIED_SEEDS,
+    load_with_warnings,
+    time_limit_s,
+    whole_number,
+)
 from chainsim.api.capacity import Capacity, search
 from chainsim.api.costs import Costs, price
 from chainsim.api.loading import Source
@@ -75,11 +82,13 @@ def capacity(
     seeds: int = 1,
     jobs: int = 1,
     burst: bool = False,
+    time: str | timedelta | None = None,
     command: str | None = None,
 ) -> Capacity:
     """Finds the highest value of the setting ``path`` that meets ``limit`` and can be sustained,
     like ``run --vary PATH=LOW..HIGH --limit LIMIT``. After Ctrl-C, the attribute ``so_far`` of the
-    ``KeyboardInterrupt`` has the bounds found, if any value was already tested."""
+    ``KeyboardInterrupt`` has the bounds found, if any value was already tested. After ``time``,
+    the result has these bounds, and no ``holds_up_to``."""
     seeds = whole_number("seeds", seeds, MAX_VARIED_SEEDS)
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     fixed, ends = overrides(settings), (as_text(low, path), as_text(high, path))
@@ -90,4 +99,6 @@ def capacity(
 
     with commands.temporary_permissions():
         load_with_warnings(scenario, (*fixed, f"{path}={ends[0]}"), seed, command)
-        return search(load, path, ends, limit, seeds=seeds, jobs=jobs, burst=burst)
+        return search(
+            load, path, ends, limit, seeds=seeds, jobs=jobs, burst=burst, limit_s=time_limit_s(time)
+        )

@@ -65,7 +65,7 @@ class StrategyChoice(click.Choice[str]):
     "--time",
     "limit",
     metavar="5m",
-    help="Start no run after this time, including saving and shrinking.",
+    help="Stop after this time, which includes saving and shrinking.",
 )
 @click.option("--fail-late", is_flag=True, help="Count a miss of expect.within as a failure.")
 @click.option("--stop-on-failure", is_flag=True, help="Stop at the first seed that fails.")
@@ -143,6 +143,7 @@ def command(
     from chainsim.api.exploring import explore
     from chainsim.api.sweep_plan import Plan
     from chainsim.cli.junit_file import collecting
+    from chainsim.cli.progress import interruptible
     from chainsim.cli.sweeping import Terminal
 
     with collecting(junit, scenario) as suites:
@@ -172,7 +173,8 @@ def command(
         )
         points = [list(map("=".join, row.items())) for row in rows]
         bases = [load(scenario, (*overrides, *point), to_run=True) for point in points]
-        done = explore(list(zip(rows, bases, strict=True)), plan, Terminal())
+        with interruptible():
+            done = explore(list(zip(rows, bases, strict=True)), plan, Terminal())
         reports = [report for _, report in done]
         names = [
             ", ".join((scenario, f"worst {worst}" if worst else strategy, *point))

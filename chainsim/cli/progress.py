@@ -7,13 +7,13 @@ never affects the run.
 from __future__ import annotations
 
 import os
-import signal
+import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
-from types import FrameType
+from contextlib import AbstractContextManager, contextmanager, suppress
+from signal import SIGINT, SIGTERM, signal
 from typing import Final
 
-from chainsim import wall_clock
+from chainsim import stopping, wall_clock
 from chainsim.cli import output
 from chainsim.exit_codes import Interrupted
 from chainsim.simulation.status import Progress
@@ -22,6 +22,9 @@ from scenarios.schema import Scenario
 
 REDRAW_NS: Final = 100_000_000
 LINE_NS: Final = 2_000_000_000
+ECHO_NS: Final = 20_000_000
+"""Signals this close are one Ctrl-C: ``timeout`` signals the process, and then its group."""
+STOPPING: Final = "Interrupted: keeping what was found. Ctrl-C again stops at once."
 
 Show = Callable[[int, str], None]
 """Progress callback: (amount completed, description)."""
@@ -39,11 +42,21 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
     shown_ns, messages = wall_clock.now_ns(), 0
     if output.animated():
         shown_ns -= REDRAW_NS  # a bar is drawn at once
-    with interrupts() as checkpoint, display(scenario.duration) as (show, _):
+    has_begun = is_interrupted = False
+
+    def on_sigint() -> None:
+        nonlocal is_interrupted
+        if is_interrupted or not has_begun:
+            raise KeyboardInterrupt
+        is_interrupted = True
+
+    with _handling(SIGINT, on_sigint), display(scenario.duration) as (show, _):
 
         def watch(progress: Progress) -> None:
-            nonlocal shown_ns, messages
-            checkpoint()
+            nonlocal shown_ns, messages, has_begun
+            has_begun = True
+            if is_interrupted:
+                raise Interrupted
             passed_ns = wall_clock.now_ns() - shown_ns
             if progress.messages < messages:  # the run without faults has begun
                 messages = 0
@@ -56,39 +69,45 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
 
 
 @contextmanager
-def interrupts(finishing: str = "") -> Iterator[Callable[[], None]]:
-    """Defers Ctrl-C: yields a function that raises ``Interrupted`` if Ctrl-C has been pressed.
+def interruptible() -> Iterator[None]:
+    """Makes Ctrl-C move the deadline of ``stopping`` to the present, so that the block can save
+    what it has found. A second Ctrl-C raises ``KeyboardInterrupt``, as does an uncaught
+    ``Abandoned``."""
+    first_ns = 0
 
-    The text ``finishing`` is printed on the first Ctrl-C. A second one raises
-    ``KeyboardInterrupt``. Without ``finishing``, so does a Ctrl-C before the yielded function is
-    first called.
-    """
-    polled = requested = False
-
-    def on_sigint(_number: int, _frame: FrameType | None) -> None:
-        nonlocal requested
-        if requested or not (polled or finishing):
-            raise KeyboardInterrupt
-        requested = True
-        if finishing:
+    def on_sigint() -> None:
+        nonlocal first_ns
+        if not stopping.is_interrupted():
+            first_ns = wall_clock.now_ns()
+            interrupt()
             with suppress(OSError):  # bypass sys.stderr: the signal may have interrupted it
-                os.write(2, f"\n{finishing}\n".encode())
-
-    def checkpoint() -> None:
-        nonlocal polled
-        polled = True
-        if requested:
-            raise Interrupted
+                os.write(2, f"\n{STOPPING}\n".encode())
+        elif wall_clock.now_ns() - first_ns >= ECHO_NS:
+            raise KeyboardInterrupt
 
     try:
-        before = signal.signal(signal.SIGINT, on_sigint)
+        with stopping.interruption() as interrupt, _handling(SIGINT, on_sigint), terminable():
+            yield
+    except stopping.Abandoned:
+        raise KeyboardInterrupt from None
+
+
+def terminable() -> AbstractContextManager[None]:
+    """Makes SIGTERM raise ``SystemExit``, so that an unfinished run folder is removed."""
+    return _handling(SIGTERM, lambda: sys.exit(128 + SIGTERM))
+
+
+@contextmanager
+def _handling(number: int, handler: Callable[[], None]) -> Iterator[None]:
+    try:
+        before = signal(number, lambda _number, _frame: handler())
     except ValueError:  # only the main thread can handle signals
-        yield lambda: None
+        yield
         return
     try:
-        yield checkpoint
+        yield
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal(number, before)
 
 
 @contextmanager

@@ -67,6 +67,7 @@ LEVELS = ("off", "milestones", "messages")
     is_flag=True,
     help="With --limit: keep the load as short as the scenario has it, and let the backlog grow.",
 )
+@click.option("--time", metavar="5m", help="With --limit: stop after this time, with the bounds.")
 @click.option(
     "--seeds",
     type=click.IntRange(1, 1000),
@@ -104,6 +105,7 @@ def command(
     strict: bool,
     junit: Path | None,
     jobs: int | None = None,
+    time: str | None = None,
 ) -> int:
     """Run a scenario and print a summary.
 
@@ -116,8 +118,8 @@ def command(
 
     with collecting(junit, " ".join(scenario)) as suites:
         several = len(scenario) > 1 or batch.is_folder(scenario[0])
-        if burst and limit is None:
-            raise Refused("--burst requires --limit")
+        if (burst or time is not None) and limit is None:
+            raise Refused(f"{'--burst' if burst else '--time'} requires --limit")
         if vary:
             from chainsim.cli import vary as varying
 
@@ -142,6 +144,7 @@ def command(
                 burst=burst,
                 strict=strict,
                 jobs=jobs,
+                limit_s=None if time is None else options.seconds("--time", time),
             )
             return varying.command(request, suites)
         if limit is not None or as_csv or chart is not None:
@@ -217,7 +220,7 @@ class Runner:
         return specified(loaded)
 
     def _recorded(self, loaded: Scenario) -> RunSummary:
-        from chainsim.cli.progress import watching
+        from chainsim.cli.progress import terminable, watching
         from chainsim.runs.recorded import record, run_recorded
 
         out, level, live = self.out, self.level, self.live
@@ -229,7 +232,7 @@ class Runner:
         if live and dashboard.possible(as_json=self.as_json):
             return run_recorded(loaded, out, level, player=dashboard.player(pace))
         listen, further = dashboard.print_events if live else None, self._further(loaded)
-        with watching(loaded) as progress:
+        with terminable(), watching(loaded) as progress:
             summary, played = record(loaded, out, level, progress, further=further, listen=listen)
         played.simulation.discard()
         return summary

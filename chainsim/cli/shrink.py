@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -10,9 +11,10 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import as_argument, load_run_or_file
-from chainsim.exit_codes import Refused
+from chainsim.exit_codes import ExitCode, Refused
 from chainsim.external.commands import flag
 from chainsim.results.run_folder import RUNS
+from chainsim.stopping import Abandoned, is_interrupted, time_limit
 
 if TYPE_CHECKING:
     from chainsim.explore.shrink.shrinker import Shrunk
@@ -21,7 +23,9 @@ if TYPE_CHECKING:
 @click.command("shrink")
 @options.recorded_run
 @click.option("--check", metavar="NAME", default="", help="The property to keep violated.")
-@click.option("--limit", metavar="60s", default="60s", help="Stop after this time.  [default: 60s]")
+@click.option(
+    "--limit", "--time", metavar="60s", default="60s", help="Stop after this time.  [default: 60s]"
+)
 @options.written_file("Where the scenario goes.  [default: smallest.toml in the run's folder]")
 @click.option(
     "--save-regressions", is_flag=True, help="Also copy it to regressions/, which the tests run."
@@ -30,7 +34,7 @@ if TYPE_CHECKING:
 @options.external
 def command(
     run: str, check: str, limit: str, target: Path | None, save_regressions: bool, as_json: bool
-) -> None:
+) -> int:
     """Make the scenario of a failing run smaller while the same property stays violated.
 
     RUN is a path (a run's folder or a scenario file), a unique prefix of a name in runs/, or @last.
@@ -38,6 +42,7 @@ def command(
     file that needs no strategy.
     """
     from chainsim.api.findings import SMALLEST, keep_regression, run_folder, write_shrunk
+    from chainsim.cli.progress import interruptible
     from chainsim.cli.sweeping import Terminal, watching_shrink
     from chainsim.explore.shrink.shrinker import shrink
     from chainsim.explore.sweep.outcome import NothingFails
@@ -46,20 +51,28 @@ def command(
     limit_s = options.seconds("--limit", limit)
     target = target or source.parent / SMALLEST
     options.refuse_unwritable(target)
-    try:
-        with watching_shrink(limit_s) as tell:
-            small = shrink(scenario, check, limit_s=limit_s, tell=tell)
-    except NothingFails as error:
-        raise Refused(f"{source} can't be shrunk: {error}") from None
-    write_shrunk(small, target, Terminal())
-    if save_regressions:
-        origin = f"shrink {source.as_posix()}: {_detail(small)}"
-        keep_regression(Terminal(), small.described(), small.check, origin)
-    _show(small, target, before=(len(scenario.faults), len(scenario.validators)), as_json=as_json)
-    if flag(scenario.consensus.protocol):
-        out = RUNS if run.endswith(".toml") else source.parent
-        folder = shlex.quote(run_folder(small.described(), out))
-        output.note(f"Its timeline: {output.invocation()} replay {folder} --timeline")
+    with interruptible(), time_limit(limit_s):
+        try:
+            with watching_shrink(limit_s) as tell:
+                small = shrink(scenario, check, limit_s=limit_s, tell=tell)
+        except NothingFails as error:
+            raise Refused(f"{source} can't be shrunk: {error}") from None
+        except Abandoned:
+            if is_interrupted():
+                raise
+            raise Refused(f"--limit: one run of {source} takes over {limit}; allow more") from None
+        write_shrunk(small, target, Terminal())
+        if save_regressions:
+            origin = f"shrink {source.as_posix()}: {_detail(small)}"
+            keep_regression(Terminal(), small.described(), small.check, origin)
+        before = len(scenario.faults), len(scenario.validators)
+        _show(small, target, before, as_json=as_json)
+        if flag(scenario.consensus.protocol):
+            out = RUNS if run.endswith(".toml") else source.parent
+            with suppress(Abandoned):
+                folder = shlex.quote(run_folder(small.described(), out))
+                output.note(f"Its timeline: {output.invocation()} replay {folder} --timeline")
+        return ExitCode.INTERRUPTED if is_interrupted() else ExitCode.OK
 
 
 def _detail(small: Shrunk) -> str:
@@ -88,6 +101,8 @@ def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool
     from chainsim.explore.shrink.listing import remaining_lines
 
     ended = "" if small.complete else "; the time was up; a longer --limit may find a smaller one"
+    if not small.complete and is_interrupted():
+        ended = "; interrupted; shrinking it again may find a smaller one"
     shown = as_argument(target) + flag(small.scenario.consensus.protocol)
     if small.check == SPECIFICATION:
         shown += " --spec"

@@ -1,4 +1,4 @@
-"""Progress display and graceful Ctrl-C handling for sweeps and shrinking."""
+"""Progress display for sweeps and shrinking."""
 
 from __future__ import annotations
 
@@ -10,15 +10,14 @@ from typing import Final
 from chainsim import wall_clock
 from chainsim.api.findings import Observer
 from chainsim.cli import output
-from chainsim.cli.progress import display, interrupts
+from chainsim.cli.progress import display
 from chainsim.explore.shrink.shrinker import Step
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.runner import Sweep
+from chainsim.text.quantities import plural
 
 LINE_NS: Final = 5_000_000_000
 """Interval between progress lines when there is no terminal."""
-
-FINISHING: Final = "Interrupted: seeds that have started finish first. Ctrl-C again stops at once."
 
 _display = partial(display, line_ns=LINE_NS, estimate=True)
 
@@ -29,7 +28,7 @@ def watching_sweep(
 ) -> Iterator[Callable[[Sweep], None]]:
     """Yields a sweep's progress callback; with ``finds``, it also prints each new failure."""
     printed = 0
-    with interrupts(FINISHING) as checkpoint, _display(total) as (show, say):
+    with _display(total) as (show, say):
 
         def on_progress(found: Sweep) -> None:
             nonlocal printed
@@ -37,7 +36,6 @@ def watching_sweep(
                 say(_failure_text(group))
                 printed += 1
             show(found.runs, f"{title}: {_progress_text(found, total)}")
-            checkpoint()
 
         yield on_progress
 
@@ -57,11 +55,10 @@ def _progress_text(found: Sweep, total: int) -> str:
 @contextmanager
 def watching(what: str) -> Iterator[Callable[[int, int], None]]:
     """Yields a progress callback that takes (completed, total) counts of ``what``."""
-    with interrupts(FINISHING) as checkpoint, _display(100) as (show, _say):
+    with _display(100) as (show, _say):
 
         def on_progress(done: int, total: int) -> None:
             show(done * 100 // max(1, total), f"{done} of {total} {what}")
-            checkpoint()
 
         yield on_progress
 
@@ -76,8 +73,8 @@ def watching_shrink(limit_s: float) -> Iterator[Callable[[Step], None]]:
             done_ms = int(wall_clock.seconds_since(start_ns) * 1000)
             show(
                 min(done_ms, int(limit_s * 1000)),
-                f"shrinking, {step.name}: {step.runs} runs, {step.faults} faults, "
-                f"{step.validators} validators",
+                f"shrinking, {step.name}: {plural(step.runs, 'run')}; the smallest so far has "
+                f"{plural(step.faults, 'fault')} and {plural(step.validators, 'validator')}",
             )
 
         yield on_progress

@@ -16,6 +16,7 @@ from chainsim.api import junit
 from chainsim.api.capacity import Capacity, SearchInterrupted, search
 from chainsim.api.varying import measure_all
 from chainsim.cli import options, output, variation_export
+from chainsim.cli.progress import interruptible
 from chainsim.cli.report import needs_extra
 from chainsim.cli.scenario_argument import load
 from chainsim.cli.variation_table import NOTE, brief_table, search_columns, tables
@@ -44,6 +45,7 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
     burst: bool = False
     strict: bool = False
     jobs: int | None = None
+    limit_s: float | None = None
 
 
 def command(request: Request, suites: list[junit.Suite]) -> ExitCode:
@@ -121,18 +123,19 @@ def _search(request: Request, jobs: int, path: str, values: str) -> Capacity:
     """Searches the range ``values`` of setting ``path``, until it is done or interrupted."""
     low, _, high = (part.strip() for part in values.partition(RANGE))
     try:
-        return search(
-            partial(_load, request),
-            path,
-            (low, high),
-            request.limit or "",
-            seeds=request.seeds,
-            jobs=jobs,
-            burst=request.burst,
-            progress=output.note,
-        )
+        with interruptible():
+            return search(
+                partial(_load, request),
+                path,
+                (low, high),
+                request.limit or "",
+                seeds=request.seeds,
+                jobs=jobs,
+                burst=request.burst,
+                limit_s=request.limit_s,
+                progress=output.note,
+            )
     except SearchInterrupted as interrupted:
-        output.note("")  # ends the line on which the terminal echoed ^C
         return interrupted.so_far
 
 

@@ -52,6 +52,7 @@ def command(
     replayed up to each of several points in time, then continued with new random draws for the
     network, disks and Byzantine nodes. The share of runs that fail rises at the decisive event.
     """
+    from chainsim.cli.progress import interruptible
     from chainsim.cli.sweeping import watching
     from chainsim.explore.shrink.likelihood import likelihood
     from chainsim.explore.sweep.outcome import NothingFails
@@ -59,7 +60,7 @@ def command(
 
     source, scenario = load_run_or_file(run)
     try:
-        with watching("moments") as tell, executor_for(jobs) as executor:
+        with interruptible(), watching("moments") as tell, executor_for(jobs) as executor:
             found = likelihood(scenario, check, executor, points=points, tries=tries, tell=tell)
     except NothingFails as error:
         raise Refused(f"{source} doesn't fail: {error}") from None

@@ -21,6 +21,7 @@ import msgspec
 from chainsim import wall_clock
 from chainsim.exit_codes import Refused
 from chainsim.external import wire
+from chainsim.stopping import checkpoint
 from chainsim.text.foreign import harmless
 
 T = TypeVar("T")
@@ -109,6 +110,7 @@ class Child:
         self._append(answer, begun)
         waited_s = 0.0
         while True:
+            checkpoint()
             start_ns = wall_clock.now_ns()
             ready = self._poll.poll(1 if unsent else POLL_MS)
             for descriptor, _ in ready:
@@ -190,6 +192,10 @@ class Child:
         self._read_stderr()
         self._stderr, self._untaken = b"", 0
         return all(descriptor != self._out for descriptor, _ in self._poll.poll(0))
+
+    def cpu_ns(self) -> int:
+        """The CPU time that the child and its descendants have used, while it runs."""
+        return wall_clock.process_cpu_ns(self._process.pid) if self._end.alive else 0
 
     def close(self) -> None:
         """Kill the child and its process group."""

@@ -14,6 +14,7 @@ from contextlib import contextmanager, suppress
 from threading import Lock
 from typing import Any, Final, TypeVar
 
+from chainsim import wall_clock
 from chainsim.exit_codes import Refused
 from chainsim.external import wire
 from chainsim.external.child import Child, ChildFailure
@@ -114,6 +115,11 @@ def setting(command: str) -> str:
     except ChildFailure as failure:
         raise Refused(str(failure)) from None
     return f"{PATH}={json.dumps(declared_name(_idle[command]), ensure_ascii=False)}"
+
+
+def cpu_ns() -> int:
+    """The CPU time that this process's children have used; call it between runs."""
+    return wall_clock.children_cpu_ns() + sum(child.cpu_ns() for child in list(_idle.values()))
 
 
 def resolved(overrides: Iterable[str]) -> list[str]:

@@ -27,6 +27,7 @@ from chainsim.results.measured import Measured
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.summary import FaultLine
 from chainsim.runs.build import build
+from chainsim.stopping import abandonable, checkpoint
 from scenarios.metrics import METRICS, comparable, shown
 from scenarios.schema import Scenario
 
@@ -157,13 +158,15 @@ def grid(varied: Sequence[tuple[str, Sequence[str]]]) -> list[Point]:
 
 def measure(scenario: Scenario, point: Point, steady: SteadyLoad | None = None) -> Row:
     """Runs and measures a scenario to which the overrides in ``point`` are already applied.
-    ``steady`` is the load whose backlog to measure, by default the one that stops last."""
+    ``steady`` is the load whose backlog to measure, by default the one that stops last. Raises
+    ``Abandoned`` after the deadline."""
     steady = steady or steady_load(scenario)
     meter = Meter(scenario)
-    simulation = build(scenario, meter.recorder, memoise=True)
-    period = (0, scenario.duration) if steady is None else steady.second_half
-    utilisation = Utilisation(simulation, *period)
-    result = simulation.run()
+    with abandonable():
+        simulation = build(scenario, meter.recorder, memoise=True)
+        period = (0, scenario.duration) if steady is None else steady.second_half
+        utilisation = Utilisation(simulation, *period)
+        result = simulation.run(checkpoint)
     figures, outcome = result.measures.figures, outcome_of(result)
     inner = list(product(meter.work, meter.work))
     row = Row(

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
-from contextlib import suppress
+import shutil
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -37,6 +38,7 @@ from chainsim.runs.memory import require_memory
 from chainsim.runs.stored_forks import store_forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
+from chainsim.stopping import Abandoned, is_interrupted
 from chainsim.timeline.collector import Collector
 from chainsim.timeline.steps import claimed_value
 from chainsim.trace.recorder import Level, Recorder
@@ -95,10 +97,14 @@ def record(
     ``player``, if given, drives the run. Otherwise ``listen`` may subscribe first, and the run goes
     to its end with the optional checks in ``further``, reporting to ``progress``.
 
-    Raises ``run_folder.Unwritable``, or ``RunFailed`` for any unexpected error.
+    Raises ``run_folder.Unwritable``, or ``RunFailed`` for any unexpected error. A run that is
+    ``Abandoned`` leaves no folder.
     """
     require_memory(scenario)
-    with run_folder.unfinished(runs, scenario.name, scenario.seed) as folder:
+    with (
+        run_folder.unfinished(runs, scenario.name, scenario.seed) as folder,
+        _removed_if_cut(folder),
+    ):
         recorder, collector = Recorder(), Collector()
 
         def new_recorder() -> Recorder:
@@ -142,6 +148,10 @@ def record(
             with suppress(OSError):  # keep the partial output even if the disk is full
                 recorder.close()
                 collector.save(folder / run_folder.TIMELINE)
+            if isinstance(error, Abandoned | SystemExit) or (
+                isinstance(error, KeyboardInterrupt) and (is_interrupted() or not folder.exists())
+            ):
+                raise
             name = run_folder.run_name(scenario.name, scenario.seed, recorder.digest())
             kept = run_folder.finish(folder, name)
             if isinstance(error, Exception) and not isinstance(error, MemoryError):
@@ -150,6 +160,16 @@ def record(
     with suppress(Exception):  # the verdict stands; ``forensics`` would replay and show the error
         store_forks(Path(summary.run_dir), played.scenario, played.result)
     return summary, played
+
+
+@contextmanager
+def _removed_if_cut(folder: Path) -> Iterator[None]:
+    """Removes a partial run that a signal or the deadline would leave at ``folder``."""
+    try:
+        yield
+    except (Abandoned, KeyboardInterrupt, SystemExit):
+        shutil.rmtree(folder, ignore_errors=True)
+        raise
 
 
 def play(
@@ -193,8 +213,9 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
     final = run_folder.finish(folder, name)
     try:
-        summary = summarise(scenario, result, wall_s, os.fspath(final), misbehaviour)
-        (final / run_folder.SUMMARY).write_text(to_json(summary, indent=2), encoding="utf-8")
+        with _removed_if_cut(final):
+            summary = summarise(scenario, result, wall_s, os.fspath(final), misbehaviour)
+            (final / run_folder.SUMMARY).write_text(to_json(summary, indent=2), encoding="utf-8")
     except Exception as error:
         raise RunFailed(final) from error
     return summary

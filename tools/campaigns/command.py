@@ -13,6 +13,7 @@ from chainsim.checks import CHECKS, ON_REQUEST
 from chainsim.cli import output
 from chainsim.cli.explore import seed_range
 from chainsim.cli.mutants import BEST
+from chainsim.cli.progress import interruptible
 from chainsim.cli.scenario_argument import load
 from chainsim.cli.sweeping import watching_sweep
 from chainsim.exit_codes import ExitCode, Refused
@@ -126,12 +127,12 @@ def _checks(text: str | None) -> frozenset[str]:
 def _search(plan: Plan, chosen: list[Mutant], journal: Journal) -> bool:
     """Try to detect each chosen mutant (deliberate bug); return True if interrupted."""
     watch = partial(watching_sweep, finds=False)
-    with executor_for(plan.jobs) as executor:
-        try:
+    try:
+        with interruptible(), executor_for(plan.jobs) as executor:
             for mutant, found in hunt_all(plan, chosen, journal, executor, watch):
                 output.note(f"{mutant.number:>2} {mutant.name}: {_line(found)}")
-        except KeyboardInterrupt:
-            return True
+    except KeyboardInterrupt:
+        return True
     return False
 
 

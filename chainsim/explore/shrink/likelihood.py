@@ -8,7 +8,7 @@ still fail rises sharply around a decisive event.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from concurrent.futures import Executor, as_completed
+from concurrent.futures import FIRST_COMPLETED, Executor, wait
 from typing import Final
 
 import msgspec
@@ -18,6 +18,7 @@ from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.statistics import wilson
 from chainsim.explore.sweep.outcome import Found, Outcome, judges_of, run_scenario
 from chainsim.runs.build import Simulation
+from chainsim.stopping import POLL_S, Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Record, Violation
 from scenarios.schema import Scenario
@@ -133,7 +134,9 @@ def likelihood(
     try:
         measured(coarse)
         measured(_between(*curve().rise, more))
-    except Interrupted:
+    except (Interrupted, Abandoned):
+        if not found:
+            raise
         interrupted = True
     done = curve()
     if not done.rises:
@@ -148,10 +151,13 @@ def _between(first: Point, last: Point, count: int) -> list[int]:
 
 
 def _measured(task: Task, moments: list[int], executor: Executor) -> Iterator[Point]:
-    futures = [executor.submit(measure, task, at_us) for at_us in moments]
+    futures = {executor.submit(measure, task, at_us) for at_us in moments}
     try:
-        for future in as_completed(futures):
-            yield future.result()
+        while futures:
+            done, futures = wait(futures, POLL_S, FIRST_COMPLETED)
+            for future in sorted(done, key=lambda it: it.exception() is not None):
+                yield future.result()
+            checkpoint()
     finally:
         for future in futures:
             future.cancel()

@@ -16,8 +16,9 @@ from chainsim import wall_clock
 from chainsim.explore.generate.model import hostile_in
 from chainsim.explore.shrink.cuts import Cuts
 from chainsim.explore.shrink.passes import PASSES, Pass, size_of, spelt_out
-from chainsim.explore.sweep.outcome import Abandoned, Outcome, Runner, judges_of, run_scenario
+from chainsim.explore.sweep.outcome import Outcome, Runner, judges_of, run_scenario
 from chainsim.simulation.status import Progress
+from chainsim.stopping import Abandoned, checkpoint, grace, left_s, time_limit
 from consensus.types import max_byzantine
 from scenarios.schema import Scenario, declared
 from scenarios.validation.rules import problems
@@ -47,7 +48,7 @@ class Shrunk(msgspec.Struct, frozen=True, kw_only=True):
     runs: int
     wall_s: float
     complete: bool
-    """True if no pass finds anything smaller, False if time ran out."""
+    """True if no pass finds anything smaller, False if time ran out or Ctrl-C was pressed."""
     category: str = ""
     """The failure's category, if its check has several."""
 
@@ -63,7 +64,7 @@ class Shrunk(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Step(msgspec.Struct, frozen=True):
-    """A progress report during shrinking."""
+    """A progress report during shrinking, with the size of the smallest failing scenario so far."""
 
     name: str
     """The name of the current pass."""
@@ -90,19 +91,24 @@ def shrink(
     """Minimise ``scenario`` while ``check`` (default: the worst violated) fails in the same
     category.
 
-    ``run`` defaults to a run with the checks of a sweep. Raises ``NothingFails``.
+    ``run`` defaults to a run with the checks of a sweep. Raises ``NothingFails``, or ``Abandoned``
+    if the caller's deadline ends the first run.
     """
     start_ns = wall_clock.now_ns()
     until_ns = start_ns + int(limit_s * 1e9)
     cuts, messages = None if run else Cuts(), [MIN_MESSAGES]
-    judged = partial(run_scenario, further=judges_of(scenario, check))
+
+    def count(so_far: Progress) -> None:
+        checkpoint()
+        messages.append(so_far.messages)
+
+    judged = partial(run_scenario, further=judges_of(scenario, check), progress=count)
     if cuts is not None:
-        judged = partial(
-            judged, listen=cuts.listen, progress=lambda it: messages.append(it.messages)
-        )
-    outcome = (run or judged)(scenario)
+        judged = partial(judged, listen=cuts.listen)
+    with grace():
+        outcome = (run or judged)(scenario)
     failure = outcome.failure(check)
-    run = run or _limited(judges_of(scenario, failure.check), MAX_GROWTH * max(messages), until_ns)
+    run = run or _limited(judges_of(scenario, failure.check), MAX_GROWTH * max(messages))
     work = Shrinker(scenario, outcome, lambda _, it: it.fails_like(failure), run, until_ns, tell)
     complete = work.minimise(cuts.candidates(scenario, failure.check) if cuts else ())
     return Shrunk(
@@ -118,11 +124,11 @@ def shrink(
     )
 
 
-def _limited(further: tuple[str, ...], max_messages: int, until_ns: int) -> Runner:
-    """Runs candidates, and abandons one that exceeds ``max_messages`` or the time limit."""
+def _limited(further: tuple[str, ...], max_messages: int) -> Runner:
+    """Runs candidates, and abandons one that exceeds ``max_messages``."""
 
     def progress(so_far: Progress) -> None:
-        if so_far.messages > max_messages or wall_clock.now_ns() >= until_ns:
+        if so_far.messages > max_messages or left_s() <= 0:
             raise Abandoned
 
     return partial(run_scenario, further=further, progress=progress)
@@ -199,25 +205,27 @@ class Shrinker:
         key = msgspec.msgpack.encode(candidate)
         if key in self._refused or not self._allowed(candidate):
             return False
-        if wall_clock.now_ns() >= self._until_ns:
-            raise _OutOfTime
-        self.runs += 1
-        try:
-            outcome = self._run(candidate)
-        except Abandoned:
-            if wall_clock.now_ns() >= self._until_ns:
-                raise _OutOfTime from None
+        outcome = self._outcome_of(candidate)
+        if outcome is not None and self._keeps(candidate, outcome):
+            self.scenario, self.outcome = candidate, outcome
+        else:
             self._refused.add(key)
-            return False
         if self._on_progress is not None:
-            self._on_progress(
-                Step(name, self.runs, len(candidate.faults), len(candidate.validators))
-            )
-        if not self._keeps(candidate, outcome):
-            self._refused.add(key)
-            return False
-        self.scenario, self.outcome = candidate, outcome
-        return True
+            best = self.scenario
+            self._on_progress(Step(name, self.runs, len(best.faults), len(best.validators)))
+        return self.scenario is candidate
+
+    def _outcome_of(self, candidate: Scenario) -> Outcome | None:
+        """Run a candidate; None if it was abandoned for its messages. Raises ``_OutOfTime``."""
+        with time_limit((self._until_ns - wall_clock.now_ns()) / 1e9):
+            try:
+                checkpoint()
+                self.runs += 1
+                return self._run(candidate)
+            except Abandoned:
+                if left_s() <= 0:
+                    raise _OutOfTime from None
+                return None
 
     def _allowed(self, candidate: Scenario) -> bool:
         """Whether a candidate is valid, and stays within the fault budget if the original did."""

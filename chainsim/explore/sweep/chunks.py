@@ -9,17 +9,21 @@ import gc
 from collections import Counter
 from collections.abc import Sequence
 from hashlib import sha256
+from math import inf
 from typing import Final
 
 import msgspec
 
 from chainsim import wall_clock
+from chainsim.exit_codes import Interrupted
 from chainsim.explore.mutants import planted
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.strategies import STRATEGIES, scenario_of
+from chainsim.external import commands
 from chainsim.simulation.scheduler import gc_disabled
+from chainsim.stopping import Abandoned, abandonable, time_limit
 from scenarios.schema import Scenario
 
 CHUNK: Final = 16
@@ -48,7 +52,7 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     deliveries: int
     deliveries_by_bucket: dict[int, int]
     busy_ns: int
-    """CPU time used; the only field that depends on more than the job."""
+    """CPU time used, with that of an external protocol; no other field depends on the machine."""
     states: tuple[tuple[int, ...], ...] = ()
     """For the strategy ``coverage``: the protocol states that each run reached first in this
     chunk."""
@@ -76,18 +80,24 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
         return self.effects or self.states or ((),) * self.runs
 
 
-def run_chunk(job: Job, first: int, count: int, proposed: tuple[Scenario, ...] = ()) -> Chunk:
+def run_chunk(
+    job: Job, first: int, count: int, proposed: tuple[Scenario, ...] = (), limit_s: float = inf
+) -> Chunk:
     """Run ``count`` seeds from ``first``; with ``stop_on_failure``, up to the first failure.
 
-    ``proposed`` has the scenario of each seed if the strategy is a guided search.
+    ``proposed`` has the scenario of each seed if the strategy is a guided search. Raises
+    ``Interrupted`` if a run is abandoned, as it is after ``limit_s``.
     """
-    start_ns = wall_clock.cpu_ns()
-    with gc_disabled(), planted(job.mutant):
-        if job.backwards and count == 1:
-            # One seed has no order to reverse: an extra run exposes state that leaks between runs.
-            _run(job, first, count, proposed)
-        outcomes = _run(job, first, count, proposed)
-    busy_ns = wall_clock.cpu_ns() - start_ns
+    start_ns, children_ns = wall_clock.cpu_ns(), commands.cpu_ns()
+    try:
+        with time_limit(limit_s), gc_disabled(), planted(job.mutant), abandonable():
+            if job.backwards and count == 1:
+                # One seed has no order to reverse: an extra run exposes state that leaks.
+                _run(job, first, count, proposed)
+            outcomes = _run(job, first, count, proposed)
+    except Abandoned:
+        raise Interrupted from None
+    busy_ns = wall_clock.cpu_ns() - start_ns + max(0, commands.cpu_ns() - children_ns)
     failures = [failure for outcome in outcomes if (failure := job.counted(outcome)).found]
     lines = "".join(f"{outcome.seed} {outcome.digest}\n" for outcome in outcomes)
     return Chunk(

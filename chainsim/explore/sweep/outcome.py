@@ -19,6 +19,7 @@ from chainsim.results.expectations import tolerated
 from chainsim.results.outcome import outcome_of
 from chainsim.runs.build import Simulation, build
 from chainsim.simulation.status import Progress
+from chainsim.stopping import Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of
 from scenarios.genesis import has_assets
@@ -48,10 +49,6 @@ OTHERS: Final = 3
 class NothingFails(Exception):
     """Raised when a failing run is required, as for shrinking, but the run passes or fails only
     checks other than the requested one."""
-
-
-class Abandoned(Exception):
-    """Raised by the ``progress`` callback of ``run_scenario`` to end a run without an outcome."""
 
 
 class Found(msgspec.Struct, frozen=True):
@@ -158,13 +155,13 @@ def run_scenario(
     further: tuple[str, ...] = (),
     begin: Callable[[Simulation], None] | None = None,
     metric: str = "",
-    progress: Callable[[Progress], None] | None = None,
+    progress: Callable[[Progress], None] = checkpoint,
 ) -> Outcome:
     """Run a scenario with all checks and return its outcome.
 
     An exception becomes the first violation, followed by those found before it. ``memoise`` and
     ``further`` go to ``build``. ``listen`` gets the recorder before the run; ``begin`` may advance
-    the simulation. ``metric`` names a figure to measure. Raises ``Abandoned`` if ``progress`` does.
+    the simulation. ``metric`` names a figure to measure. Raises ``Abandoned``; see ``stopping``.
     """
     kinds, validators = fault_kinds(scenario), len(scenario.validators)
     outcome = partial(Outcome, seed=scenario.seed, kinds=kinds, validators=validators)
@@ -179,7 +176,7 @@ def run_scenario(
             if begin is not None:
                 begin(simulation)
             result = simulation.run(progress)
-    except Exception as error:
+    except (Exception, Abandoned) as error:
         if simulation is not None:
             simulation.release_child()
         if isinstance(error, Abandoned):

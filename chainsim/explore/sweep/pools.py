@@ -12,6 +12,7 @@ from multiprocessing import get_context, parent_process
 from typing import Any
 
 from chainsim.external.commands import allowed, call_allowing
+from chainsim.stopping import Abandoned
 
 
 class Here(Executor):
@@ -23,33 +24,35 @@ class Here(Executor):
             future.set_result(fn(*args, **kwargs))
         except BaseException as error:
             future.set_exception(error)
-            if not isinstance(error, Exception):
+            if not isinstance(error, Exception | Abandoned):
                 raise
         return future
 
 
 class Workers(ProcessPoolExecutor):
-    """A process pool that terminates its workers on ``KeyboardInterrupt``."""
+    """A process pool that terminates its workers if it is closed while tasks are unfinished."""
 
     def __init__(self, count: int) -> None:
         super().__init__(count, mp_context=get_context("spawn"), initializer=_end_with_parent)
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Submit a task; any worker process that it spawns ignores Ctrl-C."""
-        with _sigint_ignored():
+        with _sigint_blocked():
             return super().submit(call_allowing, allowed(), fn, *args, **kwargs)
 
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
-        if kind is not KeyboardInterrupt:
+        if not self._pending_work_items:
             super().__exit__(kind, *details)
         else:
-            # shutdown() clears both attributes. Call it before terminating the workers, so that
+            # shutdown() clears these attributes. Call it before terminating the workers, so that
             # cancelled futures aren't also failed as broken.
             processes = dict(self._processes or {})
             manager: Any = self._executor_manager_thread
+            results: Any = self._result_queue
             self.shutdown(wait=False, cancel_futures=True)
             for process in processes.values():
                 process.terminate()
+            results._writer.close()  # noqa: SLF001 - or the manager may wait for a torn result
             if manager is not None:
                 manager.join()
 
@@ -74,15 +77,11 @@ def executor_for(jobs: int) -> Executor:
 
 
 @contextmanager
-def _sigint_ignored() -> Iterator[None]:
-    """Ignore Ctrl-C in the worker processes. A terminal sends it to all processes, but only the
-    first one decides what it means. Processes that start meanwhile inherit this."""
-    try:
-        before = signal.signal(signal.SIGINT, signal.SIG_IGN)
-    except ValueError:  # not in the main thread
-        yield
-        return
+def _sigint_blocked() -> Iterator[None]:
+    """Postpone Ctrl-C in this thread; processes that start meanwhile block it for good. A terminal
+    sends it to all processes, but only the first one decides what it means."""
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
     try:
         yield
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)

@@ -18,6 +18,7 @@ from chainsim.explore.generate.ledger import has_market
 from chainsim.explore.generate.model import BYZANTINE
 from chainsim.explore.generate.other_nodes import FAULT_ON, node_kinds_drawn
 from chainsim.explore.sweep.coverage import WANTED, optional_fields
+from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import PROPERTY_KINDS, property_kinds
@@ -100,6 +101,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """The number of runs in searches among schedules of stages."""
     aimed_runs: int = 0
     """The number of short runs with aimed faults."""
+    interrupted_seeds: tuple[int, ...] = ()
+    """The seeds that ``--time`` or Ctrl-C ended before they were judged; no part of ``runs``."""
 
     @property
     def title(self) -> str:
@@ -134,6 +137,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         wall_s=round(found.wall_ns / 1e9, 3),
         resumed=found.resumed,
         interrupted=found.interrupted,
+        interrupted_seeds=tuple(found.interrupted_seeds),
         states=found.states,
         lost=found.lost,
         specification=SPECIFICATION in job.further and STRATEGIES[job.strategy].has_network,
@@ -223,7 +227,8 @@ def render(
         parts.append(_worst_table(reports) if reports[0].worst else _table(reports))
     for number, one in enumerate(reports):
         remarks = (one.late, one.not_judged, one.undecided_seeds, one.excluded_features)
-        if len(reports) == 1 or one.groups or one.lost or one.worst or any(remarks):
+        is_cut = one.lost or one.interrupted_seeds
+        if len(reports) == 1 or one.groups or is_cut or one.worst or any(remarks):
             parts.append(_sweep(one, program, flags[number] if flags else ""))
     unjudged = [
         one.title
@@ -276,7 +281,8 @@ def _sweep(one: SweepReport, program: str, flag: str) -> RenderableType:
         lines.append(_groups(one))
     for group in one.groups[:GROUPS_SHOWN]:
         if group.repeat:
-            lines.append(_unbroken(f"  repeat it on the ledger alone: {group.repeat}"))
+            where = " on the ledger alone" if group.ledger_only else ""
+            lines.append(_unbroken(f"  repeat it{where}: {group.repeat}"))
         elif group.shrunk:
             how = " (run it with --spec)" if group.check == SPECIFICATION else ""
             how = f" (run it with{flag})" if flag else how
@@ -286,9 +292,10 @@ def _sweep(one: SweepReport, program: str, flag: str) -> RenderableType:
         if group.run_dir and (flag or group.kind in ("safety", "liveness")):
             which = "  # the run before shrinking" if group.shrunk else ""
             lines.append(_unbroken(f"  {program} replay {group.run_dir} --timeline{which}", "dim"))
-    if one.worst:
+    if one.worst and (one.runs or one.worst.baseline != Effect()):
         lines += worst_lines(one.worst, program, flag)
-    lines.append(Text(f"  {_speed(one)}", style="dim"))
+    if one.runs:
+        lines.append(Text(f"  {_speed(one)}", style="dim"))
     lines += [Text(f"  {caveat}", style="yellow") for caveat in caveats(one)]
     return Lines(*lines)
 
@@ -300,6 +307,8 @@ def _unbroken(text: str, style: str = "") -> Text:
 
 def caveats(one: SweepReport) -> Iterator[str]:
     """One line for each thing that the sweep didn't judge or test."""
+    if one.interrupted_seeds:
+        yield f"interrupted and not judged: {_seeds(one.interrupted_seeds)}; continue with --resume"
     if one.late:
         seeds = ", ".join(map(str, one.late_seeds)) + (" …" * (one.late > len(one.late_seeds)))
         yield (
@@ -313,18 +322,21 @@ def caveats(one: SweepReport) -> Iterator[str]:
     if one.worst and one.worst.unknown:
         runs = plural(one.worst.unknown, "run")
         yield f"not ranked: {runs} whose {one.worst.metric} is unknown, and may be worse"
-    if one.never_seen:
+    if one.never_seen and one.runs:
         yield f"never seen: {_listed(one.never_seen)}: not tested by this sweep"
     if one.excluded_features:
         yield f"market features that this genesis excludes: {', '.join(one.excluded_features)}"
     if undecided := one.undecided_seeds:
-        seeds = ", ".join(map(str, undecided[:LATE_LISTED])) + " …" * (len(undecided) > LATE_LISTED)
         saved = f"; saved: {', '.join(one.undecided_runs)}" if one.undecided_runs else ""
         yield (
             f"liveness is not judged in {len(undecided):,} of {one.runs:,} runs, which ended with "
-            f"open requests, at the cap on messages or where no bound applies (seeds {seeds})"
-            f"{saved}"
+            f"open requests, at the cap on messages or where no bound applies "
+            f"({_seeds(undecided)}){saved}"
         )
+
+
+def _seeds(seeds: Sequence[int]) -> str:
+    return "seeds " + ", ".join(map(str, seeds[:LATE_LISTED])) + " …" * (len(seeds) > LATE_LISTED)
 
 
 def _listed(names: Sequence[str]) -> str:
@@ -339,6 +351,8 @@ def headline(one: SweepReport) -> str:
 
 def _verdict(one: SweepReport) -> Text:
     last = one.first_seed + one.runs - 1
+    for seed in one.interrupted_seeds:  # with several jobs, later seeds may have finished
+        last += seed <= last
     seeds = f"seeds {one.first_seed} to {last}" if one.runs else "no seeds"
     head = f"{one.title}, {one.strategy}, {seeds}: "
     if one.failures:
@@ -346,6 +360,8 @@ def _verdict(one: SweepReport) -> Text:
     nothing = "no violation" if one.worst else "nothing found"
     if one.interrupted:
         return Text(f"{head}interrupted; {nothing} so far", style="yellow")
+    if not one.runs:
+        return Text(f"{head}the time was up before a seed finished", style="bold yellow")
     head += f"{nothing} in {one.runs:,} runs"
     if undecided := len(one.undecided_seeds):
         return Text(

@@ -1,8 +1,8 @@
 """A sweep: distributes chunks of seeds and merges their results in the order of seeds.
 
 The executor is any ``concurrent.futures.Executor``. Few chunks are in progress at a time, so memory
-stays bounded. If time runs out or the sweep is interrupted, no more chunks are handed out; those in
-progress are finished and kept. A broken executor ends a sweep in the same way.
+stays bounded. If time runs out or the sweep is interrupted, the finished chunks are kept, and the
+seeds of the others are listed as interrupted. A broken executor ends a sweep in the same way.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from concurrent.futures import (
     wait,
 )
 from hashlib import sha256
+from math import inf
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -30,6 +31,7 @@ from chainsim.explore.sweep.feedback import Feedback
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.strategies import STRATEGIES
+from chainsim.stopping import POLL_S, is_interrupted, left_s, time_limit
 from consensus.external import command_of
 from scenarios.schema import Scenario
 
@@ -37,8 +39,8 @@ AHEAD: Final = 3
 """Chunks per worker that are handed out at a time, including the one in progress."""
 LATE_LISTED: Final = 20
 """The maximum number of late seeds that a sweep lists; all are counted."""
-POLL_S: Final = 0.1
-"""The interval of progress reports while no chunk finishes."""
+LONG_CHUNK_NS: Final = 2_000_000_000
+"""The CPU time of a chunk from which a watched sweep hands out its seeds singly."""
 
 
 class _ExecutorLost(Exception):
@@ -66,6 +68,8 @@ class Sweep:
         self.deliveries = 0
         self.busy_ns = 0
         self.interrupted = False
+        self.interrupted_seeds: list[int] = []
+        """The seeds that were handed out, but had no result when the sweep ended."""
         self.lost = ""
         """Why the executor couldn't go on; empty if it could."""
         self.resumed = 0
@@ -149,11 +153,12 @@ def sweep(
 ) -> Sweep:
     """Run seeds ``first`` to ``last - 1`` on an executor with ``jobs`` workers.
 
-    With ``limit_s``, seeds are submitted singly and never queued, so that no run starts after the
-    limit and workers need no common clock. ``search`` replaces the one that the strategy would
+    With a time limit, seeds are submitted singly and never queued, each with the time that is left,
+    so that workers need no common clock. ``search`` replaces the one that the strategy would
     create, so that the caller can read its results.
     """
-    return _Dispatcher(job, first, last, executor, jobs, journal, limit_s, tell, search).run()
+    with time_limit(limit_s):
+        return _Dispatcher(job, first, last, executor, jobs, journal, tell, search).run()
 
 
 class _Dispatcher:
@@ -167,28 +172,26 @@ class _Dispatcher:
         executor: Executor,
         jobs: int,
         journal: Journal | None,
-        limit_s: float | None,
         tell: OnProgress | None,
         search: Feedback[Any] | None,
     ) -> None:
         self._job = job
-        # Long seeds go singly, so that progress shows and an interruption loses little.
         strategy = STRATEGIES[job.strategy]
         is_long = strategy.is_long or command_of(job.base.consensus.protocol) is not None
-        singly = limit_s is not None or is_long
-        self._spans = _spans(first, last, journal, singly=singly)
+        is_timed = left_s() < inf
+        self._always_singly = is_timed or is_long
+        self._on_progress = tell
+        self._sweep = Sweep()
+        self._spans = _spans(first, last, journal, self._goes_singly)
         self._due: tuple[int, int] | None = next(self._spans, None)
         """The next span to hand out."""
         if search is None and strategy.feedback is not None:
             search = strategy.feedback(replace(job, origin=first))
         self._search = search
         self._executor = executor
-        self._capacity = jobs if jobs == 1 or limit_s is not None else jobs * AHEAD
+        self._capacity = jobs if jobs == 1 or is_timed else jobs * AHEAD
         self._journal = journal
-        self._on_progress = tell
         self._start_ns = wall_clock.now_ns()
-        self._limit_ns = None if limit_s is None else int(limit_s * 1e9)
-        self._sweep = Sweep()
         self._pending: dict[Future[Chunk], tuple[int, int, int]] = {}
         self._finished: dict[int, Chunk] = {}
         self._number = 0
@@ -198,22 +201,42 @@ class _Dispatcher:
     def run(self) -> Sweep:
         try:
             self._run_all()
+            self._sweep.interrupted = is_interrupted()
+        except Interrupted:
+            self._sweep.interrupted = True
         except _ExecutorLost as error:
             self._sweep.interrupted = True
             self._sweep.lost = str(error)
+        self._wind_up()
         self._sweep.wall_ns = wall_clock.now_ns() - self._start_ns
         return self._sweep
 
     def _run_all(self) -> None:
-        try:
-            while self._fill_queue() or self._pending:
-                self._collect()
-                self._report_progress()
-        except Interrupted:
-            self._sweep.interrupted = True
-            self._cancel_queued()
-            while self._pending:
-                self._collect()
+        while self._fill_queue() or self._pending:
+            self._collect()
+            self._report_progress()
+            if self._stopped or left_s() <= 0:
+                return
+
+    def _wind_up(self) -> None:
+        """Give up the chunks in progress, and merge the finished ones that waited for them."""
+        for future, (_, first, count) in self._pending.items():
+            future.cancel()
+            self._sweep.interrupted_seeds += range(first, first + count)
+        self._sweep.interrupted_seeds.sort()
+        if self._stopped:  # the sweep ends at its first failure, with any number of jobs
+            self._sweep.interrupted_seeds.clear()
+        if self._job.goal is None:  # only the search for attacks can learn across a gap
+            self._search = None
+        while self._finished and not self._stopped:
+            self._next = min(self._finished)
+            self._merge(self._next, self._finished[self._next])
+
+    def _goes_singly(self) -> bool:
+        """Whether seeds may be long, so that progress wouldn't show and Ctrl-C would lose much."""
+        found = self._sweep
+        is_quick = found.busy_ns * CHUNK < found.runs * LONG_CHUNK_NS
+        return self._always_singly or not (self._on_progress is None or is_quick)
 
     def _fill_queue(self) -> bool:
         """Submit batches of seeds until the queue is full; False if none can be submitted now."""
@@ -225,7 +248,7 @@ class _Dispatcher:
             if span is None or (search is not None and not search.may_begin(span[0])):
                 return False
             known = self._journal.done(*span) if self._journal is not None else None
-            if known is None and self._out_of_time():
+            if known is None and left_s() <= 0:
                 return False
             self._due = next(self._spans, None)
             seeds = range(span[0], sum(span))
@@ -242,27 +265,26 @@ class _Dispatcher:
 
     def _submitted(self, first: int, count: int, proposed: tuple[Scenario, ...]) -> Future[Chunk]:
         try:
-            return self._executor.submit(run_chunk, self._job, first, count, proposed)
+            return self._executor.submit(run_chunk, self._job, first, count, proposed, left_s())
         except (BrokenExecutor, OSError) as error:
             raise _ExecutorLost(_describe(error)) from None
-
-    def _out_of_time(self) -> bool:
-        if self._limit_ns is None:
-            return False
-        return wall_clock.now_ns() - self._start_ns >= self._limit_ns
 
     def _collect(self) -> None:
         done, _ = wait(self._pending, timeout=POLL_S, return_when=FIRST_COMPLETED)
         for future in done:
-            number, _, count = self._pending.pop(future)
-            chunk = self._result(future)
+            number, first, count = self._pending.pop(future)
+            try:
+                chunk = self._result(future)
+            except Interrupted:
+                self._sweep.interrupted_seeds += range(first, first + count)
+                continue
             if self._journal is not None:
                 self._journal.add(chunk, count)
             self._merge(number, chunk)
 
     def _result(self, future: Future[Chunk]) -> Chunk:
-        """The result of a chunk. Exceptions of a scenario are part of it, so an exception here
-        comes from the executor."""
+        """The result of a chunk. Exceptions of a scenario are part of it, so an exception other
+        than ``Interrupted`` comes from the executor."""
         try:
             return future.result()
         except (BrokenExecutor, CancelledError, OSError) as error:
@@ -279,13 +301,6 @@ class _Dispatcher:
                     self._search.learn(seed, seen)
             if due.failures and self._job.stop_on_failure:
                 self._stopped = True
-                self._cancel_queued()
-
-    def _cancel_queued(self) -> None:
-        """Cancel the batches of seeds that haven't started."""
-        self._pending = {
-            future: span for future, span in self._pending.items() if not future.cancel()
-        }
 
     def _report_progress(self) -> None:
         if self._on_progress is not None:
@@ -299,15 +314,15 @@ def _describe(error: BaseException) -> str:
 
 
 def _spans(
-    first: int, last: int, journal: Journal | None, *, singly: bool
+    first: int, last: int, journal: Journal | None, singly: Callable[[], bool]
 ) -> Iterator[tuple[int, int]]:
     """Split seeds into batches (first seed, count) on fixed boundaries, so that saved ones match.
-    An unfinished batch is split into single seeds if ``singly`` is set or it was begun that way."""
+    An unfinished batch is split into single seeds if ``singly()`` or if it was begun that way."""
     while first < last:
         end = min(last, (first // CHUNK + 1) * CHUNK)
         finished = journal and journal.done(first, end - first)
-        started = journal and journal.done(first, 1)
-        if not finished and (singly or started):
+        started = journal and any(journal.done(seed, 1) for seed in range(first, end))
+        if not finished and (singly() or started):
             yield from ((seed, 1) for seed in range(first, end))
         else:
             yield first, end - first

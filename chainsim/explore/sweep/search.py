@@ -8,6 +8,7 @@ results of seeds at least ``LAG`` before it, so a search is the same with any nu
 from __future__ import annotations
 
 from collections import deque
+from contextlib import suppress
 from itertools import combinations
 from typing import Final, NamedTuple
 
@@ -15,6 +16,7 @@ from chainsim.explore.generate.attacks import Attack, Attacks
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
+from chainsim.stopping import Abandoned
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
 
@@ -55,7 +57,9 @@ class Search:
         self._job: Final = job
         self.failures: Final[list[Outcome]] = []
         """The failing runs besides those of seeds: the base, and steps of shrinking."""
-        self.baseline: Final = self.run(job.base).effect or Effect()
+        self.baseline = Effect()
+        with suppress(Abandoned):  # then no time is left for any attack
+            self.baseline = self.run(job.base).effect or Effect()
         self.tried: Final[set[str]] = set()
         """The methods of all finished runs."""
         self.unknown = 0

@@ -54,7 +54,7 @@ def exploring_etcd(seeds: int) -> Work:
     commands.revoke()  # a child's time counts once it has ended, so its warm-up is included
     child_ns = wall_clock.children_cpu_ns() - before_ns
     detail = {**work.detail, "child_ms": child_ns // 10**6}
-    return msgspec.structs.replace(work, cpu_ns=work.cpu_ns + child_ns, detail=detail)
+    return msgspec.structs.replace(work, detail=detail)
 
 
 def twins(schedules: int) -> Work:

@@ -145,7 +145,7 @@ def test_ctrl_c_ends_a_sweep_with_a_partial_report_and_exit_130(tmp_path: Path, 
         os.kill(sweeping.pid, signal.SIGINT)
         out, told = sweeping.communicate(timeout=60)
     assert sweeping.returncode == 130
-    assert b"seeds that have started finish first. Ctrl-C again stops at once" in told
+    assert b"keeping what was found. Ctrl-C again stops at once" in told
     assert b"interrupted; nothing found so far" in out
 
 

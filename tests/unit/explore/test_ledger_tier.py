@@ -10,9 +10,9 @@ import msgspec
 import pytest
 from msgspec import inspect
 
+from chainsim import stopping
 from chainsim.explore.generate.fields import Fields
 from chainsim.explore.generate.ledger import as_script, ledger
-from chainsim.explore.sweep import watchdog
 from chainsim.explore.sweep.coverage import optional_fields
 from chainsim.explore.sweep.ledger_run import SNAPSHOTS, needed_for, run_on_ledger
 from chainsim.simulation.swaps import swapped
@@ -150,7 +150,7 @@ def test_endless_loop_is_reported_as_a_failure_with_its_code_location(
         while True:
             pass
 
-    monkeypatch.setattr(watchdog, "TICK_S", 0.02)
+    monkeypatch.setattr(stopping, "TICK_S", 0.002)
     with swapped((Ledger, "execute_block", spin)):
         code, found = explore(chainsim, "explore-twins", "--strategy", strategy, "--no-shrink")
     [group] = found["groups"]

@@ -6,7 +6,6 @@ from concurrent.futures import BrokenExecutor, Future, ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
 from select import select
-from threading import Timer
 from typing import Any
 
 import pytest
@@ -143,22 +142,6 @@ def test_a_sweep_whose_workers_die_exits_70_and_can_be_resumed(tmp_path: Path) -
     journal.close()
     assert (rest.resumed, rest.lost) == (CHUNK, "")
     assert facts(rest) == facts(sweep(job, 0, SEEDS, Here()))
-
-
-def test_worker_loss_after_an_interrupt_is_reported_without_raising() -> None:
-    def interrupt(_: Sweep) -> None:
-        raise Interrupted
-
-    class Dying(Here):
-        def submit(self, fn: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
-            future: Future[Any] = Future()
-            future.set_running_or_notify_cancel()
-            Timer(0.3, future.set_exception, [BrokenExecutor("a process was killed")]).start()
-            return future
-
-    found = sweep(a_job(), 0, SEEDS, Dying(), jobs=2, tell=interrupt)
-    assert (found.interrupted, found.runs) == (True, 0)
-    assert "a process was killed" in found.lost
 
 
 def test_keyboard_interrupt_closes_the_process_pool_without_waiting_for_running_jobs() -> None:

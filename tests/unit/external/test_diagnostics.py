@@ -10,14 +10,16 @@ from typing import Any
 
 import pytest
 
-from chainsim.api import exploring
+from chainsim import wall_clock
 from chainsim.dashboard.panels.detail import detail
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.shrink import shrinker
+from chainsim.explore.sweep import runner
+from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.external import commands, setting
 from chainsim.report.messages import MessageLog, shown
-from chainsim.runs.build import Simulation, build
+from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Final, MessageMoved
 from consensus.external import MAX_SHOWN, Packet
@@ -102,16 +104,18 @@ def test_default_sizes_for_crash_faults_are_often_even() -> None:
 
 
 @pytest.mark.slow
-def test_failure_found_after_the_time_limit_is_saved(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failure_is_saved_in_the_grace_after_the_time_limit(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     Path("s.toml").write_text(SCENARIO)
-    runs, run = list[int](), Simulation.run
+    chunks = list[object]()
 
-    def counted(*args: Any, **kwargs: Any) -> object:
-        runs.append(1)
-        return run(*args, **kwargs)
+    def counted(*args: Any) -> object:
+        chunks.append(run_chunk(*args))
+        return chunks[-1]
 
-    monkeypatch.setattr(Simulation, "run", counted)
-    monkeypatch.setattr(exploring, "_now_s", lambda: 99.0 * len(runs))  # one seed takes all time
+    monkeypatch.setattr(runner, "run_chunk", counted)
+    monkeypatch.setattr(wall_clock, "now_ns", lambda: 99 * 10**9 * len(chunks))
     options = ("--time", "30s", "--stop-on-failure", "--kinds", "crash", "--jobs", "1")
     assert cli("explore", "s.toml", "--exec", command("invent"), *options) == 3
     assert list(Path("runs").glob("piped-*/summary.json"))

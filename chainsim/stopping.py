@@ -1,0 +1,111 @@
+"""Ends work early, at a time limit or on Ctrl-C.
+
+Work has one deadline. ``time_limit`` sets it for a block, Ctrl-C brings it forward to the present,
+and ``grace`` extends it for saving results. After the deadline, ``checkpoint`` raises
+``Abandoned``. An abandoned run has no result, so no result depends on the real clock.
+"""
+
+from __future__ import annotations
+
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
+from contextvars import ContextVar
+from math import inf
+from types import FrameType
+from typing import Final
+
+from chainsim import wall_clock
+
+GRACE_S: float = 0.8
+"""The time for saving results after the deadline."""
+TICK_S: float = 0.1
+"""The CPU time between two checkpoints of an ``abandonable`` block."""
+POLL_S: Final = 0.1
+"""The longest time to wait for workers without a look at the deadline."""
+
+_limit_s: Final = ContextVar("limit", default=inf)
+_interrupted_s: Final = ContextVar("interrupted", default=inf)
+_grace_s: Final = ContextVar("grace", default=0.0)
+
+
+class Abandoned(BaseException):
+    """Ends a run without an outcome. It is not an ``Exception``, so that no handler takes it for a
+    failure of the protocol."""
+
+
+def time_limit(limit_s: float | None) -> AbstractContextManager[None]:
+    """Give a block at most ``limit_s``; an earlier deadline stays in force."""
+    own_s = inf if limit_s is None else _now_s() + limit_s
+    return _set(_limit_s, min(own_s, _limit_s.get()))
+
+
+def grace() -> AbstractContextManager[None]:
+    """Let a block run until ``GRACE_S`` after the deadline."""
+    return _set(_grace_s, GRACE_S)
+
+
+@contextmanager
+def interruption() -> Iterator[Callable[[], object]]:
+    """Yield a function that moves the deadline to the present, for the rest of the block."""
+    with _set(_interrupted_s, inf):
+        yield lambda: _interrupted_s.set(_now_s())
+
+
+def is_interrupted() -> bool:
+    """Whether Ctrl-C has moved the deadline."""
+    return _interrupted_s.get() < inf
+
+
+def left_s() -> float:
+    """The time until the deadline; infinite if there is none, and negative after it."""
+    return min(_limit_s.get(), _interrupted_s.get()) + _grace_s.get() - _now_s()
+
+
+def checkpoint(_progress: object = None) -> None:
+    """Raise ``Abandoned`` after the deadline. It can serve as a run's progress callback."""
+    if left_s() <= 0:
+        raise Abandoned
+
+
+@contextmanager
+def abandonable(on_tick: Callable[[FrameType | None], None] = lambda _: None) -> Iterator[None]:
+    """Call ``checkpoint`` and ``on_tick`` every ``TICK_S``, wherever the block is at that moment.
+    Only the main thread gets signals; in others, the block must call ``checkpoint`` itself."""
+    checkpoint()
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    is_abandoned = False
+
+    def tick(_signal: int, frame: FrameType | None) -> None:
+        nonlocal is_abandoned
+        if is_abandoned:  # don't disturb the cleanup
+            return
+        if is_abandoned := left_s() <= 0:
+            raise Abandoned
+        on_tick(frame)
+
+    before = signal.signal(signal.SIGVTALRM, tick)
+    timer = signal.setitimer(signal.ITIMER_VIRTUAL, TICK_S, TICK_S)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, *timer)
+        signal.signal(signal.SIGVTALRM, before)
+        if is_abandoned:  # even if the block caught the exception, its result is void
+            raise Abandoned
+
+
+@contextmanager
+def _set(variable: ContextVar[float], value: float) -> Iterator[None]:
+    token = variable.set(value)
+    try:
+        yield
+    finally:
+        variable.reset(token)
+
+
+def _now_s() -> float:
+    return wall_clock.now_ns() / 1e9

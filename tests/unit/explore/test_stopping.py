@@ -1,0 +1,176 @@
+"""A time limit or Ctrl-C ends long work, keeps what it found, and judges no run that was cut.
+
+The clock advances only when a test says so.
+"""
+
+from __future__ import annotations
+
+import json
+import signal
+from concurrent.futures import Future
+from contextlib import closing, suppress
+from pathlib import Path
+
+import pytest
+
+from chainsim import stopping, wall_clock
+from chainsim.cli.progress import ECHO_NS, interruptible, terminable
+from chainsim.explore.shrink.shrinker import shrink
+from chainsim.explore.sweep import strategies
+from chainsim.explore.sweep.journal import Journal
+from chainsim.explore.sweep.outcome import Found, Outcome
+from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.report import caveats, headline, report
+from chainsim.explore.sweep.runner import sweep
+from chainsim.planning.variation import measure
+from chainsim.runs.build import Simulation
+from chainsim.runs.recorded import run_recorded
+from scenarios import loader
+from tests.unit.explore.support import QUICK, a_job, quick_base
+
+HOUR_NS = 3600 * 10**9
+FORK = Found("agreement", "safety", "a fork")
+
+
+@pytest.fixture(autouse=True)
+def clock(monkeypatch):
+    now = [0]
+    monkeypatch.setattr(wall_clock, "now_ns", lambda: now[0])
+    return now
+
+
+@pytest.fixture
+def in_seed(monkeypatch):
+    """Maps a seed to what happens in its fake run, once. The run of seed 1 fails."""
+    actions = {}
+
+    def run(scenario, **_):
+        actions.pop(scenario.seed, lambda: None)()
+        stopping.checkpoint()
+        found = (FORK,) * (scenario.seed == 1)
+        return Outcome(seed=scenario.seed, digest=str(scenario.seed), found=found)
+
+    monkeypatch.setattr(strategies, "run_scenario", run)
+    return actions
+
+
+def swept(folder, executor=None, **options):
+    job = a_job("random")
+    with closing(Journal(folder, job, resume=True)) as journal:
+        found = sweep(job, 0, 5, executor or Here(), journal=journal, tell=bool, **options)
+    return report(job, 0, {}, found)
+
+
+@pytest.mark.parametrize("by_ctrl_c", [False, True])
+def test_seed_that_is_cut_short_is_not_judged_and_runs_again(in_seed, clock, tmp_path, by_ctrl_c):
+    in_seed[3] = lambda: signal.raise_signal(signal.SIGINT) if by_ctrl_c else clock.insert(0, 10**9)
+    with interruptible():
+        cut = swept(tmp_path, limit_s=None if by_ctrl_c else 1)
+    assert (cut.runs, cut.failures, cut.interrupted_seeds) == (3, 1, (3,))
+    assert cut.exit_code == (130 if by_ctrl_c else 3)
+    assert next(caveats(cut)).startswith("interrupted and not judged: seeds 3;")
+    rest = swept(tmp_path)
+    assert (rest.resumed, rest.interrupted_seeds) == (3, ())
+    assert rest.digest == swept(tmp_path / "uncut").digest
+
+
+def test_seeds_that_finished_after_a_slow_one_are_kept(in_seed, clock, tmp_path):
+    class SlowFirst(Here):
+        def submit(self, fn, /, *args):
+            return super().submit(fn, *args) if args[1] else Future()
+
+    in_seed[3] = lambda: clock.insert(0, HOUR_NS)
+    cut = swept(tmp_path, SlowFirst(), jobs=2, limit_s=1)
+    assert (cut.runs, cut.failures, cut.interrupted_seeds) == (2, 1, (0, 3))
+    assert swept(tmp_path).digest == swept(tmp_path / "uncut").digest
+
+
+def test_sweep_without_a_finished_seed_does_not_say_that_nothing_was_found(
+    in_seed, clock, tmp_path
+):
+    in_seed[0] = lambda: clock.insert(0, HOUR_NS)
+    assert headline(swept(tmp_path, limit_s=1)).endswith("the time was up before a seed finished")
+
+
+def test_block_without_checkpoints_is_abandoned_even_if_it_catches_that(clock, monkeypatch):
+    monkeypatch.setattr(stopping, "TICK_S", 0.001)
+
+    def spin():
+        clock[0] = HOUR_NS
+        with suppress(BaseException):
+            while True:
+                pass
+
+    with pytest.raises(stopping.Abandoned), stopping.time_limit(1), stopping.abandonable():
+        spin()
+
+
+def test_only_a_later_second_ctrl_c_stops_at_once(clock):
+    with interruptible():
+        signal.raise_signal(signal.SIGINT)
+        signal.raise_signal(signal.SIGINT)
+        assert stopping.left_s() == 0
+        clock[0] += ECHO_NS
+        with pytest.raises(KeyboardInterrupt):
+            signal.raise_signal(signal.SIGINT)
+    assert not stopping.is_interrupted()
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_run_that_is_cut_while_it_is_saved_leaves_no_folder(tmp_path, number):
+    def cut(_simulation):
+        signal.raise_signal(number)
+        stopping.checkpoint()
+
+    with pytest.raises((KeyboardInterrupt, SystemExit)), terminable(), interruptible():
+        run_recorded(quick_base(), tmp_path, "milestones", listen=cut)
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.slow
+def test_failure_without_time_for_its_trace_is_saved_as_a_scenario(
+    chainsim, in_seed, clock, monkeypatch
+):
+    def too_slow(_simulation, progress):
+        clock[0] += HOUR_NS
+        progress(None)
+
+    monkeypatch.setattr(Simulation, "run", too_slow)
+    Path("base.toml").write_text(QUICK)
+    options = ("--strategy", "random", "--jobs", "1", "--time", "1m", "--json")
+    done = chainsim("explore", "./base.toml", *options)
+    [group] = json.loads(done.stdout)["sweeps"][0]["groups"]
+    *_, verb, file = group["repeat"].split()
+    assert (done.returncode, verb, loader.load(file).seed) == (3, "run", 1)
+    assert len(list(Path("runs").iterdir())) == 1, "only the journal's folder"
+
+
+def test_interrupted_shrinking_keeps_and_reports_only_failing_scenarios():
+    crashes = ",".join(f'{{kind="crash", node="sbp", at="{at}s", for="1ms"}}' for at in (1, 2, 3))
+    scenario, steps = loader.load("quick", [f"faults=[{crashes}]"]), []
+
+    def run(candidate):
+        if len(steps) == 6:
+            signal.raise_signal(signal.SIGINT)
+            stopping.checkpoint()
+        return Outcome(seed=0, found=(FORK,) * (len(candidate.faults) > 1))
+
+    with interruptible():
+        small = shrink(scenario, run=run, tell=steps.append)
+    assert (small.complete, len(small.scenario.faults), len(steps)) == (False, 2, 6)
+    assert min(step.faults for step in steps) == 2
+
+
+@pytest.mark.slow
+def test_capacity_search_gives_its_bounds_when_the_time_is_up(chainsim, clock, monkeypatch):
+    def slow_after_the_first(scenario, point, load):
+        clock[0] += HOUR_NS * (point != ("cpu.execute=1ms",))
+        return measure(scenario, point, load)
+
+    monkeypatch.setattr("chainsim.api.capacity.measure", slow_after_the_first)
+    Path("base.toml").write_text(QUICK)
+    search = ("--vary", "cpu.execute=1ms..900ms", "--burst", "--limit", "finality_p99 <= 1s")
+    done = chainsim("run", "./base.toml", *search, "--time", "1m", "--json")
+    found = json.loads(done.stdout)
+    assert (done.returncode, found["holds_up_to"], found["passed_so_far"]) == (0, None, "1ms")
+    assert found["interrupted"]
