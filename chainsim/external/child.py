@@ -29,6 +29,8 @@ T = TypeVar("T")
 TIMEOUT_VARIABLE: Final = "CHAINSIM_EXEC_TIMEOUT"
 TIMEOUT_S: Final = 10.0
 POLL_MS: Final = 100
+CHECKPOINT_EVERY: Final = 8
+"""The number of exchanges, of up to ``POLL_MS`` each, between two checks whether to stop."""
 CHUNK_BYTES: Final = 1 << 16
 BULK_PAUSE_S: Final = 0.002
 """The time between two reads in ``Child.repeats``, so that not every answer wakes chainsim."""
@@ -69,6 +71,7 @@ class Child:
         """Whether no run has used the child."""
         self._timeout_s: Final = _timeout_s()
         self._line = b""
+        self._exchanges = 0
         self._stderr = b""
         self._untaken = 0
         """The number of bytes of standard error since the last ``take_stderr``."""
@@ -94,6 +97,9 @@ class Child:
     def exchange(self, line: bytes) -> bytes:
         """Write one line and return the answer, both without their newline."""
         self.is_ready, self._line = False, line
+        self._exchanges += 1
+        if not self._exchanges % CHECKPOINT_EVERY:
+            checkpoint()
         unsent = self._write(line + b"\n")
         chunk = b""
         if not unsent and self._poll.poll(POLL_MS) == self._only_output:
@@ -144,6 +150,7 @@ class Child:
         expected = bytearray(b"".join(answer + b"\n" for _, answer in transcript))
         start_ns = wall_clock.now_ns()
         while expected and wall_clock.seconds_since(start_ns) < BULK_SILENCE_S:
+            checkpoint()
             try:
                 del unsent[: os.write(self._in, unsent)]
             except BlockingIOError:

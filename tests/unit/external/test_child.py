@@ -12,6 +12,7 @@ import pytest
 from chainsim.external import child, commands, session, wire
 from chainsim.external.child import Child, ChildFailure
 from chainsim.external.session import Session
+from chainsim.stopping import Abandoned, time_limit
 
 GREET = """
 import os, sys, time
@@ -44,6 +45,16 @@ def test_two_lines_for_one_event_are_malformed() -> None:
     talkative = Child(command("input(); os.write(1, b'[]\\n[]\\n'); input()"))
     with pytest.raises(ChildFailure, match="several lines for one event"):
         talkative.exchange(b"{}")
+
+
+def test_exchanges_with_a_prompt_child_can_be_stopped() -> None:
+    with closing(Child(command(ECHO))) as echo, time_limit(0), pytest.raises(Abandoned):
+        _ = [echo.exchange(b"[]") for _ in range(child.CHECKPOINT_EVERY)]
+
+
+def test_bulk_replay_can_be_stopped() -> None:
+    with closing(Child(command(ECHO))) as echo, time_limit(0), pytest.raises(Abandoned):
+        echo.repeats([(b"[]", b"[]")])
 
 
 @pytest.mark.parametrize(("last", "is_repeated"), [(b"end", True), (b"END", False), (b"en", False)])
