@@ -17,6 +17,7 @@ from chainsim import stopping, wall_clock
 from chainsim.cli import output
 from chainsim.exit_codes import Interrupted
 from chainsim.simulation.status import Progress
+from chainsim.text.moments import Clock, clock_of
 from consensus.protocol import known
 from scenarios.schema import Scenario
 
@@ -37,7 +38,7 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
     A second Ctrl-C raises ``KeyboardInterrupt`` immediately. So does a Ctrl-C before the first
     callback, because planning the workload may take minutes and leaves nothing worth saving.
     """
-    say = known(scenario.consensus.protocol).say
+    say, clock = known(scenario.consensus.protocol).say, clock_of(scenario)
     interval_ns = REDRAW_NS if output.animated() else LINE_NS
     shown_ns, messages = wall_clock.now_ns(), 0
     if output.animated():
@@ -63,7 +64,7 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
             if passed_ns >= interval_ns:
                 rate = (progress.messages - messages) * 10**9 // passed_ns
                 shown_ns, messages = shown_ns + passed_ns, progress.messages
-                show(progress.now_us, say(_progress_text(progress, rate)))
+                show(progress.now_us, say(_progress_text(progress, rate, clock)))
 
         yield watch
 
@@ -150,10 +151,11 @@ def plain_lines(interval_ns: int) -> Show:
     return show
 
 
-def _progress_text(progress: Progress, rate: int) -> str:
+def _progress_text(progress: Progress, rate: int, clock: Clock) -> str:
     tenths = progress.now_us // 100_000
+    time = clock.at(progress.now_us) if clock.first else f"{tenths // 10}.{tenths % 10} s"
     simulated = " simulated" if progress.world == "simulated" else ""
     return (
-        f"{tenths // 10}.{tenths % 10} s{simulated}, height {progress.height}, "
+        f"{time}{simulated}, height {progress.height}, "
         f"view {progress.view}, {progress.messages:,} messages, {rate:,}/s"
     )

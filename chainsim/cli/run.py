@@ -16,6 +16,8 @@ from chainsim.external.commands import require_internal
 
 if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary
+    from chainsim.runs.build import Simulation
+    from chainsim.simulation.status import Progress
     from chainsim.trace.recorder import Level
     from scenarios.schema import Scenario
 
@@ -221,6 +223,7 @@ class Runner:
 
     def _recorded(self, loaded: Scenario) -> RunSummary:
         from chainsim.cli.progress import terminable, watching
+        from chainsim.runs.forecast import Forecast
         from chainsim.runs.recorded import record, run_recorded
 
         out, level, live = self.out, self.level, self.live
@@ -231,8 +234,21 @@ class Runner:
             return real_run.recorded(loaded, out, level, live=live, as_json=self.as_json)
         if live and dashboard.possible(as_json=self.as_json):
             return run_recorded(loaded, out, level, player=dashboard.player(pace))
-        listen, further = dashboard.print_events if live else None, self._further(loaded)
-        with terminable(), watching(loaded) as progress:
+        forecasts: list[Forecast] = []
+        further = self._further(loaded)
+
+        def listen(simulation: Simulation) -> None:
+            forecasts.append(Forecast(simulation))
+            if live:
+                dashboard.print_events(simulation)
+
+        def progress(so_far: Progress) -> None:
+            watch(so_far)
+            if forecasts and (warning := forecasts[0].warning()):
+                forecasts.clear()
+                output.note(warning)
+
+        with terminable(), watching(loaded) as watch:
             summary, played = record(loaded, out, level, progress, further=further, listen=listen)
         played.simulation.discard()
         return summary

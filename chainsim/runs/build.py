@@ -43,6 +43,8 @@ SETTLING_MESSAGES: Final = 500_000
 SETTLING_ROUNDS: Final = 200
 """A run that continues to finish its open requests (settling) is abandoned once it has sent
 ``SETTLING_MESSAGES`` and this many all-to-all rounds without a request becoming final."""
+EXTERNAL_CHUNK: Final = 64
+"""The events between two progress reports under an external protocol, which may be slow."""
 OVERTIME: Final = 10
 """The factor by which a run's message limit is extended if a check's deadline is that near."""
 
@@ -122,6 +124,8 @@ class Simulation(Setup):
         self.world.faults.expect_no_more()
         if self.session is None:  # its instances share the child, so events must keep their order
             self.world.enable_look_ahead()
+        else:
+            self.world.scheduler.chunk = EXTERNAL_CHUNK
         with gc_disabled():
             self.world.run(self.scenario.duration, stop=self.settled, progress=progress)
             result = self.conclude()

@@ -54,14 +54,25 @@ class _Finished(Exception):
 class Scheduler:
     """Runs events in order. ``heap`` and ``heappush`` are public, for speed-critical callers."""
 
-    __slots__ = ("_barriers", "_counter", "_far", "_latest_near", "events", "heap", "now_us")
+    __slots__ = (
+        "_barriers",
+        "_counter",
+        "_far",
+        "_latest_near",
+        "chunk",
+        "events",
+        "heap",
+        "now_us",
+    )
 
     def __init__(self) -> None:
         self.heap: list[Entry] = []
         self.now_us = 0
         """The virtual time; updated only between runs and at stop checks."""
         self.events = 0
-        """The number of events run so far; during ``run`` it advances in steps of ``CHUNK``."""
+        """The number of events run so far; during ``run`` it advances in steps of ``chunk``."""
+        self.chunk = CHUNK
+        """The number of events between two progress reports."""
         self._counter = 0
         self._barriers: list[int] = []
         self._far: list[Entry] = []
@@ -138,7 +149,7 @@ class Scheduler:
 
     def run(self, until_us: int, on_chunk: Callable[[], None] | None = None) -> None:
         """Run all events up to and including ``until_us``, or until ``finish``. ``on_chunk`` is
-        called after every ``CHUNK`` events. The garbage collector is off meanwhile, because it
+        called after every ``chunk`` events. The garbage collector is off meanwhile, because it
         would scan shared messages again and again."""
         if until_us < self.now_us:
             return
@@ -183,10 +194,10 @@ class Scheduler:
         done = now_us = 0
         try:
             while True:
-                for done in range(CHUNK):  # noqa: B007 - counted for the exit by exception
+                for done in range(self.chunk):  # noqa: B007 - counted for the exit by exception
                     now_us, _, event_id, action, payload = pop(heap)
                     action(now_us, event_id, payload)
-                self.events += CHUNK
+                self.events += self.chunk
                 self.now_us = now_us
                 self.next_barrier_us(now_us)  # prunes past barriers
                 if on_chunk is not None:

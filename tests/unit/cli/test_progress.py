@@ -60,6 +60,15 @@ def test_progress_uses_qbft_terms_for_a_qbft_run(
     assert ", round 1, " in capsys.readouterr().err
 
 
+def test_progress_of_a_dated_run_shows_the_date(
+    clock: list[int], capsys: pytest.CaptureFixture[str]
+) -> None:
+    with watching(loader.load("quick", ["calendar.start=2027-03-30", "calendar.day=24h"])) as show:
+        clock[0] += LINE_NS
+        show(HERE)
+    assert capsys.readouterr().err.startswith("2027-03-30 00:00:12 simulated, height 45")
+
+
 @pytest.mark.parametrize(("seconds", "speed"), [(15, "0.8/s"), (1, "12/s")])
 def test_sweep_progress_shows_a_decimal_for_low_rates(
     clock: list[int], capsys: pytest.CaptureFixture[str], seconds: int, speed: str

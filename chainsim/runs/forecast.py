@@ -1,0 +1,140 @@
+"""Estimates how long a run will take, and why, from what it has done in the last seconds."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from chainsim import wall_clock
+from chainsim.runs.build import Simulation
+from chainsim.simulation.scheduler import FAULT
+from chainsim.text.quantities import long_duration, plural, seconds
+
+WINDOW_NS: Final = 3 * 10**9
+"""The time for which a run is observed for one estimate."""
+LONG_NS: Final = 60 * 10**9
+"""The total time from which a run is announced as long."""
+QUIET_INTERVALS: Final = 10
+"""With more status intervals than this per transaction, idle time causes most of the work."""
+SAMPLING_INTERVALS: Final = 100
+"""The status intervals after which idle time is skipped, if it can be."""
+MANY_VALIDATORS: Final = 10
+
+
+class Totals(NamedTuple):
+    """The counters of a run, or their growth in a window."""
+
+    wall_ns: int
+    virtual_us: int
+    blocks: int
+    messages: int
+    """The messages that were simulated one by one."""
+    skipped: int
+    finished: int
+    """The transactions that have a result."""
+
+
+class Forecast:
+    """Observes a running simulation without changing it."""
+
+    def __init__(self, simulation: Simulation) -> None:
+        self._simulation: Final = simulation
+        self._world: Final = simulation.world
+        self._open: Final = simulation.suite.cluster.requests
+        self._planned: Final = sum(
+            it.at_us <= simulation.scenario.duration for it in simulation.plan
+        )
+        self._last = self._totals()
+        self._start_ns: Final = self._last.wall_ns
+
+    def warning(self) -> str:
+        """The remaining time and its cause, if a window has ended and the run is long."""
+        if wall_clock.now_ns() - self._last.wall_ns < WINDOW_NS:
+            return ""
+        before, now = self._last, self._totals()
+        self._last, window = now, Totals(*(new - old for new, old in zip(now, before, strict=True)))
+        left = max(0, self._planned - now.finished)
+        intervals = window.virtual_us // self._world.settings.status_interval_us
+        is_quiet = intervals > QUIET_INTERVALS * max(1, window.finished)
+        if is_quiet and window.finished <= 2:  # too few to tell the cost of a transaction
+            window = window._replace(finished=0)
+        has_load = window.finished > 0
+        left_ns = (
+            self._under_load_ns(window, left) if has_load else self._idle_ns(window, intervals)
+        )
+        if left_ns < WINDOW_NS or now.wall_ns - self._start_ns + left_ns <= LONG_NS:
+            return ""
+        step_ns = LONG_NS if left_ns >= 2 * LONG_NS else LONG_NS // 12
+        time = long_duration(round(left_ns / step_ns) * step_ns // 1000)
+        text = f"At this speed, the run needs about {time} more"
+        if left and not (has_load or self._open.count):
+            text += f", plus the time for {plural(left, 'transaction')}"
+        return f"{text}. {self._cause(window, left, is_quiet=is_quiet)}".rstrip()
+
+    def _totals(self) -> Totals:
+        world, so_far = self._world, self._world.progress()
+        unfinished = world.submissions_ahead + self._open.count
+        skipped, finished = world.network.skipped, len(self._simulation.plan) - unfinished
+        messages = so_far.messages - skipped
+        return Totals(wall_clock.now_ns(), world.now_us, so_far.height, messages, skipped, finished)
+
+    def _under_load_ns(self, window: Totals, left: int) -> int:
+        """Extrapolate by virtual time and by transactions, and take the lower result: the first is
+        too high during a burst of load, and the second before one."""
+        each_ns = window.wall_ns // window.finished
+        by_time_ns = self._until_ns(window, self._end_us())
+        return min(max(by_time_ns, self._open.count * each_ns), left * each_ns)
+
+    def _idle_ns(self, window: Totals, intervals: int) -> int:
+        """Extrapolate by virtual time, until the active faults change; 0 if it is too early."""
+        world, settings = self._world, self._world.settings
+        may_skip = settings.skip_idle and not (settings.empty_blocks or self._simulation.session)
+        if intervals < SAMPLING_INTERVALS and (may_skip or self._open.count):
+            return 0
+        changes_us = self._faults_us() if world.faults.active and may_skip else []
+        return self._until_ns(window, min([self._end_us(), *changes_us]))
+
+    def _faults_us(self) -> list[int]:
+        return [entry[0] for entry in self._world.scheduler.heap if entry[1] == FAULT]
+
+    def _end_us(self) -> int:
+        """The earliest end of the run: its last transaction or fault, or else its duration."""
+        last_us = self._simulation.plan[self._planned - 1].at_us if self._planned else 0
+        return min(max([last_us, *self._faults_us()]), self._simulation.scenario.duration)
+
+    def _until_ns(self, window: Totals, end_us: int) -> int:
+        ahead_us = end_us - self._world.now_us
+        return window.wall_ns * ahead_us // window.virtual_us if window.virtual_us else 0
+
+    def _cause(self, window: Totals, left: int, *, is_quiet: bool) -> str:
+        """The reason for most of the window's work, with its setting; empty if it is unclear."""
+        world = self._world
+        if window.skipped > window.messages:
+            return ""
+        if world.settings.empty_blocks and window.blocks > 2 * max(0, window.finished):
+            return (
+                f"It simulates a block every {seconds(window.virtual_us // window.blocks)}, and "
+                "most are empty. For fewer, raise consensus.qbft.empty_block_interval (Besu's "
+                "emptyblockperiodseconds)."
+            )
+        finished, count = max(1, window.finished), len(world.validators)
+        if self._simulation.session is not None:
+            idle = ", whose idle time can't be skipped" if is_quiet else ""
+            return f"Every event goes to an external protocol (--exec){idle}."
+        if is_quiet:
+            is_stalled = self._open.count and window.finished <= 0
+            return "" if is_stalled else self._why_not_skipped()
+        if count >= MANY_VALIDATORS and window.messages >= finished * count**2 // 2:
+            rate = window.messages * 10**6 // max(1, window.virtual_us)
+            return f"Its {count} validators exchange {rate:,} messages per simulated second."
+        if window.messages <= window.finished * 4 * count**3:  # more means other traffic
+            return f"Its workload has {plural(left, 'transaction')} left."
+        return ""
+
+    def _why_not_skipped(self) -> str:
+        world = self._world
+        if not world.settings.skip_idle:
+            return "It simulates every message of idle time, because skip_idle is false."
+        if kinds := sorted({it.planned.kind for it in world.faults.active if not it.is_steady}):
+            return f"Idle time can't be skipped during these faults: {', '.join(kinds)}."
+        loss = "; only a period without network.loss can be" if world.settings.network.loss else ""
+        return f"Most of its idle time is not skipped{loss}."

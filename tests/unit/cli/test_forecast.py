@@ -1,0 +1,89 @@
+"""A long run says how long it will take and why. The real clock is replaced by a fake one."""
+
+from __future__ import annotations
+
+import json
+from itertools import count
+
+import pytest
+
+from chainsim import wall_clock
+from chainsim.runs.build import build
+from chainsim.runs.forecast import WINDOW_NS, Forecast
+from chainsim.simulation import scheduler
+from scenarios import loader
+
+pytestmark = pytest.mark.slow
+
+LATE = """
+schema = 2
+name = "late"
+duration = "9h"
+validators = 4
+consensus.signatures = "fast"
+workload = [{ kind = "transfers", rate = "1/s", start = "6000s", stop = "6002s" }]
+"""
+STEADY = ("workload[0].start=0s", "workload[0].stop=600s")
+
+
+def warning(monkeypatch, until_s, *settings):
+    """The warning of a run whose first ``until_s`` of virtual time take one window."""
+    now = [0]
+    monkeypatch.setattr(wall_clock, "now_ns", lambda: now[0])
+    simulation = build(loader.load_text(LATE, overrides=settings))
+    forecast = Forecast(simulation)
+    simulation.world.run(until_s * 10**6)
+    assert not forecast.warning()
+    now[0] = WINDOW_NS
+    return forecast.warning()
+
+
+def pause(length):
+    return f'faults=[{{kind="pause", node="v3", at="1s", for="{length}"}}]'
+
+
+@pytest.mark.parametrize(
+    ("until_s", "settings", "time", "cause"),
+    [
+        (60, ["skip_idle=false"], "5 min more, plus the time for 2 ", "skip_idle is false"),
+        (10, ["consensus.protocol=besu"], "30 min", "consensus.qbft.empty_block_interval"),
+        (120, [pause("3000s")], "about 70 s", "during these faults: pause."),
+        (6, STEADY, "5 min more.", "Its workload has 594 transactions left."),
+        (3, [*STEADY, "validators=10"], "10 min more.", "Its 10 validators exchange"),
+    ],
+)
+def test_long_run_names_its_time_and_cause(monkeypatch, until_s, settings, time, cause):
+    text = warning(monkeypatch, until_s, *settings)
+    assert time in text
+    assert cause in text
+
+
+@pytest.mark.parametrize(
+    ("until_s", "settings"),
+    [
+        (3000, []),
+        (120, [pause("200s")]),
+        (20, []),
+        (60, ["skip_idle=false", "workload[0].start=100s", "workload[0].stop=102s"]),
+        (6, ["workload[0].start=0s", "workload[0].stop=20s", pause("1ms").replace("1s", "8h")]),
+    ],
+    ids=[
+        "skipped",
+        "short-fault",
+        "about-to-be-skipped",
+        "settles-before-its-duration",
+        "burst-before-a-quiet-night",
+    ],
+)
+def test_run_that_will_soon_be_fast_or_over_gets_no_warning(monkeypatch, until_s, settings):
+    assert not warning(monkeypatch, until_s, *settings)
+
+
+def test_run_prints_one_warning_on_standard_error_and_keeps_its_digest(chainsim, monkeypatch):
+    asked = ("run", "quick", "--set", "consensus.signatures=fast", "--json")
+    plain, ticks = chainsim(*asked), count(step=10 * WINDOW_NS)
+    monkeypatch.setattr(scheduler, "CHUNK", 100)
+    monkeypatch.setattr(wall_clock, "now_ns", lambda: next(ticks))
+    slow = chainsim(*asked)
+    assert slow.stderr.count("At this speed") == 1
+    assert json.loads(slow.stdout)["digest"] == json.loads(plain.stdout)["digest"]
