@@ -6,6 +6,7 @@ honest nodes (rule 7).
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Final, Generic
 
 import msgspec
@@ -47,6 +48,8 @@ class Header(msgspec.Struct, frozen=True, dict=True):
 
 
 HEADERS: Final = msgspec.msgpack.Decoder(Header)
+_shared_header: Final = lru_cache(maxsize=64)(Header)
+"""Gives the validators of one process the same header object, so that it is hashed once."""
 
 
 class Block(msgspec.Struct, Generic[C], frozen=True, dict=True, tag="block"):
@@ -67,21 +70,8 @@ def block_of(
     height: Sequence, parent: Digest, batch: Batch, outcome: BlockOutcome, proof: C
 ) -> Block[C]:
     """The block of an executed batch; ``proof`` is the certificate of its decision."""
-    header = Header(
-        height=height,
-        parent=parent,
-        time_us=outcome.time_us,
-        epoch=proof.epoch,
-        batch_digest=batch.digest,
-        transactions_root=outcome.transactions_root,
-        receipts_root=outcome.receipts_root,
-        state_root=outcome.state_root,
-    )
+    roots = outcome.transactions_root, outcome.receipts_root, outcome.state_root
+    header = _shared_header(height, parent, outcome.time_us, proof.epoch, batch.digest, *roots)
     return Block(
-        header=header,
-        batch=batch,
-        receipts=outcome.receipts,
-        system_receipts=outcome.system_receipts,
-        reply_root=outcome.reply_root,
-        certificate=proof,
+        header, batch, outcome.receipts, outcome.reply_root, proof, outcome.system_receipts
     )

@@ -14,31 +14,22 @@ class Chain:
     def __init__(self, genesis_hash: Digest) -> None:
         self._genesis_hash: Final = genesis_hash
         self._blocks: list[Block] = []
-        self._weight = 0
-        """The number of retained blocks plus that of their transactions."""
-        self._base: Header | None = None
-        """The header of the last installed state, the tip while there are no blocks; else None."""
+        self._tip: Header | None = None
+        """The header of the last block or installed state; None at genesis."""
 
     @property
     def height(self) -> Sequence:
-        tip = self._tip
-        return 0 if tip is None else tip.height
+        return 0 if self._tip is None else self._tip.height
 
     @property
     def tip_hash(self) -> Digest:
         """Hash of the tip's header; before the first block the genesis hash."""
-        tip = self._tip
-        return self._genesis_hash if tip is None else tip.hash
+        return self._genesis_hash if self._tip is None else self._tip.hash
 
     @property
     def tip_time_us(self) -> int:
         """Block time of the tip; 0 at genesis."""
-        tip = self._tip
-        return 0 if tip is None else tip.time_us
-
-    @property
-    def _tip(self) -> Header | None:
-        return self._blocks[-1].header if self._blocks else self._base
+        return 0 if self._tip is None else self._tip.time_us
 
     def __len__(self) -> int:
         return len(self._blocks)
@@ -50,7 +41,7 @@ class Chain:
     def append(self, block: Block) -> None:
         assert block.header.height == self.height + 1
         self._blocks.append(block)
-        self._weight += weight_of([block])
+        self._tip = block.header
 
     def between(self, first: Sequence, last: Sequence) -> list[Block]:
         """The retained blocks with heights from ``first`` to ``last``, inclusive."""
@@ -62,23 +53,22 @@ class Chain:
     def start_at(self, base: Header, kept: list[Block]) -> None:
         """Reset the chain so that ``base`` is its tip; ``kept`` are retained blocks up to it."""
         assert not kept or kept[-1].header == base
-        self._base, self._blocks, self._weight = base, list(kept), weight_of(kept)
+        self._tip, self._blocks = base, list(kept)
 
     def forget_below(self, height: Sequence, needed: Sequence = 0, budget: int = 0) -> None:
         """Prune the blocks below ``height``, but keep the newest of those from ``needed`` on, up to
         a total of ``budget`` blocks and transactions."""
         if height > self.height:
             return
-        allowed = budget + weight_of(self.between(height, self.height))
-        count = 0
-        for block in self._blocks:
-            if block.header.height >= min(needed, height) and self._weight <= allowed:
+        lowest = height
+        for block in reversed(self.between(needed, height - 1)):
+            budget -= weight_of([block])
+            if budget < 0:
                 break
-            self._weight -= weight_of([block])
-            count += 1
-        del self._blocks[:count]
+            lowest = block.header.height
+        del self._blocks[: len(self.between(0, lowest - 1))]
 
 
 def weight_of(blocks: list[Block]) -> int:
     """The number of blocks plus the number of their transactions."""
-    return sum(1 + len(block.batch.requests) for block in blocks)
+    return len(blocks) + sum([len(block.batch.requests) for block in blocks])

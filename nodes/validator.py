@@ -38,6 +38,7 @@ from nodes.snapshots import Snapshot, Snapshots
 from nodes.store_file import REWRITE_AFTER, StoreFile
 
 BLOCKS_KEPT: Final = DEFAULT_LIMITS.blocks_kept
+_OWN_EFFECTS: Final = frozenset((Deliver, SupplyBlocks, Install, Settle))
 
 
 class Validator:
@@ -205,17 +206,13 @@ class Validator:
 
     def _consume(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         """Carry out the replica's effects that are meant for the validator; return the host's."""
-        own = self._own_effects
-        for effect in effects:
-            if type(effect) in own:
-                break
-        else:
+        if _OWN_EFFECTS.isdisjoint(map(type, effects)):
             return effects
         done: list[Effect] = []
         waiting = effects[::-1]  # a stack: executing one block may lead to hundreds more
         while waiting:
             effect = waiting.pop()
-            act = own.get(type(effect))
+            act = self._own_effects.get(type(effect))
             if act is None:
                 done.append(effect)
             else:

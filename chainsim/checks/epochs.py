@@ -20,7 +20,7 @@ class Epochs:
 
     def learn(self, block: Block) -> None:
         """Record the next committee if the verified ``block`` ends an epoch."""
-        for receipt in (*block.receipts, *block.system_receipts):
+        for receipt in block.receipts + block.system_receipts:
             if receipt.type in ("VALIDATOR_UPDATE", VALIDATOR_REMOVAL) and receipt.code == OK:
                 self.is_changing = True
             elif receipt.type == EPOCH_END and block.header.height >= self._begins[-1][0]:
@@ -39,8 +39,10 @@ class Epochs:
 
     def of(self, epoch: int) -> Committee:
         """The committee of ``epoch``, or the newest one if that epoch is unknown."""
-        known = (committee for _, committee in self._begins if committee.epoch == epoch)
-        return next(known, self._begins[-1][1])
+        for _, committee in self._begins:
+            if committee.epoch == epoch:
+                return committee
+        return self._begins[-1][1]
 
     def all(self) -> tuple[Committee, ...]:
         return tuple(committee for _, committee in self._begins)

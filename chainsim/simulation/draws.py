@@ -57,13 +57,14 @@ def _unpacker(count: int) -> Any:
 class Draws:
     """A run's seeded random numbers, derived per message so that messages are independent."""
 
-    __slots__ = ("_prefix",)
+    __slots__ = ("_seeded",)
 
     def __init__(self, seed: int) -> None:
-        self._prefix = derive(seed, "network", 16)
+        self.reseed(seed, "")
 
     def reseed(self, seed: int, name: str) -> None:
-        self._prefix = derive(seed, f"network{name}", 16)
+        self._seeded = shake_128(derive(seed, f"network{name}", 16))
+        """The hash state after the seed; copying it is faster than setting up a new one."""
 
     def words(
         self,
@@ -84,15 +85,16 @@ class Draws:
         except struct.error:  # only Byzantine nodes exceed 64 bits
             numbers = (epoch & _MASK, view & _MASK, number & _MASK, era & _MASK)
             identity = _PACK(sender, receiver, kind, peer, *numbers, occurrence, purpose)
-        result: tuple[int, ...] = _unpacker(count)(
-            shake_128(self._prefix + identity).digest(8 * count)
-        )
+        state = self._seeded.copy()
+        state.update(identity)
+        result: tuple[int, ...] = _unpacker(count)(state.digest(8 * count))
         return result
 
     def below(self, name: bytes, limit: int) -> int:
         """A random number below ``limit``, keyed by a name instead of a message."""
-        digest = shake_128(self._prefix + b"/" + name).digest(16)
-        return int.from_bytes(digest, "little") % limit
+        state = self._seeded.copy()
+        state.update(b"/" + name)
+        return int.from_bytes(state.digest(16), "little") % limit
 
 
 class Occurrences:

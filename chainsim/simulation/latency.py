@@ -50,7 +50,7 @@ class LinkLatency(msgspec.Struct, frozen=True):
 
     def delay_us(self, word: int) -> int:
         """The latency selected by the low 12 bits of a random word."""
-        return delay_us(self.base_us, self.spread_us, self.table[word & INDEX_MASK])
+        return self.base_us + (self.spread_us * self.table[word & INDEX_MASK] >> SCALE_BITS)
 
 
 class LatencyModel(msgspec.Struct, frozen=True):

@@ -129,11 +129,15 @@ class Meter:
             resource=self._resource,
             busy_ppm=PPM * total_us // max(1, now_us),
             max_wait_us=max(self._waits),
-            saturated_us=self._saturated_us + self._saturation_us(now_us),
+            saturated_us=self.saturated_us(now_us),
             window_us=width_us,
             busy_series_ppm=tuple(shares),
             wait_series_us=tuple(self._waits),
         )
+
+    def saturated_us(self, now_us: int) -> int:
+        """The time for which the resource has been saturated so far."""
+        return self._saturated_us + self._saturation_us(now_us)
 
     def _busy_before(self, at_us: int) -> int:
         ahead_us = self._free_us - at_us

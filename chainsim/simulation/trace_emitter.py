@@ -27,8 +27,7 @@ class TraceEmitter:
 
     def __init__(self, world: Cluster, protocol: Declaration) -> None:
         self._world = world
-        self._record = world.recorder.record
-        self._detail = world.recorder.detail
+        self._recorder = world.recorder
         self._stable = self._term = 0
         self.elected: Host | None = None
         """The winner of the highest term, in protocols that report elections."""
@@ -52,17 +51,17 @@ class TraceEmitter:
         # A party and a validator may share a name: requests are the clients' alone to sign.
         if message.sender != host.signs_as or (kind is Request and host.kind != "client"):
             return  # relayed
-        self._record(self._messages.record(now_us, host.id, message))
+        self._recorder.record(self._messages.record(now_us, host.id, message))
         if kind is self._proposal and self._world.faults.is_hostile(host):
-            self._detail(Proposed(now_us, host.id, message))  # type: ignore[arg-type]
+            self._recorder.detail(Proposed(now_us, host.id, message))  # type: ignore[arg-type]
         elif kind is self._messages.view_change:
             shown = self._messages.shown(now_us, host.id, message)
             if shown is not None:
-                self._detail(shown)
+                self._recorder.detail(shown)
 
     def emit(self, now_us: int, host: Host, what: Effect | TimerKey) -> None:
         """Record an effect or a timer expiry that a crash can no longer undo."""
-        self._record(RECORDS[type(what)](now_us, host.id, what))
+        self._recorder.record(RECORDS[type(what)](now_us, host.id, what))
         if type(what) is Report:
             self._world.accused(now_us, what.misbehaviour)
 
@@ -70,7 +69,7 @@ class TraceEmitter:
         """Record that a client signed, finalised or refused a submission."""
         record = host.user.record(now_us, host.id, effect)
         if record is not None:
-            self._world.recorder.take(record)
+            self._recorder.take(record)
             self._world.answered(record)
 
     def _milestone(self, now_us: int, host: Host, effect: Milestone) -> None:

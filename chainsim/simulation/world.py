@@ -309,10 +309,10 @@ class World:
     def resources(self) -> tuple[ResourceUse, ...]:
         """The load on all validators' resources so far, and on other nodes' saturated ones."""
         return tuple(
-            use
+            meter.read(self.now_us)
             for host in self.hosts[1:]
             for meter in host.meters()
-            if (use := meter.read(self.now_us)).saturated_us or host.kind == "validator"
+            if host.kind == "validator" or meter.saturated_us(self.now_us)
         )
 
     def traffic(self) -> tuple[int, dict[str, int]]:

@@ -52,7 +52,10 @@ class Ballot(Generic[V]):
             return MORE
         if core.halted or core.transfer.due or (needed and len(votes) + 1 >= needed):
             return MORE
-        core.elapsed.at(now_us)  # as for any event, in case the clock is set back later
+        elapsed = core.elapsed
+        if now_us < elapsed.reading_us:
+            return MORE
+        elapsed.reading_us = now_us  # as for any event, in case the clock is set back later
         key = committee.members[position].public_key
         if vote.__dict__.get(_PROVEN) is not key:
             if not core.carries_signature(vote):
@@ -66,9 +69,13 @@ class Ballot(Generic[V]):
 
     def matching(self, digest: Digest, count: int) -> tuple[V, ...] | None:
         """``count`` votes for ``digest``, in committee order; None if there are fewer."""
-        if len(self.votes) < count:
+        votes = self.votes
+        if len(votes) < count:
             return None
-        found = [vote for _, vote in sorted(self.votes.items()) if vote.digest == digest]
+        found = []
+        for position in sorted(votes):
+            if votes[position].digest == digest:
+                found.append(votes[position])  # noqa: PERF401 - a comprehension is slower here
         return tuple(found[:count]) if len(found) >= count else None
 
     @property

@@ -308,7 +308,8 @@ class CatchUp(ABC, Generic[C]):
     def _is_plausible(self, message: Status) -> bool:
         """Whether all numbers and masks are within the limits of the window and the committee."""
         masks = [message.checkpoints, message.view_changes]
-        masks += [mask for slot in message.slots for mask in (slot.prepares, slot.commits)]
+        for slot in message.slots:
+            masks += slot.prepares, slot.commits
         return (
             0 <= message.view <= MAX_VIEW
             and message.stable >= 0

@@ -10,7 +10,8 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sized
 from typing import Any, NamedTuple, TypeVar
 
-from consensus.common.answers import Answers
+import msgspec
+
 from consensus.common.catch_up import QUESTIONS_PER_FOLLOWER
 from consensus.common.core import REPORTS_KEPT, Core
 from consensus.common.state_transfer import ANSWERS_PER_INTERVAL
@@ -20,7 +21,7 @@ from consensus.types import NodeId, Sequence
 T = TypeVar("T")
 
 
-class Bound(NamedTuple):
+class Bound(msgspec.Struct, frozen=True):
     """A limit on the size or content of some containers, keyed by their names in reports."""
 
     containers: Mapping[str, Any]
@@ -45,27 +46,27 @@ def at_most(name: str, container: Sized, limits: Limits, limit: str) -> Bound:
 def per_peer(name: str, table: Mapping[NodeId, Sized], count: int) -> Bound:
     """Build a bound that allows ``table`` at most ``count`` entries for each peer."""
     text = f"at most {count} per peer"
-    return Bound({name: table}, text, lambda t: all(len(it) <= count for it in t.values()))
+    return Bound({name: table}, text, lambda t: not t or max(map(len, t.values())) <= count)
 
 
 def per_party(ledger: LedgerFacts, tables: Mapping[str, Iterable[NodeId]]) -> Bound:
     """Build a bound that allows only the ledger's parties, or "", as keys of ``tables``."""
     text = "only entries for parties"
-    return Bound(tables, text, lambda t: all(ledger.is_party(key) for key in t if key))
+    return Bound(tables, text, lambda t: not t or all(map(ledger.is_party, filter(None, t))))
 
 
 def per_node(core: Core, tables: Mapping[str, Iterable[str]]) -> Bound:
     """Build a bound that requires each key of ``tables`` to begin with a known node's id."""
     known = {*core.directory, *core.observers, *core.committee.ids, core.id}
     text = "only entries for known nodes"
-    return Bound(tables, text, lambda t: all(key.split(" ")[0] in known for key in t))
+    return Bound(tables, text, lambda t: all(k.split(" ")[0] in known for k in set(t) - known))
 
 
 def in_window(core: Core, tables: Mapping[str, Iterable[Sequence]]) -> Bound:
     """Build a bound that allows only sequences between the watermarks as keys of ``tables``."""
     last = max(core.stable + core.parameters.window, core.executed)
     text = "only the window above the stable checkpoint"
-    return Bound(tables, text, lambda t: all(core.stable < sequence <= last for sequence in t))
+    return Bound(tables, text, lambda t: not t or (core.stable < min(t) and max(t) <= last))
 
 
 def inner(tables: Mapping[Any, Mapping[Any, T]]) -> Iterator[T]:
@@ -123,9 +124,10 @@ def _of_transfer(core: Core) -> Iterator[Bound]:
     yield Bound(
         {"transfer.sources.open": sources.open},
         "at most pieces_per_source open requests",
-        lambda t: all(n <= core.limits.pieces_per_source for n in Counter(t.values()).values()),
+        lambda t: not t or max(Counter(t.values()).values()) <= core.limits.pieces_per_source,
     )
-    yield from _answers(core, "transfer.answers", transfer._answers, ANSWERS_PER_INTERVAL)
+    yield per_node(core, {"transfer.answers.given": transfer._answers._given})
+    yield per_peer("transfer.answers.given", transfer._answers._given, ANSWERS_PER_INTERVAL)
 
 
 def only_in_transfer(core: Core, containers: Mapping[str, object]) -> Bound:
@@ -134,16 +136,16 @@ def only_in_transfer(core: Core, containers: Mapping[str, object]) -> Bound:
     return Bound(containers, "nothing outside a state transfer", lambda t: is_fetching or not t)
 
 
-def _answers(core: Core, name: str, answers: Answers, count: int) -> Iterator[Bound]:
-    yield per_node(core, {f"{name}.given": answers._given})
-    yield per_peer(f"{name}.given", answers._given, count)
-
-
 def _of_checkpoints(core: Core) -> Iterator[Bound]:
     checkpoints = core.checkpoints
-    yield in_window(core, {"checkpoints.own": checkpoints.own})
-    yield in_window(core, {"checkpoints.votes": checkpoints._votes})
-    yield in_window(core, {"checkpoints.states": checkpoints._states})
+    yield in_window(
+        core,
+        {
+            "checkpoints.own": checkpoints.own,
+            "checkpoints.votes": checkpoints._votes,
+            "checkpoints.states": checkpoints._states,
+        },
+    )
     yield Bound(
         {"checkpoints.ahead": checkpoints._ahead},
         "only votes above the stable checkpoint",
@@ -163,14 +165,20 @@ def _of_catch_up(core: Core) -> Iterator[Bound]:
         "nothing long executed or beyond batches_ahead",
         lambda t: all(passed < n <= core.executed + core.limits.batches_ahead for n in t),
     )
-    yield per_node(core, {"catch_up.previous": catch_up._previous})
-    yield per_node(core, {"catch_up.attempts": catch_up._attempts})
-    yield per_node(core, {"catch_up.attempted": catch_up._attempted})
+    yield per_node(
+        core,
+        {
+            "catch_up.previous": catch_up._previous,
+            "catch_up.attempts": catch_up._attempts,
+            "catch_up.attempted": catch_up._attempted,
+            "catch_up.followers.given": catch_up._followers._given,
+            "catch_up.leases.held": catch_up.leases._held,
+            "catch_up.feed.feeds": catch_up.feed._feeds,
+        },
+    )
     yield Bound(
         {"catch_up.heard_us": catch_up._heard_us},
         "the time of each stored STATUS",
         lambda t: t.keys() == catch_up._previous.keys(),
     )
-    yield from _answers(core, "catch_up.followers", catch_up._followers, QUESTIONS_PER_FOLLOWER)
-    yield per_node(core, {"catch_up.leases.held": catch_up.leases._held})
-    yield per_node(core, {"catch_up.feed.feeds": catch_up.feed._feeds})
+    yield per_peer("catch_up.followers.given", catch_up._followers._given, QUESTIONS_PER_FOLLOWER)

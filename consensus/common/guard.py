@@ -8,6 +8,7 @@ stable checkpoint, are dropped, as nothing more is signed there.
 
 from __future__ import annotations
 
+from functools import cache
 from typing import ClassVar, Final
 
 from consensus.messages import Message
@@ -26,6 +27,11 @@ def statement(message: Message) -> Digest:
 def guard_key(message: Message) -> tuple[str, int, View, Sequence]:
     """The (type, epoch, view, sequence) under which an honest sender signs only one digest."""
     return (message.TYPE, message.epoch, *message.slot())
+
+
+@cache
+def _label(kind: str) -> str:
+    return f"signed {kind.upper()}"
 
 
 class SignGuard:
@@ -67,9 +73,7 @@ class SignGuard:
     def signed_at(self, stage: tuple[int, ...]) -> dict[tuple[str, Sequence], Digest]:
         """The digests of the votes and proposals signed in the (epoch, view) ``stage``."""
         signed = self._signed.items() if stage == self._stage else ()
-        return {
-            (f"signed {key[0].upper()}", key[3]): d for key, d in signed if key[0] != CHECKPOINT
-        }
+        return {(_label(key[0]), key[3]): d for key, d in signed if key[0] != CHECKPOINT}
 
     def digest_under(self, message: Message) -> Digest | None:
         """The digest already signed for the message's type, epoch, view and sequence, if any."""

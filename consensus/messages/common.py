@@ -54,7 +54,7 @@ class Message(msgspec.Struct, frozen=True, dict=True):
 
     def is_of(self, types: Container[str]) -> bool:
         """Whether a fault's filter names this message, as ``TYPE`` or as ``TYPE:KIND``."""
-        return self.TYPE in types or self.fault_type in types
+        return self.TYPE in types or (self.KIND != "" and self.fault_type in types)
 
     @property
     def uncovered(self) -> str:

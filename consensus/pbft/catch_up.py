@@ -16,7 +16,7 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
     core: Core
 
     def agrees(self) -> bool:
-        return any(sequence > self.core.executed for sequence in reversed(self.core.slots))
+        return max(self.core.slots, default=0) > self.core.executed
 
     def view_changes(self) -> int:
         core = self.core
@@ -89,6 +89,8 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
     def _resend_votes(self, before: Status, now: Status) -> None:
         """Resend this replica's proposals and votes that both STATUS messages show as missing."""
         core = self.core
+        if now.executed >= max(core.slots, default=0):
+            return
         empty = SlotStatus(0, False, b"", b"")
         then = {slot.sequence: slot for slot in before.slots}
         has = {slot.sequence: slot for slot in now.slots}
@@ -99,15 +101,13 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
                 continue
             old, new = then.get(sequence, empty), has.get(sequence, empty)
             proposal = slot.pre_prepare
-            lacks_proposal = not old.has_pre_prepare and not new.has_pre_prepare
-            is_lost = lacks_proposal and not core.pacer.is_in_transit(slot.accepted_us, core.now_us)
-            if proposal is not None and proposal.sender == core.id and is_lost:
-                core.send(now.sender, proposal)
+            if proposal is not None and proposal.sender == core.id:
+                had_it = old.has_pre_prepare or new.has_pre_prepare
+                if not had_it and not core.pacer.is_in_transit(slot.accepted_us, core.now_us):
+                    core.send(now.sender, proposal)
             prepare = slot.prepares.votes.get(core.position)
-            had_it = self.has_mine(old.prepares) or self.has_mine(new.prepares)
-            if prepare is not None and not had_it:
+            if prepare and not (self.has_mine(new.prepares) or self.has_mine(old.prepares)):
                 core.send(now.sender, prepare)
             commit = slot.commits.votes.get(core.position)
-            had_it = self.has_mine(old.commits) or self.has_mine(new.commits)
-            if commit is not None and not had_it:
+            if commit and not (self.has_mine(new.commits) or self.has_mine(old.commits)):
                 core.send(now.sender, commit)

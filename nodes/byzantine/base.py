@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from collections.abc import Sequence as Items
+from itertools import repeat
 from operator import is_
 from typing import Any, ClassVar, Final, Protocol, TypeVar
 
@@ -222,9 +223,9 @@ class Rewriter(Behaviour):
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         done: list[Effect] = []
         for effect in effects:
-            if isinstance(effect, _SENDING):
+            if type(effect) is Send or type(effect) is Broadcast:
                 for to in receivers(effect):
-                    done += [Send(to, message) for message in self.rewrite(to, effect.message)]
+                    done += map(Send, repeat(to), self.rewrite(to, effect.message))
             else:
                 done.append(effect)
         return done
@@ -306,7 +307,7 @@ class Byzantine:
 
     def _track_alarm(self, effects: list[Effect]) -> list[Effect]:
         for effect in effects:
-            if isinstance(effect, SetTimer) and effect.key == self.behaviour.alarm_key:
+            if type(effect) is SetTimer and effect.key == self.behaviour.alarm_key:
                 self._armed = True
         return effects
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from datetime import date
+from functools import cache
 from math import lcm
 from typing import Final, Literal
 
@@ -148,10 +149,18 @@ def _hashed(value: msgspec.Struct) -> msgspec.Struct:
     ids stay valid. ``msgspec.UNSET`` won't do: from 16 fields on, MessagePack's header changes."""
     kept = {
         field.name: getattr(value, field.name)
-        for field in msgspec.structs.fields(value)
+        for field in _fields_of(type(value))
         if field.name not in _HASHED_IF_SET or getattr(value, field.name) != field.default
     }
-    return msgspec.defstruct("Hashed", list(kept))(**kept)
+    return _struct_with(tuple(kept))(**kept)
+
+
+_fields_of: Final = cache(msgspec.structs.fields)
+
+
+@cache
+def _struct_with(names: tuple[str, ...]) -> type[msgspec.Struct]:
+    return msgspec.defstruct("Hashed", names)
 
 
 class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
+
+import msgspec
 
 from chainsim.checks.base import Check, CheckResult
 from chainsim.checks.conformance.arrival_order import ArrivalOrder
@@ -64,7 +66,7 @@ def _rule(fault: str) -> str:
     return fault.partition(":")[0]
 
 
-class _Tracked(NamedTuple):
+class _Tracked(msgspec.Struct, frozen=True):
     """An honest validator's specification state and buffered messages."""
 
     node: Validator

@@ -82,7 +82,9 @@ class Liveness(ClusterCheck):
             rules.listen(recorder)
 
     def on_record(self, record: Record) -> None:
-        if isinstance(record, Executed | Installed) and record.node in self.context.honest:
+        if self.context.within_us is None or record.node not in self.context.honest:
+            return
+        if isinstance(record, Executed | Installed):
             since_us = self.cluster.block_us.get(record.sequence, record.at_us)
             self._wait_ended(record.node, 0, since_us, record.at_us)
 

@@ -84,7 +84,7 @@ class OpenRequests:
 
     def unordered_since(self) -> int | None:
         """The submission time of the oldest request that no block contains."""
-        return next((record.at_us for record in self._unordered.values()), None)
+        return next(iter(self._unordered.values())).at_us if self._unordered else None
 
     def is_ordered(self, client: NodeId, number: int) -> bool:
         return (self._parties[client], number) not in self._unordered

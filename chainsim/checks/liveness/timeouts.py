@@ -7,7 +7,9 @@ it has grown. ``timer_rules`` compares the validators' real time-outs with both 
 from __future__ import annotations
 
 from bisect import bisect_right
-from typing import Final, NamedTuple
+from typing import Final
+
+import msgspec
 
 from chainsim.checks.context import CheckContext
 from chainsim.checks.liveness.bounds import STEPS
@@ -16,7 +18,7 @@ from consensus.common.timeouts import MAX_DOUBLINGS
 from consensus.types import View
 
 
-class BlockTime(NamedTuple):
+class BlockTime(msgspec.Struct, frozen=True):
     """The time from accepting a proposal to executing it, according to the trace."""
 
     took_us: int
@@ -29,7 +31,8 @@ class TimeoutRange:
     once the delayed requests are served, it falls to a floor set by the last block's duration."""
 
     def __init__(self, context: CheckContext) -> None:
-        self._parameters: Final = context.parameters
+        parameters = self._parameters = context.parameters
+        self._shortest_us = min(parameters.request_timeout_us, parameters.view_change_timeout_us)
         self._conduct: Final = context.conduct
         self.low = self.high = 0
         """The lowest and the highest number of doublings that the time-out may have."""
@@ -79,9 +82,8 @@ class TimeoutRange:
         self.low = self._low_floor = 0
 
     def _floor(self, took_us: int) -> int:
-        parameters = self._parameters
-        shortest_us = min(parameters.request_timeout_us, parameters.view_change_timeout_us)
-        return ((parameters.block_interval_us + STEPS * took_us) // shortest_us).bit_length()
+        needed_us = self._parameters.block_interval_us + STEPS * took_us
+        return (needed_us // self._shortest_us).bit_length()
 
     def _longest_us(self) -> int:
         parameters = self._parameters

@@ -294,8 +294,9 @@ class Network:
     def _is_queued(self, now_us: int, sender: Host, target: Target, message: Message) -> bool:
         """Whether an identical message still waits in the sender's queue for this receiver."""
         now_ns, start_ns = now_us * 1000, sender.card_free_ns
-        if sender.rules:
-            link_ns = self.transmission.link_free_ns(sender.instance, target.instance)
+        if sender.rules and (
+            link_ns := self.transmission.link_free_ns(sender.instance, target.instance)
+        ):
             start_ns = max(start_ns, link_ns)
         if self.has_downlinks and target.host.downlink is not None:
             start_ns = max(start_ns, target.host.downlink.free_ns)
@@ -305,10 +306,12 @@ class Network:
 
     def _leaves_ns(self, now_us: int, sender: Host, size: int) -> int:
         """Queue ``size`` bytes on the sender's network card, and return when the last leaves."""
-        wire_ns = size * sender.ns_per_kbyte // 1000
-        leaves_ns = sender.card_free_ns = max(sender.card_free_ns, now_us * 1000) + wire_ns
-        if wire_ns:
-            sender.link_meter.work(now_us, (leaves_ns - wire_ns) // 1000, leaves_ns // 1000)
+        start_ns = now_us * 1000
+        if start_ns < sender.card_free_ns:  # noqa: PLR1730 - faster than ``max``
+            start_ns = sender.card_free_ns
+        leaves_ns = sender.card_free_ns = start_ns + size * sender.ns_per_kbyte // 1000
+        if leaves_ns > start_ns:
+            sender.link_meter.work(now_us, start_ns // 1000, leaves_ns // 1000)
         return leaves_ns
 
     def _key(self, kind: type[Message], message: Message) -> Key:
