@@ -137,13 +137,13 @@ class _FastSigner:
         self._keyed: Final = blake2b(key=secret, digest_size=16)
         """The keyed hash state; copying it takes half as long as keying a new one."""
         self.public_key: Final = public_key
-        self._verifier: Final = verifier
+        self._remember: Final = verifier.remember
 
     def sign(self, payload: bytes) -> bytes:
         state = self._keyed.copy()
         state.update(payload)
         signature = state.digest()
-        self._verifier.remember((self.public_key, payload, signature), True)
+        self._remember((self.public_key, payload, signature), True)
         return signature
 
 

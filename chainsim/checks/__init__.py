@@ -61,10 +61,11 @@ from chainsim.checks.safety.state_roots import StateRoots
 from chainsim.checks.safety.true_votes import TrueVotes
 from chainsim.checks.safety.validity import Validity
 from chainsim.checks.sometimes import COVERAGE, Sometimes
+from chainsim.trace.backlog import Backlog
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Violation
 from consensus.declaration import Declaration
-from consensus.types import NodeId
+from consensus.types import NodeId, Sequence
 
 __all__ = [
     "CHECKS",
@@ -161,10 +162,8 @@ class CheckSuite:
             for check in self.checks:
                 check.shown = self.audit.books.shown
         self.chain: Final = Chain(context.honest, followers)
-        forgetful = [
-            check.forget for check in self.checks if type(check).forget is not Check.forget
-        ]
-        self._behind: Final = LeftBehind(context.honest, context.parameters, forgetful)
+        self._behind: Final = LeftBehind(context.honest, context.parameters, (self._forget,))
+        self._backlog = Backlog()
 
     def _create(self, check: type[Check], context: CheckContext) -> Check:
         if context.protocol.opaque:
@@ -175,14 +174,22 @@ class CheckSuite:
 
     def listen(self, recorder: Recorder) -> None:
         """Subscribe the checks to the trace; coverage checks only during the measured run."""
+        self._backlog.catch_up()
+        backlog = self._backlog = Backlog()
         self.cluster.listen(recorder)
         for check in self.checks:
             if recorder.sealed and check.kind == "coverage":
                 continue
-            check.listen(recorder)
-        recorder.subscribe(Executed, self.chain.on_executed)
+            check.listen(recorder if check.is_live else backlog)
+        backlog.subscribe(Executed, self.chain.on_executed)
+        backlog.follow(recorder)
         for kind in (Executed, Installed):
             recorder.subscribe(kind, self._behind.on_record)
+
+    def _forget(self, last: Sequence) -> None:
+        self._backlog.catch_up()
+        for check in self.checks:
+            check.forget(last)
 
     def is_waiting(self) -> bool:
         """Whether any check needs the run to go on."""
@@ -202,7 +209,7 @@ class CheckSuite:
 
     def violations(self) -> tuple[Violation, ...]:
         """The violations found so far, in order of time, as trace records."""
-        self._catch_up()
+        self.catch_up()
         found = [
             Violation(finding.at_us, finding.node, check.name, str(finding))
             for check in self.checks
@@ -212,12 +219,15 @@ class CheckSuite:
 
     def so_far(self) -> tuple[CheckResult, ...]:
         """The results of the checks that have already failed."""
-        self._catch_up()
+        self.catch_up()
         return tuple(check.result() for check in self.checks if check.findings)
 
-    def _catch_up(self) -> None:
+    def catch_up(self) -> None:
+        """Brings the checks' findings and the audit up to date; call it before reading them."""
+        self._backlog.catch_up()
         for check in self.checks:
             check.catch_up()
 
     def finish(self, end: RunEnd) -> tuple[CheckResult, ...]:
+        self.catch_up()
         return tuple(check.finish(end) for check in self.checks if check.is_listed())

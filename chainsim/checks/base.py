@@ -126,6 +126,9 @@ class Check:
     formal: ClassVar[bool] = False
     """Whether this money check can fail even though all balances are correct."""
     needs_honest: ClassVar[bool] = True
+    is_live: ClassVar[bool] = False
+    """Whether the check reads the running nodes or steers the run, and so needs each record at
+    once. Other checks get their records in batches."""
     needs: ClassVar[str] = ""
     """The protocol internals that the check reads, such as "votes"; opaque protocols hide them."""
     subscribes: tuple[type[Record], ...]

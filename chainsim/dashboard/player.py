@@ -92,13 +92,16 @@ class Player:
 
     def _note_violations(self) -> None:
         run = self.run
+        run.simulation.suite.catch_up()
         for check in run.simulation.suite.checks:
             if check.findings:
                 found = check.findings[0]
                 run.model.on_violation(Violation(found.at_us, found.node, check.name, found.what))
 
     def _violation_count(self) -> int:
-        return sum(1 for check in self.run.simulation.suite.checks if check.findings)
+        suite = self.run.simulation.suite
+        suite.catch_up()
+        return sum(1 for check in suite.checks if check.findings)
 
     # User commands
 

@@ -220,6 +220,7 @@ def properties(run: LiveRun) -> tuple[Property, ...]:
     result = run.result
     verdicts = {} if result is None else {check.name: check for check in result.checks}
     found = []
+    run.simulation.suite.catch_up()
     for check in (it for it in run.simulation.suite.checks if it.is_listed()):
         verdict = verdicts.get(check.name)
         breaches = len(check.findings)

@@ -124,6 +124,7 @@ class Measurement:
         """Builds the final tables. If a simulation ended early, its last service state is extended
         to the end of the workloads and of the last day's opening hours."""
         scenario = self._scenario
+        self._suite.catch_up()
         if ended == "interrupted" or self._world.KIND != "simulated":
             service = self.service.read(at_us)
         else:

@@ -125,7 +125,7 @@ class RequestLog:
         return self._sent.get((client, number))
 
     def planned_us(self, request: Digest) -> int | None:
-        """The time for which the scenario planned ``request``, which is being executed."""
+        """The time for which the scenario planned ``request``, if it did."""
         row = self._by_digest.get(request)
         return None if row is None or row.step is None else row.due_us
 
@@ -165,8 +165,6 @@ class RequestLog:
             outcome = outcome_of(record.result) if record.code == E_DUP else None
             row.final_us = record.at_us
             row.code = intern(shown_code(record.code, outcome.detail if outcome else ""))
-            if row.succeeded:
-                self._by_digest.pop(row.digest, None)
 
     def _on_refused(self, record: Refused) -> None:
         row = self._unsent.get(record.node, {}).pop(record.ticket, None)

@@ -215,7 +215,8 @@ class Simulation(Setup):
         self.world.discard()
         self.recorder.forget_subscribers()
         self.nodes.discard()
-        break_cycles(*self.suite.checks, self.suite.cluster, self.measurement, self.world, self)
+        suite = self.suite
+        break_cycles(*suite.checks, suite.cluster, suite, self.measurement, self.world, self)
 
     def honest_clients(self) -> Mapping[NodeId, str]:
         """Maps each honest client node to its party."""

@@ -75,7 +75,7 @@ class Ballot(Generic[V]):
         found = []
         for position in sorted(votes):
             if votes[position].digest == digest:
-                found.append(votes[position])  # noqa: PERF401 - a comprehension is slower here
+                found.append(votes[position])
         return tuple(found[:count]) if len(found) >= count else None
 
     @property

@@ -62,11 +62,15 @@ def per_node(core: Core, tables: Mapping[str, Iterable[str]]) -> Bound:
     return Bound(tables, text, lambda t: all(k.split(" ")[0] in known for k in set(t) - known))
 
 
-def in_window(core: Core, tables: Mapping[str, Iterable[Sequence]]) -> Bound:
+def in_window(
+    core: Core, tables: Mapping[str, Iterable[Sequence]], *, when_pruned: bool = False
+) -> Bound:
     """Build a bound that allows only sequences between the watermarks as keys of ``tables``."""
     last = max(core.stable + core.parameters.window, core.executed)
     text = "only the window above the stable checkpoint"
-    return Bound(tables, text, lambda t: not t or (core.stable < min(t) and max(t) <= last))
+    return Bound(
+        tables, text, lambda t: not t or (core.stable < min(t) and max(t) <= last), when_pruned
+    )
 
 
 def inner(tables: Mapping[Any, Mapping[Any, T]]) -> Iterator[T]:

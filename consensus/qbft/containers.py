@@ -11,7 +11,7 @@ from consensus.qbft.core import Core
 def bounds(core: Core) -> Iterator[Bound]:
     """The limits on QBFT's stored decisions, early messages, votes and relay records."""
     agreement, current = core.agreement, core.agreement.current
-    yield in_window(core, {"agreement.decisions": agreement.decisions})._replace(when_pruned=True)
+    yield in_window(core, {"agreement.decisions": agreement.decisions}, when_pruned=True)
     yield Bound(
         {"agreement.early.kept.kept": agreement.early.kept._kept},
         "only this height and heights_ahead later ones",

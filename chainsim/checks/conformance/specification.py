@@ -57,8 +57,6 @@ _NAMES: Final[dict[type[Record], Iterable[str]]] = {
     # Types of messages whose sending means more than their ``Signed`` record says.
     Sent: (COMMIT, *SENT_TYPES),
 }
-BATCH_SIZE: Final = 500
-"""Records processed per batch; batching is faster than interleaving with the simulation."""
 
 
 def _rule(fault: str) -> str:
@@ -104,8 +102,13 @@ class FollowsSpecification(Check):
         """The clients being checked; emptied at the first forbidden step."""
         self._parties: Final = frozenset(context.clients.values())
         self._steps = 0
-        self._unread: Final[list[Record]] = []
-        self._read: Final[dict[type[Record], Callable[[Any], None]]] = {
+        self._translated: Final = Translation()
+        self._reminders: Final = Reminders(self._facts, context.genesis, self._translated)
+        self._rejected = False
+        """Whether a safety rule is broken; that finding is always the last one."""
+
+    def listen(self, recorder: Recorder) -> None:
+        readers: dict[type[Record], Callable[[Any], None]] = {
             Arrived: self._arrived,
             Signed: self._signed,
             Sent: self._sent,
@@ -119,26 +122,8 @@ class FollowsSpecification(Check):
             Submitted: self._submitted,
             Confirmed: self._confirmed,
         }
-        self._translated: Final = Translation()
-        self._reminders: Final = Reminders(self._facts, context.genesis, self._translated)
-        self._rejected = False
-        """Whether a safety rule is broken; that finding is always the last one."""
-
-    def listen(self, recorder: Recorder) -> None:
-        for kind in self._read:
-            recorder.subscribe(kind, self._unread.append, _NAMES.get(kind, ()))
-        recorder.subscribe(Executed, self._read_if_due)
-
-    def _read_if_due(self, _record: Executed) -> None:
-        if len(self._unread) >= BATCH_SIZE:
-            self.catch_up()
-
-    def catch_up(self) -> None:
-        unread = self._unread.copy()
-        self._unread.clear()
-        read = self._read
-        for record in unread:
-            read[type(record)](record)
+        for kind, read in readers.items():
+            recorder.subscribe(kind, read, _NAMES.get(kind, ()))
 
     def _judge(self, record: Record, sequence: int, fault: str) -> None:
         self._steps += 1
@@ -330,7 +315,6 @@ class FollowsSpecification(Check):
             self.fail(record.at_us, record.node, 0, missed, _rule(missed))
 
     def at_end(self, end: RunEnd) -> None:
-        self.catch_up()
         for name, status in sorted(end.nodes.items()):
             if name not in self._validators:
                 continue

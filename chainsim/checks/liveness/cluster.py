@@ -352,6 +352,7 @@ class ClusterCheck(Check):
     """A liveness check. It reads the suite's ``ClusterState``, or its own if used alone."""
 
     kind = "liveness"
+    is_live = True
 
     def __init__(self, context: CheckContext, cluster: ClusterState | None = None) -> None:
         super().__init__(context)

@@ -39,6 +39,7 @@ class BoundedMemory(Check):
     name = "bounded-memory"
     phrase = "a validator could be made to store too much"
     needs = "message buffers"
+    is_live = True
     subscribes = (Reached, records.Final)
     names = (STABLE, "view-change-started", "state-transfer-started")
 

@@ -307,7 +307,7 @@ class Network:
     def _leaves_ns(self, now_us: int, sender: Host, size: int) -> int:
         """Queue ``size`` bytes on the sender's network card, and return when the last leaves."""
         start_ns = now_us * 1000
-        if start_ns < sender.card_free_ns:  # noqa: PLR1730 - faster than ``max``
+        if start_ns < sender.card_free_ns:
             start_ns = sender.card_free_ns
         leaves_ns = sender.card_free_ns = start_ns + size * sender.ns_per_kbyte // 1000
         if leaves_ns > start_ns:

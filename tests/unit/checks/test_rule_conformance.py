@@ -24,6 +24,7 @@ def findings_after_restart(halt: str = "", **changes: int) -> list[str]:
     state = {"executed": 4, "stable": 4, "epoch": 0, "ledger_epoch": 0}
     state |= {"changing": False, "ledger_changing": False, "halted": False}
     recorder.detail(Recovered(2, "v1", **state | changes))  # type: ignore[arg-type]
+    suite.catch_up()
     return [finding.what for finding in suite.checks[0].findings]
 
 

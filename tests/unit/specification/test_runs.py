@@ -145,5 +145,4 @@ def test_a_missed_duty_does_not_mask_a_later_forbidden_step() -> None:
     assert check.result().kind == "liveness"
     check.listen(recorder)
     recorder.record(Reached(10**9, "v1", "prepared", 0, 1, b"never proposed", ""))
-    check.catch_up()
     assert (check.result().kind, check.result().findings[0].category) == ("safety", "rule 4")
