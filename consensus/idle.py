@@ -8,10 +8,12 @@ the simulator may leave out whole periods, and then calls ``skip``. The node's c
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Any, Protocol
 
 import msgspec
 
-from consensus.effects import TimerKey
+from consensus.effects import Effect, TimerKey
+from consensus.messages import Batch, Certificate, Vote
 from consensus.types import NodeId
 
 
@@ -39,3 +41,31 @@ class Skip(msgspec.Struct, frozen=True, kw_only=True):
     periods of the timer."""
     periods: Mapping[NodeId, Mapping[TimerKey, int]]
     """The number of periods skipped for each timer of each node."""
+
+
+class EmptyRounds(Protocol):
+    """A replica's optional attribute ``empty_rounds``, through which a simulator decides an empty
+    block for all replicas at once, instead of passing their votes between them."""
+
+    @property
+    def block_timer(self) -> TimerKey:
+        """The timer at which the leader makes the next empty block."""
+
+    @property
+    def status_timer(self) -> TimerKey:
+        """The only other timer that runs between rounds. It repeats every status interval."""
+
+    def is_between_rounds(self) -> bool:
+        """Whether this replica may vote, and waits for nothing but the next empty block."""
+
+    def block(self, clock_us: int) -> Batch:
+        """The empty block that the leader makes at this time."""
+
+    def vote(self, batch: Batch) -> Vote:
+        """Sign the vote that decides ``batch`` as the next block."""
+
+    def certificate(self, votes: tuple[Any, ...]) -> Certificate:
+        """Combine the votes of a quorum, given in the committee's order."""
+
+    def decide(self, clock_us: int, batch: Batch, certificate: Any) -> list[Effect]:
+        """Accept ``batch`` as the next block, and return the effects that lead to its execution."""

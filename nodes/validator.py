@@ -189,7 +189,7 @@ class Validator:
                     return answered
         elif type(event) is Boot:
             return self._boot(event)
-        return self._consume(event.now_us, self.replica.handle(event))
+        return self.consume(event.now_us, self.replica.handle(event))
 
     # -- requests ---------------------------------------------------------------------
 
@@ -204,7 +204,7 @@ class Validator:
 
     # -- execution --------------------------------------------------------------------
 
-    def _consume(self, now_us: int, effects: list[Effect]) -> list[Effect]:
+    def consume(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         """Carry out the replica's effects that are meant for the validator; return the host's."""
         if _OWN_EFFECTS.isdisjoint(map(type, effects)):
             return effects
@@ -363,7 +363,7 @@ class Validator:
             if len(log) < len(event.log):
                 effects.append(Compact(log))
         boot = Boot(event.now_us, log, tuple(blocks), start.certified, start.epochs)
-        effects.extend(self._consume(event.now_us, self.replica.handle(boot)))
+        effects.extend(self.consume(event.now_us, self.replica.handle(boot)))
         return effects
 
     @property

@@ -16,6 +16,8 @@ class Legacy(msgspec.Struct, frozen=True, kw_only=True):
     """The ways in which a release executed a run differently from this one."""
 
     simulates_idle_time: bool = False
+    skips_less: bool = False
+    """Whether a run of an hour or more skips only the idle time that a shorter one would."""
     hashes_notes: bool = False
     """Whether the digest covers an external protocol's notes."""
     replicas: Mapping[str, str] = {}
@@ -29,5 +31,5 @@ RELEASES: Final = {
     "0.1.0": Legacy(simulates_idle_time=True),
     "0.2.0": Legacy(simulates_idle_time=True),
     "0.3.0": Legacy(simulates_idle_time=True, hashes_notes=True, replicas=_LAPSING_QBFT),
-    "0.4.0": Legacy(replicas=_LAPSING_QBFT),
+    "0.4.0": Legacy(skips_less=True, replicas=_LAPSING_QBFT),
 }

@@ -48,6 +48,7 @@ def world_settings(scenario: Scenario) -> WorldSettings:
     shared = parameters(scenario)
     answer_us = shared.block_interval_us + shared.request_timeout_us
     patience_us = scenario.clients and scenario.clients.patience
+    empty_us = schema.conduct(scenario).empty_block_us
     return WorldSettings(
         seed=scenario.seed,
         network=scenario.network,
@@ -56,7 +57,9 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         nodes={node.id: node for node in (*scenario.validators, *scenario.observers)},
         timeout_us=min(shared.request_timeout_us, shared.view_change_timeout_us),
         status_interval_us=shared.status_interval_us,
-        empty_blocks=schema.conduct(scenario).empty_block_us is not None,
+        empty_blocks=empty_us is not None,
+        empty_block_us=0 if empty_us is None else max(empty_us, shared.block_interval_us),
+        checkpoint_interval=shared.checkpoint_interval,
         skip_idle=scenario.skip_idle is not False,
         is_long=schema.is_long(scenario),
         answer_us=answer_us,

@@ -74,7 +74,10 @@ class Setup:
         require_memory(scenario)
         self.plan: Final = tuple(submissions(scenario, self.genesis, self.keys))
         """Every submission of the workloads and faults, by planned time."""
-        self.world: Final = world(world_settings(scenario), recorder, self.spec.declared)
+        settings = world_settings(scenario)
+        if legacy.skips_less:
+            settings = replace(settings, is_long=False)
+        self.world: Final = world(settings, recorder, self.spec.declared)
         self.nodes: Final = NodeFactories(scenario, self.spec, self.keys, self._memo_of)
         if recorder.has_subscribers(Handled):
             self.nodes.observe = self._observe

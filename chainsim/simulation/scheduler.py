@@ -29,6 +29,8 @@ MESSAGE: Final = 3
 CLIENT: Final = 4
 LINK: Final = 5
 """The priority of the event that frees a network card for a deferred request."""
+EMPTY_BLOCK: Final = 6
+"""The priority of the event that decides an empty block without its votes (``empty_blocks``)."""
 KERNEL: Final = 9
 """The last priority of a microsecond, used for the check whether the run may stop. An event of this
 priority without a payload only observes."""
@@ -45,6 +47,11 @@ COPIES: Final = 1 << RECEIVER_SHIFT
 
 CHUNK: Final = 4096
 """The number of events between two progress reports."""
+
+
+def is_activity(entry: Entry) -> bool:
+    """Whether an event acts on the nodes, and so ends idle time."""
+    return HALT < entry[1] < EMPTY_BLOCK or (entry[1] == KERNEL and entry[4] is not None)
 
 
 class _Finished(Exception):

@@ -39,10 +39,14 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     """The period of idle traffic, which determines the cost of simulating a long fault."""
     empty_blocks: bool = False
     """Whether the protocol decides blocks while no request waits."""
+    empty_block_us: int = 0
+    """The time between such blocks."""
+    checkpoint_interval: int = 1
     skip_idle: bool = False
     """Whether to skip time in which all nodes only repeat themselves."""
     is_long: bool = False
-    """Whether idle time is also skipped on unreliable links and under Byzantine validators."""
+    """Whether idle time is also skipped on unreliable links, under Byzantine validators and
+    across empty blocks."""
     answer_us: int = 2_100_000
     """The time within which a healthy network gives a result."""
     patience_us: int = 6_100_000

@@ -23,11 +23,12 @@ from typing import Any, Final, NamedTuple
 
 from chainsim.simulation import status
 from chainsim.simulation.cluster import Cluster
+from chainsim.simulation.empty_blocks import EmptyBlocks
 from chainsim.simulation.faults.scheduler import FaultScheduler
 from chainsim.simulation.host import Host
-from chainsim.simulation.meter import Meter
-from chainsim.simulation.scheduler import END, HALT, INSTANCE_SHIFT, KERNEL, TIMER, Entry
-from chainsim.trace.records import MessageMoved, Persisted, Repeated, Skipped, Worked
+from chainsim.simulation.repetition import Repetition, Totals
+from chainsim.simulation.scheduler import HALT, INSTANCE_SHIFT, KERNEL, TIMER, Entry, is_activity
+from chainsim.trace.records import Persisted, Skipped
 from consensus.effects import TimerKey
 from consensus.idle import Idle, Skip
 from scenarios.rng import PPM
@@ -46,10 +47,7 @@ class Sample(NamedTuple):
     declared: dict[Host, Idle]
     due_us: dict[tuple[Host, TimerKey], int]
     """The expiry times of all running timers."""
-    counts: list[dict[Any, int]]
-    """Copies of ``Skipper._counters``."""
-    busy_us: list[int]
-    """The busy times of ``Skipper._meters``."""
+    totals: Totals
 
     @property
     def period_us(self) -> int:
@@ -74,15 +72,19 @@ class Skipper:
         self._world = world
         self._faults = faults
         self._interval_us: Final = world.settings.status_interval_us
-        self.looks = 0
-        """The number of events that the skipper itself has run so far."""
+        self._repetition: Final = Repetition(world, faults)
+        self.empty_blocks: Final = EmptyBlocks(world, faults)
+        self._looks = 0
         self._activity: tuple[int, ...] = ()
         self._first: Sample | None = None
-        self._records: list[MessageMoved | Worked] | None = None
-        """The detailed records of the sampled period; None if nothing is being sampled."""
         self._suspension: Suspension | None = None
         self._periods = 0
         """The number of skipped periods whose traffic is already counted in the current skip."""
+
+    @property
+    def looks(self) -> int:
+        """The number of events so far that only watched for idle time, or ended it."""
+        return self._looks + self.empty_blocks.looks
 
     @property
     def skipped_messages(self) -> int:
@@ -95,18 +97,12 @@ class Skipper:
         is_unreliable = network.loss or network.duplicate or network.reorder
         if is_unreliable and not self._world.settings.is_long:
             return
-        for kind, is_wanted in ((MessageMoved, recorder.messages), (Worked, recorder.work)):
-            if is_wanted:
-                recorder.subscribe(kind, self._keep)
-                recorder.subscribe(Persisted, self._drop_records)
+        self._repetition.listen()
+        if recorder.messages or recorder.work:  # a write voids the sample; many records may follow
+            recorder.subscribe(Persisted, lambda _: self._repetition.end_sample())
+        if self._world.settings.is_long and self._world.settings.empty_block_us:
+            self.empty_blocks.start()
         self._look_at(LOOK_INTERVALS * self._interval_us)
-
-    def _keep(self, record: MessageMoved | Worked) -> None:
-        if self._records is not None:
-            self._records.append(record)
-
-    def _drop_records(self, _record: Persisted) -> None:
-        self._records = None  # a write voids the sample, and many records may follow
 
     # Watching and sampling
 
@@ -114,7 +110,7 @@ class Skipper:
         self._world.scheduler.push_own(at_us, KERNEL, self._look)
 
     def _look(self, now_us: int, _event_id: int, _payload: None) -> None:
-        self.looks += 1
+        self._looks += 1
         world = self._world
         world.scheduler.now_us = now_us
         first, self._first = self._first, None
@@ -123,23 +119,23 @@ class Skipper:
         if world.settings.is_long:
             self._activity += world.network.lost, self._faults.irregularities()
         declared = self._declarations(now_us) if self._activity == before else None
+        self._repetition.end_sample()
         if declared is None:
-            self._records = None
             self._look_at(now_us + LOOK_INTERVALS * self._interval_us)
-        elif self._is_working(now_us, declared):
-            self._records = None
+        elif status.is_working(world, now_us, declared):
             self._look_at(now_us + 1 + self._interval_us * RETRY_SHARE_PPM // PPM)
         else:
             last = self._sample(now_us, declared)
             if first is not None and self._repeats(first, last):
                 self._suspend(first, last)
             else:
-                self._first, self._records = last, []
+                self._first = last
+                self._repetition.begin_sample()
                 self._look_at(now_us + last.period_us)
 
     def _declarations(self, now_us: int) -> dict[Host, Idle] | None:
         """The ``Idle`` declaration of each node that has timers; None unless all are idle."""
-        if not self._faults.is_steady():
+        if not self._faults.is_steady() or now_us <= self.empty_blocks.busy_until_us:
             return None
         declared = {}
         for host in self._world.hosts[1:]:
@@ -151,24 +147,9 @@ class Skipper:
                 declared[host] = idle
         return declared or None
 
-    def _is_working(self, now_us: int, declared: dict[Host, Idle]) -> bool:
-        """Whether a CPU, a disk or the network has unfinished work."""
-        if any(host.occupied_until_us > now_us for host in declared):
-            return True
-        return status.messages(self._world).in_flight > 0
-
-    def _counters(self) -> list[dict[Any, int]]:
-        network = self._world.network
-        effects = (it.touched.counts for it in self._faults.active)
-        return [network.sent, network.dropped, network.transmission.duplicated, *effects]
-
-    def _meters(self) -> list[Meter]:
-        return [meter for host in self._world.validators for meter in host.meters()]
-
     def _sample(self, now_us: int, declared: dict[Host, Idle]) -> Sample:
         due_us = {(host, key): at for host in declared for key, at in host.timers.due_us.items()}
-        counts = [dict(counter) for counter in self._counters()]
-        return Sample(now_us, declared, due_us, counts, [it.busy_us for it in self._meters()])
+        return Sample(now_us, declared, due_us, self._repetition.totals(now_us))
 
     def _repeats(self, first: Sample, last: Sample) -> bool:
         """Whether two samples of an idle simulation show the same state, one period apart. If
@@ -212,11 +193,7 @@ class Skipper:
         """The time of the next event, which ends the skipping of idle time; None if unknown."""
         assert self._suspension is not None
         last = self._suspension.last
-        times_us = [
-            entry[0]
-            for entry in self._world.scheduler.heap
-            if HALT < entry[1] < END and (entry[1] != KERNEL or entry[4] is not None)
-        ]
+        times_us = [entry[0] for entry in self._world.scheduler.heap if is_activity(entry)]
         for host, idle in last.declared.items():
             if idle.until_us is not None:
                 times_us.append(max(last.at_us, idle.until_us - _ahead_us(host, last.at_us)))
@@ -224,17 +201,19 @@ class Skipper:
 
     def arm(self) -> None:
         """Schedule the end of the current skip; call it before each scheduler run or step."""
+        self.empty_blocks.yield_to_events(self._world.now_us)
         if self._suspension is not None and (at_us := self.next_event_us()) is not None:
             self._world.scheduler.push(at_us, HALT, 1, self._on_event_due)
 
     def _on_event_due(self, now_us: int, _event_id: int, _payload: None) -> None:
-        self.looks += 1
+        self._looks += 1
         self.resume(now_us)
 
     def resume(self, at_us: int) -> None:
         """Stop skipping idle time, and run the repeating events that are due before ``at_us``."""
+        self.empty_blocks.resume(at_us)
         self.count(at_us)
-        suspension, self._suspension, self._records = self._suspension, None, None
+        suspension, self._suspension = self._suspension, None
         if suspension is None:
             return
         first, last, entries = suspension
@@ -272,18 +251,7 @@ class Skipper:
             return
         since_us = last.at_us + self._periods * period_us
         self._periods += times
-        for counter, before, after in zip(self._counters(), first.counts, last.counts, strict=True):
-            for key, count in after.items():
-                counter[key] += times * (count - before.get(key, 0))
-        self._world.network.skipped += times * (
-            sum(last.counts[0].values()) - sum(first.counts[0].values())
-        )
-        for meter, start_us, end_us in zip(
-            self._meters(), first.busy_us, last.busy_us, strict=True
-        ):
-            meter.repeat(since_us, period_us, times, end_us - start_us)
-        until_us, records = since_us + times * period_us, tuple(self._records or ())
-        self._world.recorder.detail(Repeated(until_us, "", since_us, times, records))
+        self._repetition.repeat(first.totals, last.totals, since_us, times)
 
 
 def _ahead_us(host: Host, now_us: int) -> int:

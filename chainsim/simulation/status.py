@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, Literal
 
 import msgspec
@@ -172,6 +172,11 @@ def messages(world: Cluster) -> MessageCounts:
     return MessageCounts(
         sent, delivered, dropped, causes, sum(network.transmission.duplicated.values()), len(flying)
     )
+
+
+def is_working(world: Cluster, now_us: int, hosts: Iterable[Host]) -> bool:
+    """Whether the network, or the CPU or disk of one of ``hosts``, has unfinished work."""
+    return any(it.occupied_until_us > now_us for it in hosts) or messages(world).in_flight > 0
 
 
 def _committee_of(host: Host) -> Committee | None:

@@ -217,6 +217,7 @@ class World:
             self.skipper.arm()
         scheduler.run(until_us, on_chunk)
         self.skipper.count(scheduler.now_us)
+        self.skipper.empty_blocks.count()
 
     def reseed(self, name: str) -> None:
         """Reseed the random numbers of the network, disks and Byzantine nodes from ``name``.
@@ -346,7 +347,7 @@ class World:
         self.validators.clear()
         self.network.discard()
         self.faults.discard()
-        break_cycles(self.skipper, self.dispatcher)
+        break_cycles(self.skipper.empty_blocks, self.skipper, self.dispatcher)
         self.emitter.effects.clear()
         self.adversary = self.intruder = self.council = self._stop = None
 

@@ -264,6 +264,8 @@ class Cluster(Readings):
         where = verdict.standing(self._simulation.world)
         if self._simulation.world.skipper.is_suspended:
             where += "; idle time is being skipped (see skip_idle)"
+        elif self._simulation.world.skipper.empty_blocks.is_running:
+            where += "; the votes for empty blocks are not simulated (see skip_idle)"
         return NotReached(f"{what} within {_text(within)}: {where}", self)
 
     # -- judging ----------------------------------------------------------------------

@@ -401,6 +401,13 @@ class Skipped(Record, frozen=True, tag="skipped"):
     since_us: int
 
 
+class Agreed(Record, frozen=True, tag="agreed"):
+    """All validators vote for the empty block ``sequence``, but the votes are not simulated and
+    have no ``Signed`` records. For subscribers only."""
+
+    sequence: int
+
+
 class Repeated(Record, frozen=True, tag="repeated"):
     """In the skipped time since ``since_us``, the messages and work of ``records`` would have
     occurred ``times`` times. For subscribers to those record types only."""

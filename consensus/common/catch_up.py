@@ -140,7 +140,7 @@ class CatchUp(ABC, Generic[C]):
             and message.slot()[1] > core.executed
         )
         progress = (core.view, core.active, core.executed, core.stable)
-        if is_later or progress != self._progress or self._is_missing_something():
+        if is_later or progress != self._progress or self.is_missing_something():
             self._end_back_off(core.parameters.status_interval_us // 2)
 
     def lagging(self, sequence: Sequence) -> None:
@@ -156,7 +156,7 @@ class CatchUp(ABC, Generic[C]):
         """Send a STATUS if something is missing, or if nothing happened since the last tick."""
         core = self.core
         progress = (core.view, core.active, core.executed, core.stable)
-        stalled, missing = progress == self._progress, self._is_missing_something()
+        stalled, missing = progress == self._progress, self.is_missing_something()
         self._progress = progress
         self._ticks_us = self._ticks_us[1], core.now_us
         if not stalled:
@@ -204,7 +204,8 @@ class CatchUp(ABC, Generic[C]):
             listeners |= dict.fromkeys(core.directory)
         return tuple(listeners)
 
-    def _is_missing_something(self) -> bool:
+    def is_missing_something(self) -> bool:
+        """Whether this replica waits for a view, a block, a request's decision or a checkpoint."""
         core = self.core
         return (
             not core.active

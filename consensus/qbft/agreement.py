@@ -187,13 +187,15 @@ class Agreement:
             return
         place = (view, proposal.sequence, proposal.digest)
         core.milestone("committed", *place)
-        seals = Seals(core.committee.epoch, *place, commits)
-        self.decisions[proposal.sequence] = seals
-        self._decided = proposal.batch
+        self.decide(proposal.batch, Seals(core.committee.epoch, *place, commits))
         if view == current.view and current.accepted_us is not None:
             core.rounds.decided(core.now_us - current.accepted_us)
             core.proposer.round_ended(decided=True)
         self.deliver_next()
+
+    def decide(self, batch: Batch, seals: Seals) -> None:
+        """Make ``batch`` the block of the current height."""
+        self.decisions[seals.sequence], self._decided = seals, batch
 
     # -- execution, and the next height (rule 7) ------------------------------------------
 

@@ -19,6 +19,7 @@ from consensus.qbft.catch_up import CatchUp
 from consensus.qbft.copies import Copies
 from consensus.qbft.core import Core
 from consensus.qbft.declaration import QBFT
+from consensus.qbft.empty_rounds import EmptyRounds
 from consensus.qbft.gossip import Gossip
 from consensus.qbft.messages import Commit, Prepare, Proposal, RoundChange
 from consensus.qbft.preexecution import IMPORTED, OWN_BLOCK, Preexecution
@@ -47,6 +48,7 @@ class Replica(replica.Replica):
         core.gossip = Gossip(core)
         core.preexecution = Preexecution(core)
         self.count: Final = Copies(core).count
+        self.empty_rounds: Final = EmptyRounds(core)
         super().__init__(
             core,
             messages={

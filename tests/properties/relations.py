@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from decimal import Decimal
+from unittest.mock import patch
 
 from msgspec.structs import replace
 
 from chainsim.explore.generate.environment import with_faults
+from chainsim.simulation import empty_sample
 from chainsim.simulation.latency import model_of
 from chainsim.testing.generator import validated
 from nodes.byzantine import BEHAVIOURS
@@ -17,7 +19,7 @@ from scenarios.faults.network import Isolate, Link, Mangle, Partition
 from scenarios.faults.process import Crash
 from scenarios.loader import load_text
 from scenarios.rng import Stream
-from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario, is_long
+from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario, conduct, is_long
 from scenarios.syntax.toml_writer import to_document, to_toml
 from scenarios.units import UNITS, UnitError
 from scenarios.validation.rules import largest_round_trip_us, problems
@@ -122,6 +124,8 @@ def _as_long_run(scenario: Scenario) -> Scenario:
     if not ends or not stream.chance(667_000):
         return scenario
     long = replace(scenario, duration=max(scenario.duration, HOUR_US))
+    if has_empty_blocks(long) and stream.chance(667_000):
+        return long
     node, ppm = stream.pick(scenario.validators).id, stream.pick((1_000, 1_000, 20_000))
     match stream.below(6):
         case 0 | 1:
@@ -139,8 +143,15 @@ def _as_long_run(scenario: Scenario) -> Scenario:
     return with_faults(long, [fault])
 
 
+def has_empty_blocks(scenario: Scenario) -> bool:
+    return conduct(scenario).empty_block_us is not None
+
+
 def _is_random(scenario: Scenario) -> bool:
-    """Whether messages may still meet random delays or losses after idle time was skipped."""
+    """Whether messages may still meet random delays or losses after idle time was skipped, or
+    the times of empty blocks are estimates."""
+    if is_long(scenario) and has_empty_blocks(scenario):
+        return True
     network = scenario.network
     links = (network, *(it for it in scenario.faults if isinstance(it, Link) and is_long(scenario)))
     is_unreliable = any(it.loss or it.duplicate or it.reorder for it in links)
@@ -162,7 +173,8 @@ def violation(relation: str, scenario: Scenario, before: Run) -> str | None:
     if before.not_judged == CAPPED:
         return None
     variant = validated(RELATIONS[relation](scenario))
-    after = run(variant)
+    with patch.object(empty_sample, "SAMPLES_BEFORE", 0):  # generated chains are short
+        after = run(variant)
     if after.not_judged == CAPPED or (relation == "loss" and after.digest != before.digest):
         return None
     if relation == "unskipped":

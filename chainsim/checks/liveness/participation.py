@@ -24,7 +24,7 @@ from chainsim.checks.liveness.diagnosis import TRANSFER, Failure, Observation
 from chainsim.checks.liveness.profiles import profile_of
 from chainsim.text.quantities import seconds
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, Reached, Record, Signed
+from chainsim.trace.records import Agreed, Executed, Reached, Record, Signed
 from consensus.messages import NewView
 from consensus.types import NodeId, Sequence, View
 
@@ -79,7 +79,12 @@ class Participation(ClusterCheck):
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
+        recorder.subscribe(Agreed, self._on_agreed)
         self._diagnosis.listen(recorder)
+
+    def _on_agreed(self, record: Agreed) -> None:
+        self._voted |= dict.fromkeys(self._members(), (record.sequence, record.at_us))
+        self._missed.clear()
 
     def on_record(self, record: Record) -> None:
         node = record.node

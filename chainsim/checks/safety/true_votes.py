@@ -13,7 +13,7 @@ from chainsim.checks.base import Check, one, short
 from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, NodeChanged, Record, Signed
+from chainsim.trace.records import Agreed, Executed, NodeChanged, Record, Signed
 from consensus.types import NodeId, Sequence
 
 
@@ -28,7 +28,7 @@ class TrueVotes(Check):
     name = "true-votes"
     phrase = "signatures counted for decisions that their owners had not made"
     needs = "votes or certificates"
-    subscribes = (Signed, Executed, NodeChanged)
+    subscribes = (Signed, Executed, NodeChanged, Agreed)
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
@@ -40,6 +40,9 @@ class TrueVotes(Check):
         self._sent: dict[tuple[NodeId, int, int, int, bytes], None] = {}
         self._crashed: dict[NodeId, None] = {}
         self._votes = 0
+        self._agreed: Sequence = 0
+        """The last empty block whose votes were not simulated."""
+        self._unsimulated = 0
         self._forgotten: Sequence = 0
         self._quorums: Final = profile_of(context).quorums(self)
 
@@ -56,7 +59,10 @@ class TrueVotes(Check):
         elif isinstance(record, NodeChanged):
             if record.state == "down":
                 self._crashed[record.node] = None
-        elif isinstance(record, Executed):
+        elif isinstance(record, Agreed):
+            self._agreed = record.sequence
+            self._unsimulated += 1
+        elif isinstance(record, Executed) and record.sequence != self._agreed:
             self._on_executed(record)
 
     def _on_executed(self, record: Executed) -> None:
@@ -90,4 +96,7 @@ class TrueVotes(Check):
         return "" if self._votes else "no certificate was shown"
 
     def held(self) -> str:
-        return f"{self._votes} votes in certificates were sent by their signers"
+        sent = f"{self._votes} votes in certificates were sent by their signers"
+        if not self._unsimulated:
+            return sent
+        return f"{sent}; those for {self._unsimulated} empty blocks were not simulated"

@@ -57,6 +57,8 @@ def _timers(world: World, host: Host) -> Iterator[Row]:
     ]
     if world.skipper.is_suspended:
         words.append("idle time is being skipped")
+    elif world.skipper.empty_blocks.is_running:
+        words.append("empty blocks are decided without simulating their votes")
     yield row(span(" timers    ", "head"), ", ".join(words) or span("none armed", "dim"))
 
 

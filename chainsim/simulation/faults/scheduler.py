@@ -180,9 +180,13 @@ class FaultScheduler:
         if self._world.settings.is_long:
             return True
         return not any(it.disguises or it.is_random for it in self.active) and not any(
-            planned.fault.when is not None and planned.matches < planned.fault.when.count
-            for planned in self._awaiting_idle_events()
+            planned.is_waiting for planned in self._awaiting_idle_events()
         )
+
+    def is_dormant(self) -> bool:
+        """Whether no fault is active, and none waits for a trigger."""
+        waiting = (planned for each in self.awaited.values() for planned in each)
+        return not (self.watcher or self.active or any(it.is_waiting for it in waiting))
 
     def irregularities(self) -> int:
         """Count the active faults' random losses, and the messages and timers that triggers have

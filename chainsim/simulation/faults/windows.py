@@ -55,6 +55,11 @@ class Planned:
         self.successors: Final[list[Planned]] = []
         """For a stage: the faults that begin when it ends."""
 
+    @property
+    def is_waiting(self) -> bool:
+        """Whether the fault has a trigger that has not fired yet."""
+        return self.fault.when is not None and self.matches < self.fault.when.count
+
     def not_begun(self, now_us: int) -> FaultTouched:
         """The trace record for a fault that never began."""
         why = idle.TOO_LATE if self.fault.when is None else idle.NEVER_CAME

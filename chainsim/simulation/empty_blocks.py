@@ -1,0 +1,247 @@
+"""Decides the empty blocks of a calm network without simulating their votes.
+
+Under Besu's defaults an idle chain grows every second, and a block costs hundreds of messages that
+change nothing but counters. After a sample of blocks that were all decided early in round 0, each
+further one takes a single event: a quorum signs it, and every validator executes and stores it.
+The block has its usual time and proposer, and all checks of the chain see it.
+
+    watching ── a sample of calm blocks ──> sampled ── between two rounds ──> running
+       ^                                     │   ^                               │
+       └── a fault or the committee changes ─┘   └───── another event is due ────┘
+
+While it runs, the validators' timers are out of the event queue. A block is decided only once its
+round would surely be over. If any other event comes before that, the timers return and the round
+is simulated. So, as in ``skipping``, a run that gets its faults or submissions on the way equals
+one that had them from the start.
+"""
+
+from __future__ import annotations
+
+from heapq import heapify
+from typing import Any, Final, NamedTuple
+
+from chainsim.simulation import status
+from chainsim.simulation.cluster import Cluster
+from chainsim.simulation.empty_sample import Sample, Sampler
+from chainsim.simulation.faults.scheduler import FaultScheduler
+from chainsim.simulation.host import Host
+from chainsim.simulation.repetition import Repetition
+from chainsim.simulation.scheduler import EMPTY_BLOCK, INSTANCE_SHIFT, KERNEL, TIMER, is_activity
+from chainsim.trace.records import Agreed, Executed, Skipped
+from consensus import effects as do
+from consensus.events import Receive
+from consensus.idle import EmptyRounds
+from consensus.messages import Message
+from nodes.validator import Validator
+
+PHASES: Final = 7
+"""The number of moments in the second half of a block period at which a look may happen."""
+
+
+class Member(NamedTuple):
+    """A validator whose empty blocks are decided for it."""
+
+    host: Host
+    node: Validator
+    rounds: EmptyRounds
+    due_us: dict[do.TimerKey, int]
+    """The expiry times of its timers, which are out of the event queue."""
+
+
+class EmptyBlocks:
+    """Watches for a calm chain of empty blocks, and continues it until something else happens."""
+
+    def __init__(self, world: Cluster, faults: FaultScheduler) -> None:
+        self._world: Final = world
+        self._faults: Final = faults
+        self._repetition: Final = Repetition(world, faults)
+        self.looks = 0
+        """The number of events so far that only watched."""
+        self.busy_until_us = -1
+        """The time at which the next block is decided, or would have been had nothing come up."""
+        self._sampler: Final = Sampler(world.settings, self._repetition)
+        self._height = self._phase = 0
+        self._conditions: tuple[int, int] | None = None
+        """The number of fault changes and the epoch for which the sample holds."""
+        self._sample: Sample | None = None
+        self._members: dict[str, Member] = {}
+        """All validators by id while blocks are decided here; otherwise empty."""
+        self._event_id = self._since_us = self._decided_us = self._uncounted = 0
+
+    @property
+    def is_running(self) -> bool:
+        """Whether the next block is to be decided without its votes."""
+        return bool(self._members)
+
+    def start(self) -> None:
+        self._repetition.listen()
+        self._world.recorder.subscribe(Executed, self._on_executed)
+
+    # Watching and sampling
+
+    def _on_executed(self, record: Executed) -> None:
+        """Measure the round, and look at the network once before the next block is due."""
+        block = record.block
+        if self._members or block is None or record.replayed:
+            return
+        self._sampler.executed(record.at_us, block)
+        if record.sequence > self._height:
+            self._height = record.sequence
+            period_us = self._world.settings.empty_block_us
+            at_us = block.batch.time_us + period_us - 1 - self._phase * period_us // (2 * PHASES)
+            if at_us > record.at_us:
+                self._world.scheduler.push_own(at_us, KERNEL, self._look)
+
+    def _look(self, now_us: int, _event_id: int, _payload: None) -> None:
+        self.looks += 1
+        self._world.scheduler.now_us = now_us
+        members = {} if self._members else self._waiting_members()
+        if members and status.is_working(self._world, now_us, self._world.validators):
+            self._phase = (self._phase + 1) % PHASES  # STATUS may be in flight at every such look
+            members = {}
+        if not members:
+            self._sampler.cancel()
+            return
+        node = next(iter(members.values())).node
+        conditions = self._faults.changes, node.committee.epoch
+        if conditions != self._conditions:
+            self._conditions, self._sample = conditions, None
+            self._sampler.cancel()
+        if self._sample is None:
+            for block in node.chain.last(1):
+                self._sample = self._sampler.add(now_us, block, len(members))
+        if self._sample is not None:
+            self._take_over(now_us, members)
+
+    def _waiting_members(self) -> dict[str, Member]:
+        """All validators if each only waits for the same empty block, and no fault can act."""
+        world, members = self._world, {}
+        if world.closed or not self._faults.is_dormant():
+            return {}
+        if any(host.timers.ids for host in world.hosts[len(world.validators) + 1 :]):
+            return {}
+        for host in world.validators:
+            node = host.node
+            if type(node) is not Validator or host.clock is not None:
+                return {}
+            rounds, due_us = getattr(node.replica, "empty_rounds", None), host.timers.due_us
+            if rounds is None or node.replica.executed != self._height:
+                return {}
+            if due_us.keys() != {rounds.block_timer, rounds.status_timer}:
+                return {}
+            if not rounds.is_between_rounds():
+                return {}
+            members[host.id] = Member(host, node, rounds, dict(due_us))
+        return members
+
+    # Deciding blocks
+
+    def _take_over(self, now_us: int, members: dict[str, Member]) -> None:
+        """Take the validators' timers out of the queue, and drop the events of cancelled ones."""
+        heap, hosts = self._world.scheduler.heap, self._world.hosts
+        for member in members.values():
+            member.host.timers.clear()
+        heap[:] = [
+            entry
+            for entry in heap
+            if entry[1] != TIMER
+            or hosts[entry[2] >> INSTANCE_SHIFT].timers.runs(entry[4], entry[2])
+        ]
+        heapify(heap)
+        self._members, self._since_us, self._decided_us = members, now_us, now_us
+        self._plan_block(now_us)
+
+    def _plan_block(self, now_us: int) -> None:
+        """Schedule the decision of the next block, unless anything else has to happen first."""
+        assert self._sample is not None
+        proposer = self._members[next(iter(self._members.values())).node.leader]
+        if not proposer.rounds.is_between_rounds():
+            self.resume(now_us)
+            return
+        self.busy_until_us = proposer.due_us[proposer.rounds.block_timer] + self._sample.over_us
+        self.yield_to_events(now_us)
+        if self._members:
+            scheduler = self._world.scheduler
+            self._event_id = scheduler.push_own(
+                self.busy_until_us, EMPTY_BLOCK, self._decide, proposer
+            )
+
+    def yield_to_events(self, now_us: int) -> None:
+        """Return to full simulation if another event is due before the next block is decided."""
+        heap = self._world.scheduler.heap
+        if self._members and any(it[0] <= self.busy_until_us and is_activity(it) for it in heap):
+            self.resume(now_us)
+
+    def _decide(self, now_us: int, event_id: int, proposer: Member) -> None:
+        """Have a quorum sign the proposer's block, and all validators execute it."""
+        if event_id != self._event_id:
+            return
+        members, committee = self._members, proposer.node.committee
+        batch = proposer.rounds.block(proposer.due_us[proposer.rounds.block_timer])
+        self._height += 1
+        signers = (committee.ids * 2)[self._height % committee.n :][: committee.quorum]
+        votes = tuple(members[it].rounds.vote(batch) for it in committee.ids if it in signers)
+        certificate = proposer.rounds.certificate(votes)
+        self._world.recorder.detail(Agreed(now_us, "", self._height))
+        checkpoints: list[Message] = []
+        for member in members.values():
+            effects = member.rounds.decide(now_us, batch, certificate)
+            checkpoints += self._carry_out(now_us, member, member.node.consume(now_us, effects))
+        for member in members.values():
+            for message in checkpoints:
+                self._carry_out(now_us, member, member.node.handle(Receive(now_us, message)))
+        assert self._sample is not None
+        is_checkpoint = self._height % self._world.settings.checkpoint_interval == 0
+        for member in members.values():
+            next_us = batch.time_us + self._sample.gap_us[is_checkpoint]
+            member.due_us[member.rounds.block_timer] = next_us
+        self._decided_us = now_us
+        self._uncounted += 1
+        self._plan_block(now_us)
+
+    def _carry_out(self, now_us: int, member: Member, effects: list[do.Effect]) -> list[Message]:
+        """Carry out a validator's effects, with writes that are durable at once. Return the
+        messages that it signed for the others."""
+        host, emitter, sent = member.host, self._world.emitter, []
+        effect: Any
+        for effect in effects:
+            kind = type(effect)
+            if kind is do.SetTimer:
+                member.due_us[effect.key] = now_us + effect.delay_us
+            elif kind is do.CancelTimer:
+                member.due_us.pop(effect.key, None)
+            elif kind is do.Persist or kind is do.Compact:
+                host.disk.append(effect)
+                host.disk.complete(host.disk.start())
+            elif kind is do.Broadcast:
+                if effect.message.sender == host.id:
+                    emitter.signed(now_us, host, effect.message)
+                    sent.append(effect.message)
+            elif kind is not do.Compute:
+                emitter.effects[kind](now_us, host, effect)
+        return sent
+
+    def resume(self, at_us: int) -> None:
+        """Give the validators their timers back, and run the events that precede ``at_us``."""
+        if not self._members:
+            return
+        self.count()
+        members, self._members, self._event_id = self._members, {}, 0
+        interval_us = self._world.settings.status_interval_us
+        for host, _, _, timers in members.values():
+            for key, due_us in timers.items():
+                missed = max(0, -((due_us - self._decided_us) // interval_us))
+                host.timers.set(due_us + missed * interval_us, key, 0)
+        if self._decided_us > self._since_us:
+            self._world.recorder.note(Skipped(self._decided_us, "", self._since_us))
+        self._world.scheduler.run_overdue(at_us)
+
+    def count(self) -> None:
+        """Add the sample's messages and work to the counters, once for each sample's worth of
+        blocks that were decided here."""
+        if self._sample is None or self._uncounted < self._sample.blocks:
+            return
+        first, last, blocks, *_ = self._sample
+        times, self._uncounted = divmod(self._uncounted, blocks)
+        since_us = self._decided_us - times * (last.at_us - first.at_us)
+        self._repetition.repeat(first, last, since_us, times)

@@ -1,0 +1,87 @@
+"""Measures a stretch of simulated empty blocks, on which ``empty_blocks`` models later ones."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+from statistics import median_low
+from typing import Final, NamedTuple
+
+from chainsim.simulation.repetition import Repetition, Totals
+from chainsim.simulation.settings import WorldSettings
+from nodes.block import Block
+
+MARGIN: Final = 2
+"""A round counts as over after this many times the longest one of the sample."""
+SAMPLES_BEFORE: Final = 20
+"""A sample begins only once the chain is this many times as long. Messages are counted for whole
+samples, so that limits the share which remains uncounted."""
+
+
+class Sample(NamedTuple):
+    """A stretch of empty blocks that were all decided early in round 0."""
+
+    first: Totals
+    last: Totals
+    blocks: int
+    over_us: int
+    """The time after its proposal at which a block's round counts as over."""
+    gap_us: dict[bool, int]
+    """The time from a block to the next, by whether it is a checkpoint. It exceeds the period,
+    because a validator's timer starts when its CPU has finished the work on the block."""
+
+
+class Sampler:
+    """Collects a sample that spans whole checkpoint intervals and a proposal of every validator."""
+
+    def __init__(self, settings: WorldSettings, repetition: Repetition) -> None:
+        self._settings: Final = settings
+        self._repetition: Final = repetition
+        self._first: Totals | None = None
+        self._blocks: list[Block] = []
+        """The block after which the sample began, and those of the sample."""
+        self._longest_us = 0
+
+    def executed(self, now_us: int, block: Block) -> None:
+        """Note that one validator has executed ``block``."""
+        self._longest_us = max(self._longest_us, now_us - block.batch.time_us)
+
+    def cancel(self) -> None:
+        self._blocks = []
+        self._repetition.end_sample()
+
+    def add(self, now_us: int, block: Block, validators: int) -> Sample | None:
+        """Add the newest block, once the network is calm again. Return the sample if it is complete
+        now. A block that is unlike the others begins a new sample."""
+        settings, height = self._settings, block.header.height
+        length = -(-validators // settings.checkpoint_interval) * settings.checkpoint_interval
+        if height < SAMPLES_BEFORE * length:
+            return None
+        over_us = MARGIN * self._longest_us
+        if (
+            not self._blocks
+            or self._blocks[0].batch.requests
+            or height != self._blocks[-1].header.height + 1
+            or block.batch.requests
+            or block.certificate.view
+            or over_us >= min(settings.empty_block_us, settings.timeout_us)
+        ):
+            self._first, self._blocks = self._repetition.totals(now_us), [block]
+            self._longest_us = 0
+            self._repetition.begin_sample()
+            return None
+        self._blocks.append(block)
+        if len(self._blocks) <= length:
+            return None
+        assert self._first is not None
+        sample = Sample(self._first, self._repetition.totals(now_us), length, over_us, self._gaps())
+        self.cancel()
+        return sample
+
+    def _gaps(self) -> dict[bool, int]:
+        gaps_us: dict[bool, list[int]] = {}
+        for block, following in pairwise(self._blocks):
+            is_checkpoint = block.header.height % self._settings.checkpoint_interval == 0
+            gaps_us.setdefault(is_checkpoint, []).append(
+                following.batch.time_us - block.batch.time_us
+            )
+        return {kind: median_low(each) for kind, each in gaps_us.items()}

@@ -1,0 +1,76 @@
+"""Counts the messages and work of a sampled period once more for each skipped one."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+
+from chainsim.simulation.cluster import Cluster
+from chainsim.simulation.faults.scheduler import FaultScheduler
+from chainsim.simulation.meter import Meter
+from chainsim.trace.records import MessageMoved, Repeated, Worked
+
+
+class Totals(NamedTuple):
+    """The simulation's counters at one moment."""
+
+    at_us: int
+    counts: list[dict[Any, int]]
+    """The counts of sent messages, followed by those of other events."""
+    busy_us: list[int]
+    """The busy times of all validators' resources."""
+
+
+class Repetition:
+    """Samples the traffic and work of a period, and adds them to the totals for skipped time."""
+
+    def __init__(self, world: Cluster, faults: FaultScheduler) -> None:
+        self._world: Final = world
+        self._faults: Final = faults
+        self._records: list[MessageMoved | Worked] = []
+        """The detailed records of the sampled period, if anyone subscribes to them."""
+        self._is_recording = False
+
+    def listen(self) -> None:
+        """Subscribe to the detailed records that other subscribers already want."""
+        recorder = self._world.recorder
+        for kind, is_wanted in ((MessageMoved, recorder.messages), (Worked, recorder.work)):
+            if is_wanted:
+                recorder.subscribe(kind, self._keep)
+
+    def _keep(self, record: MessageMoved | Worked) -> None:
+        if self._is_recording:
+            self._records.append(record)
+
+    def begin_sample(self) -> None:
+        """Replace the kept records by those from now on."""
+        self._records, self._is_recording = [], True
+
+    def end_sample(self) -> None:
+        self._is_recording = False
+
+    def totals(self, now_us: int) -> Totals:
+        counts = [dict(counter) for counter in self._counters()]
+        return Totals(now_us, counts, [it.busy_us for it in self._meters()])
+
+    def repeat(self, first: Totals, last: Totals, since_us: int, times: int) -> None:
+        """Count what happened between two totals ``times`` times more, from ``since_us`` on."""
+        for counter, before, after in zip(self._counters(), first.counts, last.counts, strict=True):
+            for key, count in after.items():
+                counter[key] += times * (count - before.get(key, 0))
+        sent = sum(last.counts[0].values()) - sum(first.counts[0].values())
+        self._world.network.skipped += times * sent
+        period_us = last.at_us - first.at_us
+        for meter, start_us, end_us in zip(
+            self._meters(), first.busy_us, last.busy_us, strict=True
+        ):
+            meter.repeat(since_us, period_us, times, end_us - start_us)
+        until_us = since_us + times * period_us
+        self._world.recorder.detail(Repeated(until_us, "", since_us, times, tuple(self._records)))
+
+    def _counters(self) -> list[dict[Any, int]]:
+        network = self._world.network
+        effects = (it.touched.counts for it in self._faults.active)
+        return [network.sent, network.dropped, network.transmission.duplicated, *effects]
+
+    def _meters(self) -> list[Meter]:
+        return [meter for host in self._world.validators for meter in host.meters()]
