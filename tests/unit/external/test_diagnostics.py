@@ -16,6 +16,7 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.shrink import shrinker
 from chainsim.explore.sweep import runner
 from chainsim.explore.sweep.chunks import run_chunk
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.external import commands, setting
 from chainsim.report.messages import MessageLog, shown
@@ -155,3 +156,13 @@ def test_partly_shrunk_scenario_file_names_its_failure_and_the_command_to_contin
     for part in ("(unfinished)", "Violates agreement", f"--exec {shlex.quote(bug)}"):
         assert "".join(part.split()) in text
     assert "Afewtransfers" not in text
+
+
+@pytest.mark.slow
+def test_cpu_time_of_a_seed_includes_the_child(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(wall_clock, "cpu_ns", lambda: 0)  # chainsim's own time
+    base = load_text(SCENARIO, overrides=[setting(command(""))])
+    commands.revoke()  # so that the seed starts a child, which takes many clock ticks
+    commands.allow(command(""))
+    job = Job(base=base, strategy="random", model=model_of(base))
+    assert run_chunk(job, 0, 1).busy_ns > 0
