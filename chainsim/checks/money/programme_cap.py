@@ -36,12 +36,22 @@ class ProgrammeCap(MoneyProperty):
         self._highest = Fraction(0)
 
     def empty(self) -> str:
-        return "" if self._highest or self.books.cents else "nothing counts towards a programme"
+        if self._highest or self.books.programme_cents:
+            return ""
+        return f"nothing counts towards a programme{self._outside()}"
 
     def held(self) -> str:
         highest = _dollars(max(self._highest, self.books.programme_cents))
         cap = _dollars(self.books.policies.programme_cap_cents)
-        return f"at most {highest} outstanding, the cap is {cap}"
+        return f"at most {highest} outstanding, the cap is {cap}{self._outside()}"
+
+    def _outside(self) -> str:
+        """A remark on the opening holdings that the figure leaves out; empty if there are none."""
+        books = self.books
+        unrated = {it.asset for it in books.genesis.balances if not it.fx_rate_e4}
+        series = sorted(unrated & books.securities.keys())
+        named = ", ".join(series) if len(series) <= 3 else f"{len(series)} series"
+        return f"; opening holdings of {named} don't count without per_usd" if series else ""
 
     def on_postings(self, step: Step) -> Iterator[str]:
         books = self.books

@@ -233,6 +233,14 @@ class TestProgrammeCap:
             result = desk.verdict("programme-cap", replace(GENESIS, policies=policies))
             assert result.ok == ok, result.detail
 
+    def test_opening_holdings_without_a_rate_are_named_and_not_shown_as_zero(self) -> None:
+        unrated = tuple(replace(it, fx_rate_e4=0) for it in BILLS.balances)
+        desk = TracedDesk(replace(BILLS, balances=unrated))
+        sale = {"source": "exchange-a/main", "target": "dealer-1/main"}
+        desk.ok("exchange-a", "TRANSFER", **sale, amount=money(15 * MILLION, "mtb-364"))
+        detail = desk.verdict("programme-cap").detail
+        assert detail.startswith("nothing counts towards a programme; opening holdings of mtb-364")
+
     def test_programme_cap_check_and_ledger_agree_on_the_amount_that_a_redemption_releases(
         self,
     ) -> None:
