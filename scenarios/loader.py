@@ -48,6 +48,7 @@ from scenarios.syntax.minor_units import (
     minor_codes,
     to_minor,
 )
+from scenarios.syntax.raw_genesis import RawGenesis
 from scenarios.syntax.toml_writer import to_toml
 from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
@@ -137,12 +138,15 @@ def load_text(
         check_depth(document, source)
     earlier = EarlierReading(document)
     placement = shorthands.CityPlacement(document)
-    errors += from_minor(document, minor_codes(document.get("genesis")))
+    # Stored scenarios are in minor units, even where an earlier release kept a decimal point.
+    places = {} if stored else RawGenesis(document).series_places()
+    errors += from_minor(document, minor_codes(document.get("genesis")), places)
     read: list[FileSummary | str] = []
     unread, located = expand(document, folder or Path(), read.append, earlier)
     errors += unread
     shorthands.spell_cities(document)
-    notation = Notation(document)
+    # Data files can add scripts that define series.
+    notation = Notation(document, {} if stored else RawGenesis(document).series_places())
     errors += notation.rewrite_bodies()
     notation.add_default_times()
     # A top-level key that the file already has there was not misplaced.
@@ -165,7 +169,7 @@ def load_text(
         found = earlier.warning(), _loss_warning(document, scenario), _idle_warning(scenario)
         read += filter(None, found)
         imported = [it.field for it in read if isinstance(it, FileSummary)]
-        read += (*notation.warnings(scenario, imported), *code_warnings(document))
+        read += (*notation.warnings(imported), *code_warnings(document))
         read += (*parsed.warnings, *override_warnings(scenario, parsed))
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
         for item in read:

@@ -1,8 +1,8 @@
 """Rewrites the values whose meaning depends on the rest of the scenario.
 
 A date and time becomes a virtual time, by the scenario's timetable. A face value in major units,
-like ``"1000.00 PHP RTB-31"``, becomes minor units of the series, whose currency must match. An
-amount of a token with decimals, like ``"1.63 USDC"``, becomes minor units: ``"163 USDC"``. A loaded
+like ``"1000.00 RTB-31"`` or ``"1000 PHP RTB-31"``, becomes minor units of the series, whose
+currency must match. A token's ``"1.63 USDC"`` also becomes minor units: ``"163 USDC"``. A loaded
 scenario contains only the rewritten values, so no later stage knows these notations.
 """
 
@@ -34,26 +34,27 @@ from scenarios.genesis import (
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import token_decimals
+from scenarios.syntax.raw_genesis import Raw
 from scenarios.syntax.toml_writer import to_document
 from scenarios.timetable import Timetable, timetable_of
 from scenarios.units import (
     CURRENCIES,
+    Decimals,
     UnitError,
     as_loaded,
     as_written,
     parse_face,
+    parse_major,
     parse_moment,
-    places_of,
     show_amount,
     show_duration,
+    with_point,
     without_percent_sign,
 )
 from scenarios.validation.genesis import cheap_keys
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.bodies import convert_amounts, convert_fields, read_body, unit_of
 from scenarios.workload.script import Script, Step
-
-Raw = dict[str, Any]
 
 _IN_PERCENT: Final = ("coupon_e4", "spread_e4", "rate_e4", "cutoff_e4")
 """The fields of transactions that are in percent, except for the exchange rate of FX_FIX."""
@@ -62,13 +63,14 @@ _IN_PERCENT: Final = ("coupon_e4", "spread_e4", "rate_e4", "cutoff_e4")
 class Notation:
     """Rewrites the values of one document, whose overrides and data files are already applied."""
 
-    def __init__(self, document: Raw) -> None:
+    def __init__(self, document: Raw, series_places: Decimals) -> None:
         self._document: Final = document
         self._tokens: Final = token_decimals(document.get("genesis"))
+        self._places: Final = series_places
         self._faces: Final[dict[tuple[str, str], str]] = {}
         """(series, stated currency) -> the path of the first face value with that pair."""
-        self._decimals: Final[dict[str, tuple[str, str]]] = {}
-        """Series -> the path and text of its first amount in minor units with a decimal point."""
+        self._points: Final[dict[str, tuple[str, str, str]]] = {}
+        """Series -> the path, text and value of its first amount like "10.00 RTB-31"."""
         self._fractions: Final[dict[str, Decimal]] = {}
         """Path -> a number of percent so small that it was probably meant as a fraction."""
 
@@ -86,9 +88,10 @@ class Notation:
                 amount, currency = face
                 self._faces.setdefault((amount.asset, currency), path)
                 return show_amount(amount)
-            words = value.split()
-            if len(words) == 2 and "." in words[0] and words[1] not in CURRENCIES:
-                self._decimals.setdefault(words[1], (path, words[0]))
+            # ``from_minor`` has converted the amounts of series that are named like currencies.
+            if with_point(value) not in CURRENCIES and (major := parse_major(value, self._places)):
+                self._points.setdefault(major.asset, (path, value, show_amount(major)))
+                return show_amount(major)
             return as_loaded(value, self._tokens)
         return value
 
@@ -127,7 +130,7 @@ class Notation:
                 what = f"is in {currency}, not {stated}" if currency else "has no face value"
                 yield ScenarioError(path, f"{series} {what}")
 
-    def warnings(self, scenario: Scenario, imported: Collection[str]) -> Iterator[str]:
+    def warnings(self, imported: Collection[str]) -> Iterator[str]:
         """Describe the numbers of a valid scenario that were probably meant in another unit.
         ``imported`` are the paths of the arrays that were read from data files."""
         rows = tuple(f"{it}[" for it in imported)
@@ -137,14 +140,11 @@ class Notation:
                     f'{path} = {value} means {value} %; write "{(value * 100).normalize():f}%" if '
                     f'you meant a fraction, or "{value}%" to confirm it'
                 )
-        for series, (path, number) in self._decimals.items():
-            currency = (
-                "" if series in self._tokens else _series_currencies(scenario).get(series, "")
-            )
-            if places_of(currency, self._tokens):
+        for series, (path, text, minor) in self._points.items():
+            if self._places[series] and not path.startswith(rows):
                 yield (
-                    f'{path}: "{number} {series}" is in minor units; write "{number} {currency} '
-                    f'{series}" for major units, or no decimal point to confirm it'
+                    f'{path}: "{text}" is in major units, but releases up to 0.4.0 read minor '
+                    f'units; write "{minor}" to confirm it'
                 )
 
     def _time_of(self, moment: datetime.datetime, path: str) -> int:

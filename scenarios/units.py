@@ -350,9 +350,8 @@ def parse_amount(value: Any, decimals: Decimals = NO_DECIMALS) -> Amount:
     places = places_of(asset, decimals)
     finest = f"its {places} decimal places" if places else "a whole unit"
     if asset not in CURRENCIES and not places and number != number.to_integral_value():
-        major = f'for major units, expected a face value like "{number} CURRENCY {asset}"'
-        metal = f'metal counts in thousandths of an ounce: "{number * 1000:.0f} {asset}"'
-        remedy = decimals_advice(asset) if asset in decimals else f"{major}; {metal}"
+        unknown = f"{asset} is not a known currency or series"
+        remedy = decimals_advice(asset) if asset in decimals else unknown
         raise UnitError(f"the amount is finer than a whole unit; {remedy}")
     return Amount(_whole(number, 10**places, finest), asset)
 
@@ -364,6 +363,20 @@ def parse_face(text: str, decimals: Decimals = NO_DECIMALS) -> tuple[Amount, str
     if found is None or (found[2] not in CURRENCIES and found[2] not in decimals):
         return None
     return Amount(parse_amount(f"{found[1]} {found[2]}", decimals).minor, found[3]), found[2]
+
+
+def with_point(text: str) -> str:
+    """The asset of an amount that has a decimal point, like ``"10.00 RTB-31"``; otherwise empty."""
+    found = _MONEY.fullmatch(text.strip())
+    return found[2] if found and "." in found[1] else ""
+
+
+def parse_major(text: str, series_places: Decimals) -> Amount | None:
+    """Parse an amount of a series with a decimal point, which is in major units of the series'
+    currency or in fine ounces. None for any other notation. Raises ``UnitError``."""
+    if (series := with_point(text)) not in series_places:
+        return None
+    return whole_amount(_match(_MONEY, text, _MONEY_WANTED)[0], series, series_places[series])
 
 
 def show_amount(amount: Amount, decimals: Decimals = NO_DECIMALS) -> str:
@@ -391,15 +404,11 @@ def _is_token(text: str, decimals: Decimals) -> bool:
     return bool(decimals and (found := _MONEY.fullmatch(text.strip())) and found[2] in decimals)
 
 
-def whole_amount(
-    number: Decimal, asset: str, currency: str | None = None, decimals: Decimals = NO_DECIMALS
-) -> str:
-    """Format major units of ``asset``, which is in ``currency``. Raises ``UnitError``."""
+def whole_amount(number: Decimal, asset: str, places: int) -> Amount:
+    """Convert major units of ``asset``, which has ``places`` decimals. Raises ``UnitError``."""
     if number < 0:
         raise UnitError("an amount can't be negative")
-    places = places_of(currency or asset, decimals, 0 if currency else FACE_PLACES)
-    minor = _whole(number, 10**places, f"{places} decimal places")
-    return show_amount(Amount(minor, asset), decimals)
+    return Amount(_whole(number, 10**places, f"{places} decimal places"), asset)
 
 
 def _canonical_money(value: Any) -> str:

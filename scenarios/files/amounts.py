@@ -38,6 +38,7 @@ from scenarios.units import (
     UnitError,
     decimals_advice,
     parse_amount,
+    parse_major,
     places_of,
     show_amount,
     whole_amount,
@@ -88,16 +89,20 @@ def in_notation(cell: Entry, options: Reading) -> str | None:
     if not isinstance(cell.value, str) or " " not in cell.value:
         return None
     try:
-        amount = parse_amount(cell.value, options.decimals)
+        major = parse_major(cell.value, options.series_places)
+        amount = major or parse_amount(cell.value, options.decimals)
     except UnitError:
         return None
-    if amount.asset in options.minor_codes:
+    if amount.asset in options.minor_codes and not major:
         cells = [cell.value]
         if errors := from_minor(cells, options.minor_codes):
             raise FileError(errors[0].message, cell.line, cell.column)
         return cells[0]
-    is_unit = amount.asset.lower() in MONEY or re.fullmatch(r"[\d.]+", amount.asset)
-    return None if is_unit else show_amount(amount, options.decimals)
+    if amount.asset.lower() in MONEY or re.fullmatch(r"[\d.]+", amount.asset):
+        if amount.asset not in options.series_places:
+            return None
+        options.summary.warn(f'"{amount.asset}" after an amount is read as the series, not a unit')
+    return show_amount(amount, options.decimals)
 
 
 def states_unit(found: Table, key: str) -> bool:
@@ -132,6 +137,8 @@ def _converted(
     asset, scale = _asset_and_scale(found, record, options, key, beside, asset, default)
     currency = "PKR" if options.first_rules else currencies.get(asset)
     decimals = places_of(currency or asset, tokens, 0 if currency else FACE_PLACES)
+    if not options.first_rules:
+        decimals = options.series_places.get(asset, decimals)
     if scale == MINOR:
         number = number.scaleb(-decimals)
     number *= scale or 1
@@ -149,7 +156,7 @@ def _converted(
         count, change = rounded.get(asset, (0, Decimal(0)))
         rounded[asset] = count + 1, change + (number - exact)
     try:
-        return whole_amount(number, asset, currency, tokens)
+        return show_amount(whole_amount(number, asset, decimals), tokens)
     except UnitError as error:
         message = f"{error}, got {quoted(str(cell.value))}"
         if number > 0 and currency == asset and asset not in CURRENCIES and not decimals:

@@ -12,7 +12,6 @@ import msgspec
 from scenarios.files import names, table
 from scenarios.files.amounts import FACE_VALUE, UNIT_COLUMN, money
 from scenarios.files.balance_assets import Assets
-from scenarios.files.directory import Raw
 from scenarios.files.header import Column, find
 from scenarios.files.money_words import MONEY
 from scenarios.files.options import OptionNeeded, Reading
@@ -21,6 +20,7 @@ from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.summary import listed
 from scenarios.files.unused import account_for, refuse_contradictions
+from scenarios.syntax.raw_genesis import Raw
 from scenarios.units import CURRENCIES, UnitError, parse_amount, places_of
 
 COLUMNS: Final = (

@@ -16,7 +16,7 @@ from scenarios.files.amounts import (
     readable_numbers,
     states_unit,
 )
-from scenarios.files.directory import Directory, Raw
+from scenarios.files.directory import Directory
 from scenarios.files.formats import written
 from scenarios.files.header import Column, find
 from scenarios.files.money_words import MONEY
@@ -27,6 +27,7 @@ from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.summary import listed
 from scenarios.files.unused import account_for, refuse_contradictions
+from scenarios.syntax.raw_genesis import Raw
 from scenarios.units import Amount, UnitError, parse_amount, places_of, show_amount
 
 _PER_YEAR: Final = PERCENT | {"annum", "p", "a", "pa", "bp", "bps"}

@@ -7,23 +7,17 @@ introduce to its ``genesis`` table. A resolved scenario thus has them without th
 from __future__ import annotations
 
 import re
-import tomllib
 import unicodedata
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 from copy import copy, deepcopy
-from decimal import Decimal
 from difflib import get_close_matches
-from functools import cache
 from typing import Any, Final
 
-from scenarios.data_files import data_names, data_text
 from scenarios.errors import quoted
 from scenarios.files.sheets import FileError, Remedy
-from scenarios.genesis_spec import ACCOUNT_ID, PARTY_ROLES, GenesisSpec
+from scenarios.genesis_spec import ACCOUNT_ID, PARTY_ROLES
+from scenarios.syntax.raw_genesis import Raw, RawGenesis, named_tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
-
-Raw = dict[str, Any]
-"""An unvalidated table of a scenario."""
 
 _LONGEST_ID: Final = 48
 """The maximum length of a derived id, which leaves room for a number and an account's name."""
@@ -36,36 +30,14 @@ def name_key(name: str) -> str:
     return "-".join(re.findall(r"[^\W_]+", re.sub("[\u0300-\u036f]", "", plain))) or name
 
 
-@cache
-def _included(name: str) -> Raw:
-    if name not in data_names("genesis-", ".toml"):
-        return {}
-    return tomllib.loads(data_text(f"genesis-{name}.toml"), parse_float=Decimal)
-
-
-def _tables(parent: Raw, field: str) -> Iterator[Raw]:
-    items = parent.get(field)
-    for item in items if isinstance(items, list) else ():
-        if isinstance(item, dict) and isinstance(item.get("id"), str):
-            yield item
-
-
 class Directory:
     """The parties, accounts and series of a scenario and its included genesis, by id."""
 
     def __init__(self, document: Raw) -> None:
         self._document = document
-        own = document.get("genesis")
-        own = own if isinstance(own, dict) else {}
-        below = _included(str(own.get("include", GenesisSpec().include)))
-
-        def merged(field: str) -> dict[str, Raw]:
-            found: dict[str, Raw] = {}
-            for item in (*_tables(below, field), *_tables(own, field)):
-                found[item["id"]] = found.get(item["id"], {}) | item
-            return found
-
-        nodes = (*_tables(document, "validators"), *_tables(document, "observers"))
+        self.genesis: Final = RawGenesis(document)
+        merged = self.genesis.merged
+        nodes = (*named_tables(document, "validators"), *named_tables(document, "observers"))
         self.parties: Final = {  # a node's name doesn't become that of its party in the ledger
             node["id"]: {key: it for key, it in node.items() if key != "name"}
             | {"role": "validator"}
@@ -75,13 +47,12 @@ class Directory:
         self.accounts: Final = merged("accounts")
         self.series: Final = merged("series")
         self.crowds: Final = merged("crowds")
-        codes = own.get("currencies", below.get("currencies"))
-        self.currencies: Final = [str(it) for it in codes] if isinstance(codes, list) else ["PKR"]
+        self.currencies: Final = self.genesis.currencies
         self.created: Final[set[str]] = set()
         """The ids of the parties that files added."""
         self.authority: Final = next(iter(self.with_role("pvara") or self.with_role("sbp")), None)
         """The party that is recorded as having frozen a file's frozen balances."""
-        placed = (it.get("city", DEFAULT_NODE_CITY) for it in _tables(document, "validators"))
+        placed = (it.get("city", DEFAULT_NODE_CITY) for it in named_tables(document, "validators"))
         self.node_cities: Final = set(map(str, placed))
         listed = document.get("cities")
         self._nodes, self._listed = nodes, [*map(str, listed if isinstance(listed, list) else ())]
@@ -182,7 +153,9 @@ class Directory:
         terms = self.series[series].get("terms", {})
         self.series[series]["terms"] = terms = terms | {"bids": "yield"}
         own = [
-            it for it in _tables(self._document.get("genesis", {}), "series") if it["id"] == series
+            it
+            for it in named_tables(self._document.get("genesis", {}), "series")
+            if it["id"] == series
         ]
         if own:
             own[0]["terms"] = terms

@@ -21,7 +21,6 @@ from msgspec.structs import replace
 
 from scenarios.errors import MAX_LISTED
 from scenarios.files import table
-from scenarios.files.directory import Raw
 from scenarios.files.formats import written
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, cells_below, find
 from scenarios.files.headerless import bare_sheet, kind_of
@@ -31,6 +30,7 @@ from scenarios.files.remedies import converted, skipping
 from scenarios.files.sheets import MAX_COLUMNS, Cell, FileError, Remedy, Row, Sheet, words
 from scenarios.files.summary import listed
 from scenarios.files.unused import account_for
+from scenarios.syntax.raw_genesis import Raw
 
 MAX_KEPT: Final = 50
 """If a file has more cities than this, only those that the scenario names are kept."""

@@ -101,6 +101,8 @@ class Reading(FileTable, frozen=True, kw_only=True):
     """Whether every asset has two decimals, as under version 1 of the ledger's rules."""
     decimals: dict[str, int] = {}
     """The decimal places of the scenario's tokens."""
+    series_places: dict[str, int] = {}
+    """The decimal places of the scenario's series."""
     directory: Directory = msgspec.field(default_factory=lambda: Directory({}))
     parent: dict[str, Any] = {}
     """The unvalidated table that names the file, such as an auction."""

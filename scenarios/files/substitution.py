@@ -15,7 +15,6 @@ from typing import Any, Final
 
 from msgspec.structs import asdict, replace
 
-from nodes.ledger.currencies import CURRENCIES, PKR
 from scenarios.data_files import shipped_calendars, shipped_holidays
 from scenarios.errors import ScenarioError, option_advice, printable
 from scenarios.files.countries import named_holidays
@@ -128,6 +127,7 @@ def fill(
         minor_codes=minor_codes(genesis),
         first_rules=has_first_rules(genesis),
         decimals=token_decimals(genesis),
+        series_places=directory.genesis.series_places(),
         directory=directory,
         earlier=earlier,
         is_strict=document.get("schema") == 2,
@@ -164,13 +164,9 @@ def fill(
 
 def _currencies(directory: Directory) -> dict[str, str]:
     """Map currency codes, series ids and "" (the default) to currencies."""
-    codes = directory.currencies
-    found = {code: code for code in codes} | {"": PKR if PKR in codes or not codes else codes[0]}
-    for id_, series in directory.series.items():
-        unit = str(series.get("denomination")).rpartition(" ")[2]
-        is_currency = (unit in CURRENCIES or unit in codes) and unit != id_
-        found[id_] = str(series.get("currency", unit if is_currency else found[""]))
-    return found
+    genesis = directory.genesis
+    series = {id_: genesis.currency_of(it) for id_, it in directory.series.items()}
+    return {code: code for code in genesis.currencies} | {"": genesis.home} | series
 
 
 def _days(item: Any, year: int, report: Report, errors: list[ScenarioError]) -> list[Any]:

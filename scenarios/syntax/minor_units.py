@@ -13,7 +13,15 @@ from typing import Any, Final
 from nodes.ledger.currencies import CURRENCIES, MAX_DECIMALS
 from nodes.ledger.versions import RULES_V1
 from scenarios.errors import ScenarioError
-from scenarios.units import Amount, UnitError, parse_amount, show_amount
+from scenarios.units import (
+    NO_DECIMALS,
+    Amount,
+    Decimals,
+    UnitError,
+    parse_amount,
+    parse_major,
+    show_amount,
+)
 
 ALWAYS_DECIMAL: Final = frozenset(("PKR", "USD", "AED"))
 LATER_CODES: Final = frozenset(CURRENCIES) - ALWAYS_DECIMAL
@@ -48,26 +56,38 @@ def token_decimals(genesis: Any) -> dict[str, int]:
     }
 
 
-def from_minor(document: Any, codes: Collection[str]) -> list[ScenarioError]:
-    """Rewrite "150 EUR" as "1.50 EUR" for ``codes``, in place; report amounts with fractions."""
-    return _rewrite(document, codes, _major, "")
+def from_minor(
+    document: Any, codes: Collection[str], series_places: Decimals = NO_DECIMALS
+) -> list[ScenarioError]:
+    """Rewrite "150 EUR" as "1.50 EUR" for ``codes``, in place; report amounts with fractions. An
+    amount with a decimal point is in major units if ``series_places`` has its series."""
+
+    def convert(text: str) -> str:
+        return show_amount(parse_major(text, series_places) or _as_minor(parse_amount(text)))
+
+    return _rewrite(document, codes, convert, "")
 
 
 def to_minor(document: Any, codes: Collection[str]) -> None:
     """The inverse of ``from_minor``."""
-    _rewrite(document, codes, lambda amount: f"{amount.minor} {amount.asset}", "")
+    _rewrite(document, codes, _in_minor, "")
 
 
-def _major(amount: Amount) -> str:
+def _in_minor(text: str) -> str:
+    amount = parse_amount(text)
+    return f"{amount.minor} {amount.asset}"
+
+
+def _as_minor(amount: Amount) -> Amount:
     minor, rest = divmod(amount.minor, 10 ** CURRENCIES[amount.asset])
     if rest:
         why = "it is a series, or the chain began under rules version 1"
         raise UnitError(f"expected {amount.asset} in whole minor units, because {why}")
-    return show_amount(Amount(minor, amount.asset))
+    return Amount(minor, amount.asset)
 
 
 def _rewrite(
-    parent: Any, codes: Collection[str], convert: Callable[[Amount], str], path: str
+    parent: Any, codes: Collection[str], convert: Callable[[str], str], path: str
 ) -> list[ScenarioError]:
     errors: list[ScenarioError] = []
     if not codes or not isinstance(parent, dict | list):
@@ -76,17 +96,16 @@ def _rewrite(
         place = f"{path}[{key}]" if isinstance(key, int) else f"{path}.{key}".lstrip(".")
         if not isinstance(value, str):
             errors += _rewrite(value, codes, convert, place)
-        elif amount := _amount(value, codes):
+        elif _asset(value) in codes:
             try:
-                parent[key] = convert(amount)
+                parent[key] = convert(value)
             except UnitError as error:
                 errors.append(ScenarioError(place, str(error)))
     return errors
 
 
-def _amount(text: str, codes: Collection[str]) -> Amount | None:
+def _asset(text: str) -> str:
     try:
-        amount = parse_amount(text)
+        return parse_amount(text).asset
     except UnitError:
-        return None
-    return amount if amount.asset in codes else None
+        return ""

@@ -27,7 +27,15 @@ from nodes.ledger.transactions import BODIES, Transaction
 from nodes.ledger.versions import RULES_V1
 from scenarios.keys import Keys
 from scenarios.syntax.minor_units import LATER_CODES, from_minor
-from scenarios.units import NO_DECIMALS, Decimals, UnitError, as_loaded, parse_duration
+from scenarios.units import (
+    CURRENCIES,
+    NO_DECIMALS,
+    Decimals,
+    UnitError,
+    as_loaded,
+    parse_duration,
+    with_point,
+)
 from scenarios.workload.bodies import convert_amounts, convert_fields, read_body, stated_units
 
 MAX_ORDERS: Final = 50_000
@@ -89,11 +97,26 @@ def order_of(folder: Folder, type_name: str, body: Any, reference: Any = None) -
         if isinstance(value, str) and _RELATIVE.fullmatch(value.strip())
     )
     version, tokens = folder.spec.genesis.rules_version, tokens_of(folder.spec.genesis)
+    if type_name in BODIES:
+        try:
+            convert_amounts(type_name, fields, _without_point, tokens)
+        except UnitError as error:
+            raise Unusable(str(error)) from None
     operation = _encode(type_name, fields, version, tokens, folder.began_us, warnings)
     if reference and len(operation) > MAX_OPERATION_BYTES - _REFERENCE_BYTES:
         size = f"{len(operation):,} bytes (at most {MAX_OPERATION_BYTES - _REFERENCE_BYTES:,})"
         raise Unusable(f"--body is too large to add a reference: it has {size}")
     return Order(operation, reference or "", written, tuple(warnings), relative)
+
+
+def _without_point(text: str, tokens: Decimals) -> str:
+    """Refuses "10.00 RTB-31": a node's folder doesn't know the currency of every series."""
+    if (asset := with_point(text)) and asset not in CURRENCIES and asset not in tokens:
+        raise UnitError(
+            "expected a series in minor units, such as cents of face value or thousandths of an "
+            "ounce, without a decimal point"
+        )
+    return text
 
 
 def orders_of(folder: Folder, items: list[tuple[str, Any]]) -> list[Order]:

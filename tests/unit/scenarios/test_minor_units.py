@@ -107,6 +107,73 @@ def test_series_named_like_a_currency_is_counted_in_minor_units(tmp_path: Path) 
     assert load_text(resolved_toml(scenario)) == scenario
 
 
+BOND = """
+[[genesis.series]]
+id = "{id}"
+instrument = "bond"
+issue_date = 2020-08-20
+maturity_date = 2033-08-20
+currency = "{currency}"
+denomination = "1 {id}"
+issuer_account = "mof/cash"
+coupon = 7.00
+"""
+SCRIPT = """
+[[workload]]
+kind = "script"
+[[workload.steps]]
+at = "1s"
+from = "mof"
+tx = "SERIES_DEFINE"
+[workload.steps.body]
+id = "GOLD"
+instrument = "commodity"
+metal = "gold"
+issue_date = 2020-08-20
+maturity_date = 2033-08-20
+denomination = "1 GOLD"
+issuer_account = "mof/cash"
+[[workload.steps]]
+at = "1s"
+from = "a"
+tx = "TRANSFER"
+body = {{ source = "a/cash", target = "a/file", amount = "{amount}" }}
+"""
+
+
+@pytest.mark.parametrize("series", ["B", "BND"])
+@pytest.mark.parametrize(("currency", "minor"), [("EUR", 1200), ("JPY", 12), ("KWD", 12_000)])
+def test_series_amount_with_a_decimal_point_is_in_major_units_everywhere(
+    tmp_path: Path, series: str, currency: str, minor: int
+) -> None:
+    amount = f"12.00 {series}"
+    rest = BOND.format(id=series, currency=currency) + SCRIPT.format(amount=amount)
+    scenario = with_file(
+        tmp_path, f"a/file,{amount},\n", [f'genesis.accounts[0].balance=["{amount}"]'], rest
+    )
+    assert opening(scenario) == opening(scenario, "a/file") == {series: minor}
+    assert f'amount = "{minor} {series}"' in resolved_toml(scenario).partition("TRANSFER")[2]
+    assert load_text(resolved_toml(scenario), stored=True) == scenario
+
+
+def test_metal_with_a_decimal_point_is_in_ounces_except_in_a_stored_scenario() -> None:
+    text = TEXT + SCRIPT.format(amount="2.000 GOLD")
+    assert '"2000 GOLD"' in resolved_toml(load_text(text))
+    assert '"2.000 GOLD"' in resolved_toml(load_text(text, stored=True))
+    assert any('write "2000 GOLD" to confirm' in it for it in warnings_of(text, []))
+
+
+def test_log_gives_the_quantity_of_metal_in_ounces(tmp_path: Path) -> None:
+    rows = "time,seller,buyer,asset,quantity,amount\n09:00,a/cash,a/file,B,1.5,900\n"
+    (tmp_path / "log.csv").write_text(rows, encoding="utf-8")
+    metal = BOND.format(id="B", currency="PKR").replace('"bond"', '"commodity"')
+    text = TEXT + metal.replace("coupon = 7.00", 'metal = "gold"').replace(
+        "2033-08-20", "2200-12-31"
+    )
+    text += '[calendar]\nday = "5s"\n[[workload]]\nkind = "log"\nrows = "log.csv"\n'
+    assert '"1500 B"' in resolved_toml(load_text(text, folder=tmp_path))
+
+
 def warnings_of(text: str, overrides: list[str], folder: Path | None = None) -> list[str]:
     read: list[FileSummary | str] = []
     load_text(text, overrides=overrides, folder=folder, report=read.append)
