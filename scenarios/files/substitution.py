@@ -23,7 +23,7 @@ from scenarios.files.header import SAMPLED_ROWS
 from scenarios.files.headerless import with_header
 from scenarios.files.icalendar import ICALENDAR, from_icalendar
 from scenarios.files.kinds import KINDS, OPTIONS, Content, Place, of_days
-from scenarios.files.log import SIZE as LOG_SIZE
+from scenarios.files.log_columns import SIZE as LOG_SIZE
 from scenarios.files.matrix import SIZE as LATENCY_SIZE
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines, answered
 from scenarios.files.questions import refusal, sampled
