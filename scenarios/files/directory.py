@@ -21,6 +21,8 @@ from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 
 _LONGEST_ID: Final = 48
 """The maximum length of a derived id, which leaves room for a number and an account's name."""
+_MAX_STEM_WORDS: Final = 20
+"""The longest beginning of a name, in words, that is compared with the names of other parties."""
 _LETTERS: Final = str.maketrans({"ø": "o", "æ": "ae", "œ": "oe", "ł": "l", "đ": "d", "\u0131": "i"})
 
 
@@ -89,7 +91,7 @@ class Directory:
     def namesake(self, party: str) -> str | None:
         """A declared party with whose name or id that of a new firm begins, as "Kivu Bank Ltd"
         begins with "Kivu Bank"."""
-        parts = name_key(self.parties[party].get("name", party)).split("-")
+        parts = name_key(self.parties[party].get("name", party)).split("-", _MAX_STEM_WORDS)
         stems = ("-".join(parts[:count]) for count in range(len(parts) - 1, 0, -1))
         ids = (id_ for it in stems for id_ in self._parties.get(it, ()) if id_ not in self.created)
         return None if self.parties[party]["role"] == "investor" else next(ids, None)
