@@ -1,4 +1,4 @@
-"""A deployed network in one process: real files and TLS, streams in memory, a clock that jumps."""
+"""A deployed network in one process: real files, streams in memory, a clock that jumps."""
 
 from __future__ import annotations
 
@@ -15,6 +15,8 @@ from chainsim.processes.deployed.history import History
 from chainsim.processes.deployed.service import Service, role_of
 from chainsim.processes.deployed.submit import OperatorClient, Result, client_of, operation_of
 from scenarios.loader import load_text
+from tests.cases import sized
+from tests.unit.processes.plain_streams import without_tls
 
 SCENARIO = """
 name = "small"
@@ -29,11 +31,21 @@ parsed = cache(load_text)
 
 
 class Network:
-    """Runs the deployment in ``root``, creating it if needed. Fsync takes 2 ms; links, no time."""
+    """Runs the deployment in ``root``, creating it if needed. Fsync takes 2 ms; links, no time.
+    Connections use real TLS only with ``tls``, or at full size."""
 
     def __init__(
-        self, root: Path, nursery: trio.Nursery, clock, monkeypatch, scenario: str = SCENARIO
+        self,
+        root: Path,
+        nursery: trio.Nursery,
+        clock,
+        monkeypatch,
+        scenario: str = SCENARIO,
+        *,
+        tls: bool = False,
     ) -> None:
+        if not sized(tls, True):
+            without_tls(monkeypatch)
         self.root, self.nursery = root, nursery
         self.services: dict[str, Service] = {}
         self._lives: dict[str, trio.Nursery] = {}

@@ -22,7 +22,7 @@ from chainsim.processes.gate import Gate
 from consensus.crypto import Ed25519Scheme
 from consensus.encoding import encode
 from consensus.messages import Request
-from tests.unit.processes.network import VALIDATORS
+from tests.unit.processes.network import VALIDATORS, Network
 
 STRANGER = Ed25519Scheme().signer(b"s" * 32)
 REQUEST = encode(Request(b"", 0, "dealer-b", 1, b"", b""))
@@ -39,6 +39,11 @@ async def connect_peer(network, signer=None, name="dealer-b", wanted="v0", **how
     network.nursery.start_soon(endpoint.call, wanted, partial(network.connect, "v0", **how))
     await trio.sleep(0.01)
     return endpoint
+
+
+@pytest.fixture
+async def network(tmp_path, nursery, autojump_clock, monkeypatch) -> Network:
+    return Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, tls=True)
 
 
 @pytest.fixture
