@@ -36,6 +36,7 @@ from scenarios.notation import Notation, written
 from scenarios.overridden import override_warnings
 from scenarios.plan.submissions import context_of
 from scenarios.qbft_spec import expand_preset
+from scenarios.raw_genesis import RawGenesis
 from scenarios.schema import Calendar, Network, Scenario, declared, is_long
 from scenarios.sources import Source, check_depth, read_text
 from scenarios.syntax import overrides as setting
@@ -48,7 +49,6 @@ from scenarios.syntax.minor_units import (
     minor_codes,
     to_minor,
 )
-from scenarios.syntax.raw_genesis import RawGenesis
 from scenarios.syntax.toml_writer import to_toml
 from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings

@@ -31,10 +31,10 @@ from scenarios.genesis import (
     merged,
     series_currency,
 )
+from scenarios.raw_genesis import Raw
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import token_decimals
-from scenarios.syntax.raw_genesis import Raw
 from scenarios.syntax.toml_writer import to_document
 from scenarios.timetable import Timetable, timetable_of
 from scenarios.units import (

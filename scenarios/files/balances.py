@@ -20,7 +20,7 @@ from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.summary import listed
 from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.syntax.raw_genesis import Raw
+from scenarios.raw_genesis import Raw
 from scenarios.units import CURRENCIES, UnitError, parse_amount, places_of
 
 COLUMNS: Final = (

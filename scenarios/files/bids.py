@@ -27,7 +27,7 @@ from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.summary import listed
 from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.syntax.raw_genesis import Raw
+from scenarios.raw_genesis import Raw
 from scenarios.units import Amount, UnitError, parse_amount, places_of, show_amount
 
 _PER_YEAR: Final = PERCENT | {"annum", "p", "a", "pa", "bp", "bps"}

@@ -16,7 +16,7 @@ from typing import Any, Final
 from scenarios.errors import quoted
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.genesis_spec import ACCOUNT_ID, PARTY_ROLES
-from scenarios.syntax.raw_genesis import Raw, RawGenesis, named_tables
+from scenarios.raw_genesis import Raw, RawGenesis, named_tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 
 _LONGEST_ID: Final = 48

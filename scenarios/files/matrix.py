@@ -30,7 +30,7 @@ from scenarios.files.remedies import converted, skipping
 from scenarios.files.sheets import MAX_COLUMNS, Cell, FileError, Remedy, Row, Sheet, words
 from scenarios.files.summary import listed
 from scenarios.files.unused import account_for
-from scenarios.syntax.raw_genesis import Raw
+from scenarios.raw_genesis import Raw
 
 MAX_KEPT: Final = 50
 """If a file has more cities than this, only those that the scenario names are kept."""
