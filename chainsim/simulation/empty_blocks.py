@@ -36,6 +36,8 @@ from nodes.validator import Validator
 
 PHASES: Final = 7
 """The number of moments in the second half of a block period at which a look may happen."""
+CHUNK: Final = 512
+"""The number of events between two progress reports, given that one event may be a whole block."""
 
 
 class Member(NamedTuple):
@@ -74,6 +76,7 @@ class EmptyBlocks:
         return bool(self._members)
 
     def start(self) -> None:
+        self._world.scheduler.chunk = CHUNK
         self._repetition.listen()
         self._world.recorder.subscribe(Executed, self._on_executed)
 
