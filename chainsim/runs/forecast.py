@@ -108,14 +108,14 @@ class Forecast:
     def _cause(self, window: Totals, left: int, *, is_quiet: bool) -> str:
         """The reason for most of the window's work, with its setting; empty if it is unclear."""
         world = self._world
-        if window.skipped > window.messages:
-            return ""
         if world.settings.empty_blocks and window.blocks > 2 * max(0, window.finished):
             return (
                 f"It simulates a block every {seconds(window.virtual_us // window.blocks)}, and "
                 "most are empty. For fewer, raise consensus.qbft.empty_block_interval (Besu's "
                 "emptyblockperiodseconds)."
             )
+        if window.skipped > window.messages:
+            return ""
         finished, count = max(1, window.finished), len(world.validators)
         if self._simulation.session is not None:
             idle = ", whose idle time can't be skipped" if is_quiet else ""

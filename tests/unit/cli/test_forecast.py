@@ -23,6 +23,13 @@ validators = 4
 consensus.signatures = "fast"
 workload = [{ kind = "transfers", rate = "1/s", start = "6000s", stop = "6002s" }]
 """
+FAST_BESU = (
+    "consensus.protocol=besu",
+    "validators=2",
+    "workload[0].start=30000s",
+    "workload[0].stop=30002s",
+)
+"""From block 210 on, the votes for its empty blocks are left out."""
 STEADY = ("workload[0].start=0s", "workload[0].stop=600s")
 
 
@@ -47,6 +54,7 @@ def pause(length):
     [
         (60, ["skip_idle=false"], "5 min more, plus the time for 2 ", "skip_idle is false"),
         (10, ["consensus.protocol=besu"], "30 min", "consensus.qbft.empty_block_interval"),
+        (500, FAST_BESU, "about 3 min", "consensus.qbft.empty_block_interval"),
         (120, [pause("3000s")], "about 70 s", "during these faults: pause."),
         (6, STEADY, "5 min more.", "Its workload has 594 transactions left."),
         (3, [*STEADY, "validators=10"], "10 min more.", "Its 10 validators exchange"),
