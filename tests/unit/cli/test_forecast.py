@@ -10,7 +10,7 @@ import pytest
 from chainsim import wall_clock
 from chainsim.runs.build import build
 from chainsim.runs.forecast import WINDOW_NS, Forecast
-from chainsim.simulation import scheduler
+from chainsim.simulation import empty_sample, scheduler
 from scenarios import loader
 
 pytestmark = pytest.mark.slow
@@ -23,13 +23,6 @@ validators = 4
 consensus.signatures = "fast"
 workload = [{ kind = "transfers", rate = "1/s", start = "6000s", stop = "6002s" }]
 """
-FAST_BESU = (
-    "consensus.protocol=besu",
-    "validators=2",
-    "workload[0].start=30000s",
-    "workload[0].stop=30002s",
-)
-"""From block 210 on, the votes for its empty blocks are left out."""
 STEADY = ("workload[0].start=0s", "workload[0].stop=600s")
 
 
@@ -54,7 +47,6 @@ def pause(length):
     [
         (60, ["skip_idle=false"], "5 min more, plus the time for 2 ", "skip_idle is false"),
         (10, ["consensus.protocol=besu"], "30 min", "consensus.qbft.empty_block_interval"),
-        (500, FAST_BESU, "about 3 min", "consensus.qbft.empty_block_interval"),
         (120, [pause("3000s")], "about 70 s", "during these faults: pause."),
         (6, STEADY, "5 min more.", "Its workload has 594 transactions left."),
         (3, [*STEADY, "validators=10"], "10 min more.", "Its 10 validators exchange"),
@@ -64,6 +56,11 @@ def test_long_run_names_its_time_and_cause(monkeypatch, until_s, settings, time,
     text = warning(monkeypatch, until_s, *settings)
     assert time in text
     assert cause in text
+
+
+def test_empty_blocks_remain_the_cause_when_their_votes_are_left_out(monkeypatch):
+    monkeypatch.setattr(empty_sample, "SAMPLES_BEFORE", 0)
+    assert "empty_block_interval" in warning(monkeypatch, 60, "consensus.protocol=besu")
 
 
 @pytest.mark.parametrize(
