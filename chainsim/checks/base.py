@@ -100,6 +100,10 @@ class CheckResult(msgspec.Struct, frozen=True):
     """The number of violations that ``findings`` leaves out."""
     doubt: str = ""
     """A warning that the run's closing line shows first although the check passes, if any."""
+    repair: str = ""
+    """A statement of how a split of the chain has ended; empty unless the trace proves an end."""
+    reverted: bool = False
+    """Whether the repair undid a block that came first. Checks and exports follow such blocks."""
 
     def selection(self) -> list[Finding]:
         """Select up to ``FINDINGS_SHOWN`` findings to show, in their original order. Those that

@@ -48,7 +48,7 @@ def show(
     with refusing():
         folder = Folder(path)
         height, found = reading.due(folder, date and date.date(), timeout_us, settles=bool(out))
-    ready = found.ready_for(folder.id)
+    ready, today = found.ready_for(folder.id), routine.calendar_date(folder, found.business_day)
     if out is not None:
         try:
             out.write_text(routine.file_text(ready, height), "utf-8")
@@ -65,7 +65,7 @@ def show(
     if as_json:
         steps = [
             {"due": it.due, "type": it.type, "body": dict(it.fields), "senders": it.senders}
-            | {"needs": it.needs, "overdue": found.is_overdue(it), "ready": it in ready}
+            | {"needs": it.needs, "overdue": found.is_overdue(it, today), "ready": it in ready}
             | {"cost": msgspec.to_builtins(it.cost)}
             for it in found.steps
         ]
@@ -73,18 +73,19 @@ def show(
         listing = {"steps": steps, "queued": found.queued, "exit_code": int(ExitCode.OK)}
         output.write_json({"height": height, **days, **listing})
         return ExitCode.OK
-    output.write("\n".join(_lines(found, height, dict(folder.spec.genesis.decimals))) + "\n")
+    lines = _lines(found, height, today, dict(folder.spec.genesis.decimals))
+    output.write("\n".join(lines) + "\n")
     if out is not None:
         output.write(f"Wrote {plural(len(ready), 'step')} of {folder.id} to {out}.\n")
     return ExitCode.OK
 
 
-def _lines(found: Due, height: int, decimals: Decimals) -> Iterator[str]:
+def _lines(found: Due, height: int, today: datetime.date, decimals: Decimals) -> Iterator[str]:
     day = f"the business day is {found.business_day}" if found.business_day else "no day is open"
     count = plural(len(found.steps), "step") if found.steps else "nothing"
     yield f"At height {height}, {day}. Due by {found.until}: {count}."
     for it in found.steps:
-        state = "overdue" if found.is_overdue(it) else "due"
+        state = "overdue" if found.is_overdue(it, today) else "coming" if it.due > today else "due"
         body = ", ".join(f"{k} = {v if k == 'date' else json.dumps(v)}" for k, v in it.fields)
         needs = f"; needs {it.needs}" if it.needs else ""
         yield f"  {state:7} {it.due}  {' or '.join(it.senders)}: {it.type} {body}".rstrip() + needs

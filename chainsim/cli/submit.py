@@ -232,18 +232,23 @@ def _report(
     is_told = not (is_list or as_json) and client.is_new and results[0].number is None
     if ((waited and not abandoned) or client.is_retired) and client.obstacle and not is_told:
         output.note(f"Not connected: {client.obstacle}")
-    for note in dict.fromkeys(filter(None, (_upgrade_note(client, it) for it in client.call))):
+    for note in dict.fromkeys(filter(None, (_remedy(client, it) for it in client.call))):
         output.note(note)
     return code
 
 
-def _upgrade_note(client: OperatorClient, intent: Intent) -> str:
-    """Names the upgrade that a transaction needs, if old rules refused it; else empty."""
+def _remedy(client: OperatorClient, intent: Intent) -> str:
+    """The next step after a refusal, if known. E_DUP has none: an earlier call may have paid."""
     folder, result, sent = client.folder, client.result_of(intent), decode(intent.operation)
-    if sent is None or result.ok:
+    if sent is None or result.code in (None, "OK", "E_DUP"):
         return ""
     if (sent.type, result.code) == ("RULES_UPGRADE", "E_SCHEMA"):
         return "RULES_UPGRADE gets E_SCHEMA unless a quorum of validators signs it."
+    if result.repeated or not client.is_new:  # its cause may be gone
+        again = "a new reference" if result.reference else "a new call or request file"
+        return (
+            f"The refusal of {sent.type} is the result of an earlier call; {again} sends it again."
+        )
     needed = advice(folder.spec.genesis, folder.id, sent, result.detail)
     return needed and f"{sent.type}: {needed}, signed by a quorum of validators."
 

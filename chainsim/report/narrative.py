@@ -100,6 +100,7 @@ def _happened(summary: RunSummary) -> Iterator[str]:
         yield "the run was interrupted, so this report covers only the part that ran"
     elif summary.ended == "failed":
         yield "the simulator failed before the end, so this report covers only the part that ran"
+    yield from (f"the ledger split for a time: {it.repair}" for it in summary.checks if it.repair)
     yield from _broken(summary)
     yield from _concerns(summary, outcome)
     if not outcome.judged:
@@ -146,7 +147,7 @@ def _auctions(summary: RunSummary) -> Iterator[str]:
 def _broken(summary: RunSummary) -> list[str]:
     """Describes the most severe failed check of each kind; the others usually follow from it. Money
     checks are omitted after a fork, because they then compare different branches."""
-    failed = {check.name: check for check in summary.checks if not check.ok}
+    failed = {check.name: check for check in _failures(summary)}
     if _has_forked(summary):
         failed = {name: check for name, check in failed.items() if check.kind != "money"}
     found: dict[str, str] = {}
@@ -159,8 +160,20 @@ def _broken(summary: RunSummary) -> list[str]:
     return list(found.values())
 
 
+def _failures(summary: RunSummary) -> list[CheckLine]:
+    """The failed checks, except those that only restate a repaired split."""
+    failed = [it for it in summary.checks if not it.ok]
+    if any(it.repair for it in failed):
+        failed = [it for it in failed if it.name not in ("agreement", "equal-state-roots")]
+        if not _has_forked(summary):  # the lasting blocks have what durability missed in the others
+            failed = [it for it in failed if it.categories != ("replaced",)]
+    return failed
+
+
 def _has_forked(summary: RunSummary) -> bool:
-    return any(check.name == "agreement" and not check.ok for check in summary.checks)
+    """Whether the chain is split, or the checks have followed a block that was undone."""
+    forks = (it for it in summary.checks if it.name == "agreement" and not it.ok)
+    return any(it.reverted or not it.repair for it in forks)
 
 
 def _stall(failed: Iterable[CheckLine]) -> str:
@@ -230,7 +243,7 @@ def holdings(summary: RunSummary) -> str:
     wrong = {name for name, ok in money.items() if not ok}
     if wrong - FORMAL and not _has_forked(summary):
         return "some holdings of money or securities were wrong"
-    if any(not check.ok and check.name in DOUBTFUL for check in summary.checks):
+    if _has_forked(summary) or any(check.name in DOUBTFUL for check in _failures(summary)):
         return "ownership is uncertain"
     if "conservation" not in money:
         return "whether holdings are correct could not be judged"

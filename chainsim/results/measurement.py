@@ -212,6 +212,7 @@ class Measurement:
             beside=self._compared(tables, baseline) if baseline else None,
             settling_us=last.at_us - at_us,
             world=world.KIND,
+            calendar=self.obligations.calendar,
             obligations=obligations,
             resources=world.resources() if world.KIND == "simulated" else (),
             virtual_time_us=at_us,

@@ -13,6 +13,7 @@ from chainsim.checks.results import all_receipts
 from chainsim.exit_codes import ExitCode
 from chainsim.results.log_table import LogLine
 from chainsim.results.measures import Measures
+from chainsim.results.obligations.clock import RealCalendar
 from chainsim.results.obligations.values import Batch, Obligations, ValueDate
 from chainsim.results.service.periods import Service
 from chainsim.results.settlement_values import LogDelays
@@ -69,6 +70,7 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     log_delays: LogDelays | None = None
     log_lines: Sequence[LogLine] = ()
     """The outcome of each row of the scenario's logs."""
+    calendar: RealCalendar | None = None
 
     @property
     def ok(self) -> bool:

@@ -1,26 +1,26 @@
 """The rows of a run's tables, as ``chain.sqlite`` stores them and the exports and Python give them.
 
-A column that ends in ``_at`` has the local date and time in a run with real days, the business date
-in one with compressed days, and is empty otherwise.
+A column that ends in ``_at`` has the local date and time in a deployment or a run with real
+days, the business date in one with compressed days, and is empty otherwise.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 
 from chainsim.results.obligations.value_date import PAYMENTS
 from chainsim.results.obligations.values import Batch, business_minutes, net_of
 from chainsim.results.service.periods import Service
 from chainsim.results.tables import Tables
-from chainsim.text.moments import Clock
 from nodes.ledger.transactions import Money
 from scenarios.plan.order import body_of
 from scenarios.workload import Submission
 
 Row = tuple[object, ...]
+Stamp = Callable[[int | None], str | None]
 
 
-def request_rows(tables: Tables, clock: Clock) -> Iterator[Row]:
+def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
     """Yields a table row for each request by due time, then for those planned after the end."""
     requests = tables.requests
     parts = {
@@ -43,8 +43,8 @@ def request_rows(tables: Tables, clock: Clock) -> Iterator[Row]:
             *(plan and plan.at_us, row.due_us, row.sent_us, row.executed_us, row.final_us),
             *(requests.wait_us(row), *later_us),
             *(requests.outage_us(row), requests.uncounted_us(row), requests.finality_us(row)),
-            *(clock.stamp(row.due_us), clock.stamp(row.final_us), held_us),
-            *(*_payment(plan), clock.stamp(close_us), outcome, clock.stamp(settled_us)),
+            *(stamp(row.due_us), stamp(row.final_us), held_us),
+            *(*_payment(plan), stamp(close_us), outcome, stamp(settled_us)),
         )
     for row in requests.planned:
         if row.plan and requests.outcome(row) == "not-due":
@@ -60,20 +60,20 @@ def _payment(plan: Submission | None) -> Row:
     return None, None, None
 
 
-def service_rows(service: Service, clock: Clock) -> Iterator[Row]:
+def service_rows(service: Service, stamp: Stamp) -> Iterator[Row]:
     """Yields a table row for each period of service or outage."""
     for it in service.periods:
-        stamps = clock.stamp(it.from_us), clock.stamp(it.until_us)
+        stamps = stamp(it.from_us), stamp(it.until_us)
         yield it.state, it.from_us, it.until_us, it.length_us, it.cause, *stamps
 
 
-def obligation_rows(batches: Iterable[Batch], day_us: int, clock: Clock) -> Iterator[Row]:
+def obligation_rows(batches: Iterable[Batch], day_us: int, stamp: Stamp) -> Iterator[Row]:
     """Yields a table row for each amount that one account owed another."""
     for batch in batches:
         hours = round(business_minutes(batch.late_us, day_us) / 60, 2)
         due = (batch.due_date and batch.due_date.isoformat(), batch.due_us)
         end = (batch.outcome, batch.ended_us, batch.late_us, hours, batch.reason)
-        stamps = clock.stamp(batch.planned_us), clock.stamp(batch.ended_us)
+        stamps = stamp(batch.planned_us), stamp(batch.ended_us)
         head = (batch.kind, batch.series, batch.reference)
         tail = (*due, *end, batch.planned_us, batch.delay_us, *stamps)
         for account, amount in batch.amounts.items():

@@ -153,6 +153,8 @@ class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
     """The number of violations that ``findings`` leaves out."""
     doubt: str = ""
     """A warning that the run's closing line shows first, although the check passes."""
+    repair: str | msgspec.UnsetType = msgspec.UNSET
+    reverted: bool | msgspec.UnsetType = msgspec.UNSET
 
     @property
     def abstention(self) -> str:

@@ -87,7 +87,8 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
         if skipped := sum(not line.applicable for line in summary.expectations):
             counts += f" ({skipped} not applicable)"
     first = () if summary.exit_code else concerns(summary, with_obligations=True)
-    return (*first, f"{conclusion(outcome_of(summary), summary.exit_code)}: {counts}")
+    repairs = (check.repair for check in checks if check.repair)
+    return (*first, f"{conclusion(outcome_of(summary), summary.exit_code)}: {counts}", *repairs)
 
 
 def conclusion(found: Outcome, exit_code: int) -> str:

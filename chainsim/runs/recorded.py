@@ -204,10 +204,11 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
         "chain": simulation.genesis.hash.hex(),
     }
     tables, path = result.measures.tables, folder / run_folder.CHAIN
-    owed = obligation_rows(tables.obligations, scenario.calendar.day, result.clock)
+    stamp = (result.calendar or result.clock).stamp
+    owed = obligation_rows(tables.obligations, scenario.calendar.day, stamp)
     write_chain(path, result.chain, simulation.context.opening, meta, owed)
-    write_table(path, "requests", request_rows(tables, result.clock))
-    write_table(path, "service", service_rows(tables.service, result.clock))
+    write_table(path, "requests", request_rows(tables, stamp))
+    write_table(path, "service", service_rows(tables.service, stamp))
     if result.log_delays is not None:
         write_table(path, "log", map(msgspec.structs.astuple, result.log_lines))
     name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
@@ -315,6 +316,8 @@ def _check_line(check: CheckResult) -> CheckLine:
         findings=listed,
         findings_omitted=len(check.findings) + check.omitted - len(listed),
         doubt=check.doubt,
+        repair=check.repair or msgspec.UNSET,
+        reverted=check.reverted or msgspec.UNSET,
     )
 
 

@@ -132,7 +132,7 @@ def test_every_generated_table_appears_on_a_page() -> None:
 
 @every_page
 def test_documented_commands_have_valid_arguments(page: Path) -> None:
-    for line in shell_lines(page):
+    for line in (part for it in shell_lines(page) for part in it.split(" && ")):
         words = shlex.split(line.split(" | ")[0].split(" > ")[0])
         if words[0] == "make":
             assert words[1] in targets(), line

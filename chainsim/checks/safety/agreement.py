@@ -9,7 +9,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.checks.base import AtHeight, Check, short
+from msgspec.structs import replace
+
+from chainsim.checks.base import AtHeight, Check, CheckResult, short
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.safety.divergence import difference, with_balance
 from chainsim.trace.records import Executed, Installed, Reached, Record
@@ -37,6 +39,13 @@ class Agreement(Check):
         """The first decision of each index that has an external protocol's own digest."""
         self._invented: Final[set[tuple[NodeId, Sequence]]] = set()
         """The decisions of values that were never submitted; they are recorded as no-ops."""
+        self._tips: Final[dict[NodeId, tuple[Sequence, Digest]]] = {}
+        self._differed: Final[dict[NodeId, list[Sequence]]] = {}
+        """The heights at which each validator held another header than the first."""
+        self._astray: Final[dict[NodeId, Sequence]] = {}
+        """Each validator's highest conflict, until it holds the first header at or above that."""
+        self._is_mixed = False
+        """Whether the first headers belong to more than one branch."""
 
     def on_record(self, record: Record) -> None:
         if record.node not in self.context.honest:
@@ -49,9 +58,19 @@ class Agreement(Check):
             self._compare(self._decided, "batch", record, record.digest)
         elif type(record) is Executed:
             self._compare(self._decided, "batch", record, record.batch_digest)
-            self._compare(self._headers, "header", record, record.header_hash)
+            self._follow(record)
         elif type(record) is Installed:
-            self._compare(self._headers, "header", record, record.header_hash)
+            self._follow(record)
+
+    def _follow(self, record: Executed | Installed) -> None:
+        node, height = record.node, record.sequence
+        self._is_mixed |= node in self._astray and height not in self._headers
+        self._tips[node] = height, record.header_hash
+        self._compare(self._headers, "header", record, record.header_hash)
+        if self._headers[height][0] != record.header_hash:
+            self._differed.setdefault(node, []).append(height)
+        elif height >= self._astray.get(node, 0):
+            self._astray.pop(node, None)
 
     def _compare_decision(self, record: Reached) -> None:
         """Report an external protocol's decision if it differs from the first one at that index."""
@@ -90,6 +109,7 @@ class Agreement(Check):
             return
         first, earlier = found
         if first != digest:
+            self._astray[record.node] = max(record.sequence, self._astray.get(record.node, 0))
             who, before, view = earlier.node, _view(earlier), _view(record)
             if how := difference(record, earlier):
                 self.fail_at(record, f"executed the batch differently from {who}: {how}", what)
@@ -101,8 +121,19 @@ class Agreement(Check):
                 why = "; it contradicts its own earlier decision" if who == record.node else ""
             self.fail_at(record, fork + why, category=what)
 
-    def at_end(self, end: RunEnd) -> None:
+    def finish(self, end: RunEnd) -> CheckResult:
+        """The verdict, with its ``repair`` if the validators' last headers lie on one chain."""
         self.findings[:1] = [with_balance(first, end) for first in self.findings[:1]]
+        result, tips = self.result(), set(self._tips.values())
+        if result.ok or self._is_external:  # an external protocol's own log can't be seen
+            return result
+        united = f"all honest validators{' with a trace' * bool(end.untraced)} now hold one ledger"
+        if not (self._astray or self._is_mixed):
+            replaced = (_replaced(node, min(it), max(it)) for node, it in self._differed.items())
+            return replace(result, repair="; ".join((*replaced, united)))
+        if len(tips) == 1 and min(tips)[0] >= max(self._astray.values(), default=0):
+            return replace(result, repair=f"a first decision was undone; {united}", reverted=True)
+        return result
 
     def forget(self, last: Sequence) -> None:
         before = len(self._headers)
@@ -122,6 +153,11 @@ class Agreement(Check):
 _HEADERS: Final = (
     "; unless the batches differ too, one batch was executed in two ways (PBFT rule 7)"
 )
+
+
+def _replaced(node: NodeId, first: Sequence, last: Sequence) -> str:
+    what, them = (f"blocks {first} to {last}", "them") if first < last else (f"block {last}", "it")
+    return f"{node} executed {what} differently, and has since replaced {them}"
 
 
 def _view(record: Record) -> View | None:

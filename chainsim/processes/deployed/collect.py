@@ -7,7 +7,7 @@ machines, causes are moved earlier and results later by the maximum clock error.
 from __future__ import annotations
 
 import heapq
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -114,6 +114,8 @@ class Collection:
         incomplete = survey.incomplete.union(self.cut)
         self._incomplete: Final = {h.node: h for h in self.validators if h.node in incomplete}
         """Validators that may have run on after a journal breaks off."""
+        is_minority = len(dict(survey.replaced)) < self.folder.spec.genesis.committee.quorum
+        self._replaced: Final = survey.replaced if is_minority else ()
         self._error_us: Final = error_us
         self._last_us: Final = {h.node: h.last_us for h in (*self.validators, *self.clients)}
         self._origin_us: Final = min(survey.first_us.values())
@@ -165,7 +167,7 @@ class Collection:
 
     def _feed(self, judge: _Judge, admissions: Admissions) -> Iterator[Record]:
         """Yields the merged records, and passes all but each node's final shutdown to ``judge``."""
-        for found in _merged(h.records() for h in (*self.validators, *self.clients)):
+        for found in _merged((*self.validators, *self.clients), self._replaced):
             record = replace(found, at_us=found.at_us - self._origin_us)
             is_last = _is_down(record) and found.at_us >= self._last_us[record.node]
             if not (is_last and self._is_up(record.node)):
@@ -279,13 +281,14 @@ def _folders(paths: Sequence[Path]) -> list[Folder]:
     ]
 
 
-def _merged(histories: Iterable[Iterator[Record]]) -> Iterator[Record]:
-    """Merges the nodes' traces by time; a record waits until the blocks it needs are executed."""
-    heads = {each: next(each) for each in histories}
+def _merged(nodes: Iterable[History], replaced: Container[tuple[NodeId, int]]) -> Iterator[Record]:
+    """Merges the nodes' traces by time; a record waits until the blocks it needs are executed.
+    A ``replaced`` block waits for the lasting one, since checks and exports follow the first."""
+    heads = {each: next(each) for each in map(History.records, nodes)}
     top, now_us = 0, min(head.at_us for head in heads.values())
     while heads:
         source = min(
-            heads, key=lambda each: (_required_height(heads[each]) > top, heads[each].at_us)
+            heads, key=lambda it: (_required_height(heads[it], replaced) > top, heads[it].at_us)
         )
         record = heads[source]
         if isinstance(record, Executed):
@@ -298,13 +301,13 @@ def _merged(histories: Iterable[Iterator[Record]]) -> Iterator[Record]:
             heads[source] = following
 
 
-def _required_height(record: Record) -> int:
+def _required_height(record: Record, replaced: Container[tuple[NodeId, int]]) -> int:
     """The chain height that must be reached before the record can occur."""
     if isinstance(record, records.Final) and (outcome := outcome_of(record.result)):
         return outcome.height
-    if isinstance(record, Executed | Installed):
-        return record.sequence - isinstance(record, Executed)
-    return 0
+    if isinstance(record, Executed) and (record.node, record.sequence) not in replaced:
+        return record.sequence - 1
+    return record.sequence if isinstance(record, Executed | Installed) else 0
 
 
 def _lenient(merged: Iterable[Record], error_us: int) -> Iterator[Record]:

@@ -35,8 +35,9 @@ class Due(msgspec.Struct, frozen=True):
     queued: int
     """The number of queued payments and matched trades, which the ledger settles by itself."""
 
-    def is_overdue(self, step: Step) -> bool:
-        return step.due < self.until
+    def is_overdue(self, step: Step, today: datetime.date) -> bool:
+        """Whether the step's date has passed; ``today`` is the ``calendar_date``."""
+        return step.due < min(self.until, today)
 
     def ready_for(self, party: str) -> list[Step]:
         """The steps that ``party`` can send now, up to the first day that it can't open."""
@@ -107,8 +108,8 @@ def business_day(ledger: Ledger) -> datetime.date | None:
 
 def count_overdue(folder: Folder, ledger: Ledger) -> int:
     """The number of steps that were due before today."""
-    due = due_on(ledger, calendar_date(folder, business_day(ledger)))
-    return sum(map(due.is_overdue, due.steps))
+    due = due_on(ledger, today := calendar_date(folder, business_day(ledger)))
+    return sum(due.is_overdue(it, today) for it in due.steps)
 
 
 def file_text(steps: list[Step], height: int) -> str:

@@ -45,6 +45,9 @@ class Survey:
         """The largest proven clock skew: (microseconds, node ahead, node behind)."""
         self.requests: Final[defaultdict[NodeId, set[int]]] = defaultdict(set)
         """By client: the numbers of its requests in the chain."""
+        self._headers: Final[dict[tuple[NodeId, int], bytes]] = {}
+        self.replaced: Final[set[tuple[NodeId, int]]] = set()
+        """Each (validator, height) whose block the validator has repaired."""
         self.first_us: dict[NodeId, int] = {}
         for history in histories:
             for record in history.records():
@@ -118,6 +121,8 @@ class Survey:
         if any(vote.chain != spec.genesis.hash for vote in block.certificate.votes):
             raise Unusable(f"the trace of {node} belongs to another network")
         self._executed[height].setdefault(node, at_us)
+        if self._headers.setdefault((node, height), block.header.hash) != block.header.hash:
+            self.replaced.add((node, height))
         if block.system_receipts:
             self._changes[height] = block
         causes = [

@@ -53,8 +53,12 @@ class RealCalendar(NamedTuple):
     since: date
     """Earlier business days are historical: they have no real end."""
 
-    def date_at(self, at_us: int) -> date:
-        return datetime.fromtimestamp((self.origin_us + at_us) // 10**6).astimezone().date()
+    def moment(self, at_us: int) -> datetime:
+        return datetime.fromtimestamp((self.origin_us + at_us) / 10**6).astimezone()
+
+    def stamp(self, at_us: int | None) -> str | None:
+        """The local date and time for tables, in ISO 8601."""
+        return None if at_us is None else f"{self.moment(at_us):%Y-%m-%d %H:%M:%S.%f}"
 
     def end_of(self, day: date, closed: frozenset[date]) -> int:
         """The midnight that ends ``day``, or else the next business day."""

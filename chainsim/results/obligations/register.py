@@ -118,7 +118,7 @@ class Register:
         if real is None or day is None or day < real.since:
             return None
         if batch.agreed_us is not None:  # a trade without a date isn't due before it is agreed
-            day = max(day, real.date_at(batch.agreed_us))
+            day = max(day, real.moment(batch.agreed_us).date())
         return real.end_of(day, frozenset(self._books.holidays))
 
     def _requested_us(self) -> int:
@@ -132,7 +132,7 @@ class Register:
         clock = self.clock()
         today = clock.today(now_us)
         if real := self.real_calendar():
-            today = max(today or date.min, real.date_at(now_us))
+            today = max(today or date.min, real.moment(now_us).date())
         until_us = now_us
         if idle_until_us is not None:
             until_us = max(now_us, idle_until_us, clock.end_of_day_at(now_us))

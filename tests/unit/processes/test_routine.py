@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import json
 import re
+import sqlite3
+from contextlib import closing
 from datetime import date, datetime, timedelta
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
@@ -25,6 +28,7 @@ from chainsim.processes.deployed.monitoring import metrics
 from chainsim.processes.deployed.orders import order_of, read_orders
 from chainsim.processes.deployed.submit import OperatorClient, client_of
 from chainsim.results.obligations import wording
+from chainsim.runs.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
 from nodes.ledger.due import Step, steps_due
 from nodes.ledger.execution import Ledger
@@ -53,7 +57,7 @@ def run_routine(desk: Desk, until: date, party: str = "sbp") -> list[tuple[str, 
 def test_missed_days_are_opened_in_order_each_with_its_own_payments() -> None:
     desk = Desk(FUNDED)
     due = routine.due_on(desk.ledger, MONDAY)
-    assert [(it.type, it.due, due.is_overdue(it)) for it in due.steps] == [
+    assert [(it.type, it.due, due.is_overdue(it, MONDAY)) for it in due.steps] == [
         ("DAY_OPEN", RECORD_DAY, True),
         ("DAY_OPEN", COUPON_DAY, True),
         ("COUPON_DECLARE", COUPON_DAY, True),
@@ -171,6 +175,24 @@ def test_listing_shows_the_shortfall_and_warns_of_steps_after_today(
     assert ("4 steps dated after today" in out) == warns
 
 
+@pytest.mark.parametrize(("days", "state"), [(-3, "coming"), (0, "due"), (1, "overdue")])
+def test_looking_ahead_calls_a_step_overdue_only_after_its_real_date(
+    tmp_path, monkeypatch, days: int, state: str
+) -> None:
+    day, bank = date(2027, 1, 1), tmp_path / "net/sbp"
+    deploy(load_text(BOND.format(day=day)), bank.parent, (), 7000)
+    found = routine.due_on(Ledger(Folder(bank).spec.genesis), date(2027, 1, 20))
+    monkeypatch.setattr(reading, "due", lambda *_, **__: (0, found))
+    monkeypatch.setattr(routine, "first_real_day", lambda _: date.min)
+    monkeypatch.setattr(routine, "local_date", lambda: day + timedelta(days))
+    words = [str(bank), "--due", "--date", "2027-01-20"]
+    out = CliRunner().invoke(submit.command, words).output
+    assert f"{state:7} {day}  sbp: COUPON_PAY" in out
+    assert "coming  2027-01-04  sbp: DAY_OPEN" in out
+    steps = json.loads(CliRunner().invoke(submit.command, [*words, "--json"]).output)["steps"]
+    assert {it["due"] for it in steps if it["overdue"]} == ({str(day)} if days > 0 else set())
+
+
 def test_request_file_names_the_upgrade_only_as_a_condition(tmp_path) -> None:
     scenario = BOND.format(day=date(2027, 1, 1)).replace(
         "[genesis]", "[genesis]\nrules_version = 3"
@@ -254,13 +276,19 @@ async def test_lateness_follows_the_real_calendar_although_the_ledger_is_behind(
     bank, file = network.folders["sbp"], tmp_path / "due.jsonl"
     await network.start()
     due = routine.due_on(network.services["v0"].validator.ledger, routine.calendar_date(bank, None))
-    assert {due.is_overdue(it) for it in due.steps if it.due == day} == {outcome != "on-time"}
+    assert {due.is_overdue(it, now.date()) for it in due.steps if it.due == day} == {
+        outcome != "on-time"
+    }
     if pays:
         file.write_text(routine.file_text(due.ready_for("sbp"), 0))
         assert (await network.submit("sbp", read_orders(bank, file))).ok
     await network.stop(*VALIDATORS)
     found = Collection([network.root], 100_000)
-    owed = found.play(found.scenario, Recorder).result.obligations
+    summary = run_recorded(found.scenario, tmp_path / "runs", "milestones", player=found.play)
+    owed = summary.obligations
+    with closing(sqlite3.connect(Path(summary.run_dir, "chain.sqlite"))) as stored:
+        ends = stored.execute("SELECT substr(ended_at, 1, 16) FROM obligations").fetchall()
+    assert ends == [(f"{now:%F %R}" if pays else None,)] * 2
     minutes = days_ago and ((days_ago - 1) * 24 + now.hour) * 60 + now.minute
     assert [(it.outcome, it.late_minutes) for it in owed.totals] == [(outcome, minutes)] * 2
 

@@ -8,11 +8,16 @@ import pytest
 import trio
 from msgspec.structs import replace
 
+from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.orders import Order
 from chainsim.processes.deployed.service import Service, role_of
 from chainsim.processes.deployed.submit import OperatorClient, client_of, operation_of
 from chainsim.processes.gate import Release
+from chainsim.report.narrative import narrative
+from chainsim.results.verdict import outcome
+from chainsim.runs.recorded import summarise
+from chainsim.trace.recorder import Recorder
 from nodes.ledger import request_execution, unknown_rules
 from nodes.ledger.execution import Ledger
 from nodes.ledger.transactions import RulesUpgrade, Transaction
@@ -168,6 +173,45 @@ async def test_validators_that_missed_an_upgrade_repair_their_disks_and_vote_aga
     }
     archives = [it.archive for it in network.services.values()]
     assert [it.get(1).receipts[0].code for it in archives] == ["OK"] * 3
+
+
+@pytest.mark.parametrize("stale", ["v0", "v3"])
+async def test_collect_says_that_a_repaired_split_has_ended_and_follows_the_lasting_blocks(
+    network: Network, autojump_clock, monkeypatch, stale: str
+) -> None:
+    """Of simultaneous executions, the merged trace would have that of v0 first."""
+    await split(network, monkeypatch, (stale,), 0)
+    assert (await network.pay()).ok
+    await network.heights()
+    await network.stop(*VALIDATORS)
+    found = Collection([network.root], 100_000)
+    result = found.play(found.scenario, Recorder).result
+    summary = summarise(found.scenario, result, 0)
+    assert (summary.exit_code, result.chain[0].receipts[0].code) == (3, "OK")
+    replaced = f"{stale} executed block 1 differently, and has since replaced it"
+    assert outcome(summary).endswith(f"{replaced}; all honest validators now hold one ledger")
+    story = narrative(summary)
+    assert f"{replaced}; all honest validators now hold one ledger." in story.happened
+    assert "two ledgers" not in story.happened
+    assert "were lost" not in story.happened
+    assert story.money == "No money was misplaced."
+
+
+async def test_refusal_of_an_earlier_call_asks_for_a_new_reference_and_not_for_an_upgrade(
+    tmp_path, nursery, autojump_clock, monkeypatch, submit
+) -> None:
+    scenario = BEFORE.replace('"cash"', '"market"')
+    network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, scenario)
+    await network.start()
+    ministry, body = network.root / "mof", 'id = "mof/new", owner = "mof"'
+    opening = "ACCOUNT_OPEN", "--body", body, "--reference"
+    assert "first send RULES_UPGRADE" in (await submit(ministry, *opening, "one"))[1]
+    assert await send(network, [Order(UPGRADE)]) == ["OK"]
+    for words in ((), (*opening, "one")):
+        code, text = await submit(ministry, *words)
+        assert (code, "RULES_UPGRADE" in text) == (1, False)
+        assert "is the result of an earlier call; a new reference sends it again" in text
+    assert (await submit(ministry, *opening, "two"))[0] == 0
 
 
 async def test_stored_block_that_differs_without_an_upgrade_stops_the_node_with_a_remedy(

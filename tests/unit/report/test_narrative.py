@@ -168,6 +168,25 @@ def test_narrative_of_a_fork_calls_ownership_uncertain() -> None:
 
 
 @pytest.mark.parametrize(
+    ("other", "reverted", "words"),
+    [
+        (check("client-history", "safety", ok=False), False, "Users were told results"),
+        (replace(check("durability", "safety", ok=False), categories=("replaced",)), True, "lost"),
+        (check("conservation", "money"), True, "it has ended"),
+    ],
+)
+def test_repaired_split_leaves_ownership_uncertain_if_it_may_have_reached_users(
+    other: CheckLine, reverted: bool, words: str
+) -> None:
+    split = replace(
+        check("agreement", "safety", ok=False), repair="it has ended", reverted=reverted
+    )
+    story = narrative(replace(FORKED, checks=(split, other)))
+    assert (words in story.happened, "two ledgers" in story.happened) == (True, False)
+    assert story.money == "Ownership is uncertain."
+
+
+@pytest.mark.parametrize(
     ("wanted", "words"),
     [
         ("violated", "The scenario is designed to show this failure."),
