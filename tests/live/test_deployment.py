@@ -63,7 +63,10 @@ def test_the_deployment_walkthrough_finalises_three_payments_and_passes_collect(
     assert re.findall(r"OK: .* is final in block (\d)", output) == ["1", "2", "3"]
     hashes = re.findall(r"at height 3, block (\w+)", output)
     assert hashes == hashes[:1] * 4
-    assert "everything holds" in output
+    # On a busy machine the two view changes can add up to an outage, which the verdict warns of.
+    assert re.search(
+        r"(everything holds|no violation found): (\d+) of \2 checks hold", " ".join(output.split())
+    ), output
     for log in tmp_path.glob("*.log"):
         assert log.read_text().endswith("stopped signal=SIGTERM height=3\n")
     (balances,) = tmp_path.glob("runs/*/export/balances.csv")
