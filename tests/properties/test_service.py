@@ -9,9 +9,9 @@ pytestmark = pytest.mark.slow
 
 
 def test_reported_periods_without_a_quorum_match_those_computed_from_the_faults():
-    found = [quorum_loss(seed) for seed in range(12)]
+    found = [quorum_loss(seed) for seed in range(sized(8, 12))]
     assert [measured for measured, _ in found] == [expected for _, expected in found]
-    assert sum(bool(expected) for _, expected in found) >= 4
+    assert sum(bool(expected) for _, expected in found) >= sized(3, 4)
 
 
 def test_fault_free_runs_below_capacity_are_fully_available():

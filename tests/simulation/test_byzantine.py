@@ -71,6 +71,8 @@ at = "5s"
 for = "20s"
 """
 """Two of seven validators fail at 5 s, so that all others are needed."""
+BRIEF = sized(('workload[0].stop="1500ms"',), ())
+"""Half the usual load, for attacks that begin at once."""
 IN_ORDER = ('network.latency={ kind = "constant", value = "10ms" }', "network.jitter=0")
 """Network settings under which messages arrive in sending order."""
 
@@ -152,7 +154,7 @@ def test_a_validator_that_sends_conflicting_messages_is_proven_guilty(behaviour:
 )
 def test_behaviours_without_conflicting_signatures_yield_no_evidence(behaviour: str) -> None:
     node = "v0" if BEHAVIOURS[behaviour].AS_PRIMARY else "v2"
-    assert Run(byzantine(behaviour, node, "chance = 1.0")).proven() == {}
+    assert Run(byzantine(behaviour, node, "chance = 1.0"), settings=BRIEF).proven() == {}
 
 
 @pytest.mark.slow
@@ -196,7 +198,8 @@ class Damage(msgspec.Struct, frozen=True):
 
     def run(self, fault: str) -> Run:
         """Run ``fault`` together with the harmless ``besides``."""
-        return Run(self.besides + fault, n=self.n, seed=self.seed, settings=self.settings)
+        settings = (*(() if self.besides else BRIEF), *self.settings)
+        return Run(self.besides + fault, n=self.n, seed=self.seed, settings=settings)
 
 
 DAMAGE = {
@@ -242,7 +245,11 @@ DAMAGE = {
         "liveness",
     ),
     "random-mutation": Damage(
-        votes.digest_not_compared, byzantine("random-mutation"), "agreement", seed=4
+        votes.digest_not_compared,
+        byzantine("random-mutation"),
+        "agreement",
+        seed=4,
+        settings=('workload[0].stop="2500ms"',),
     ),
     "mutate-round": Damage(
         votes.digest_not_compared,

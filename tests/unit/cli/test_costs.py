@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from chainsim.cli.costs_report import _traffic
 from chainsim.planning.costs import DAY_US, measure, measure_trades
 from chainsim.planning.disk_use import State, peak, stored_size
-from chainsim.planning.trades import Kind, Trades
+from chainsim.planning.trades import SAMPLE, Kind, Trades
 from chainsim.runs.build import build
 from consensus.encoding import encode
 from nodes import wal
@@ -64,8 +64,13 @@ def test_traffic_equals_the_message_sizes_of_one_block_per_transfer() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["dvp", *sized([], ["transfer"])])
-def test_disk_figures_match_the_files_of_a_run(kind: Kind) -> None:
-    settings = ["consensus.signatures=ed25519", "genesis.include=market", "disk.rewrite_after=200"]
+def test_disk_figures_match_the_files_of_a_run(kind: Kind, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("chainsim.planning.trades.SAMPLE", sized(SAMPLE // 2, SAMPLE))
+    settings = [
+        "consensus.signatures=ed25519",
+        "genesis.include=market",
+        f"disk.rewrite_after={sized(100, 200)}",
+    ]
     trades = Trades(load_text(SMALL, overrides=settings), kind, 10 * 3600)
     costs = measure_trades(trades)
     simulation = build(trades.scenario)

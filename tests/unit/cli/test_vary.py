@@ -269,7 +269,7 @@ def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_forma
     monkeypatch.setattr("chainsim.planning.steady_load.MIN_REQUESTS", 40)
     monkeypatch.setattr("chainsim.planning.steady_load.SETTLING", 2)
     monkeypatch.setattr("chainsim.planning.variation.MAX_RUNS", sized(3, MAX_RUNS))
-    search = ("run", small, "--set", "cpu.execute=100ms", "--limit", "finality_p99 <= 2s")
+    search = ("run", small, "--set", "cpu.execute=100ms", "--limit", "finality_p99 <= 1s")
     search += ("--vary", "workload[0].rate=8/s..11/s")
     monkeypatch.setattr("chainsim.api.capacity.measure", remembering(measure))
     text = " ".join(chainsim(*search, "--seeds", "2").stdout.split())

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from functools import cache
 
-from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.strategies import STRATEGIES
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
 
@@ -47,6 +48,12 @@ def quick_base() -> Scenario:
 @cache
 def shipped_base() -> Scenario:
     return load("explore-base")
+
+
+@cache
+def shipped_draw(strategy: str, seed: int) -> Scenario:
+    """The scenario of a seed of ``explore-base``. Don't call it while code is patched."""
+    return STRATEGIES[strategy].draw(shipped_base(), model_of(shipped_base()), seed)
 
 
 def a_job(strategy: str = "swarm", mutant: int | None = None, **changes: object) -> Job:

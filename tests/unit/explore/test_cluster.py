@@ -27,6 +27,7 @@ from chainsim.explore.sweep.journal import NAME
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import render, report
 from chainsim.explore.sweep.runner import Sweep, sweep
+from scenarios.loader import load_text
 from tests.unit.cli.conftest import ROOT, Chainsim, environment
 from tests.unit.explore.support import QUICK, a_job
 
@@ -34,6 +35,7 @@ pytest.importorskip("distributed", reason="the extra cluster is wanted")
 
 BOUND_S = 120
 """The time-out of every wait."""
+BRIEF = QUICK.replace("260ms", "110ms")
 ASKED = ("explore", "./base.toml", "--kinds", "partition,crash", "--no-shrink", "--json")
 SHORT = ("--set", "expect.within=40ms", "--fail-late")
 """Too short to recover in: many seeds fail."""
@@ -109,7 +111,7 @@ def _watchful(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def base(tmp_path: Path) -> Path:
-    (tmp_path / "base.toml").write_text(QUICK.replace("260ms", "110ms"))
+    (tmp_path / "base.toml").write_text(BRIEF)
     return tmp_path
 
 
@@ -159,7 +161,7 @@ def test_a_late_worker_with_other_code_gets_no_seeds(tmp_path: Path) -> None:
     chunks = other / "chainsim/explore/sweep/chunks.py"
     chunks.write_text(chunks.read_text().replace("hexdigest()", "hexdigest()[::-1]"))
     said: list[str] = []
-    job = a_job()
+    job = a_job(base=load_text(BRIEF))
     with (
         cluster(tmp_path, workers=1) as (address, *_),
         opened(f"dask:{address}", 1, say=said.append) as (executor, _),

@@ -27,11 +27,12 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.membership import RemoveValidator
 from scenarios.loader import load_text, resolved_toml
 from scenarios.rng import Stream
+from tests.cases import sized
 from tests.unit.explore.support import a_job, quick_base, shipped_base
 from tests.unit.explore.test_runner import COMMIT_BUG, Backwards, facts
 
 COVERAGE = "coverage"
-CHUNK = 8
+CHUNK = sized(4, 8)
 SEEDS = 3 * CHUNK
 
 

@@ -17,6 +17,7 @@ from chainsim.simulation.place import Kind
 from scenarios.faults.process import Crash
 from scenarios.loader import load
 from scenarios.schema import Scenario
+from tests.unit.explore.support import shipped_draw
 
 NAMES = {
     ("validator", True): "validator",
@@ -33,7 +34,7 @@ def draws(base: Scenario, count: int) -> list[Scenario]:
 
 @cache
 def sample() -> list[Scenario]:
-    return draws(load("explore-base"), 150)
+    return [shipped_draw("swarm", seed) for seed in range(150)]
 
 
 @pytest.mark.slow

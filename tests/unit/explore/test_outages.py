@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.explore.generate.model import FaultModel, model_of
+from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.patterns import OFTEN
 from chainsim.explore.generate.timed import random
 from chainsim.runs.build import build
@@ -15,13 +15,12 @@ from chainsim.simulation.devices.disk import Disk
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Compact
 from tests.cases import sized
-from tests.unit.explore.support import shipped_base
+from tests.unit.explore.support import shipped_base, shipped_draw
 
 
 @pytest.mark.slow
 def test_some_seeds_combine_power_cuts_torn_writes_and_frequent_compaction() -> None:
-    base = shipped_base()
-    drawn = [random(base, model_of(base), seed) for seed in range(300)]
+    drawn = [shipped_draw("random", seed) for seed in range(300)]
     with_outages = [s for s in drawn if s.disk.rewrite_after == OFTEN]
     assert 5 <= len(with_outages) <= 40
     for scenario in with_outages:

@@ -24,6 +24,7 @@ from scenarios.validation.rules import problems
 from tests.cases import sized
 from tests.mutants import further
 from tests.mutants.counterexamples import saved
+from tests.unit.explore.support import shipped_draw
 
 BASE = load("explore-base")
 DRAWING = ("random", "swarm", "coverage")
@@ -72,7 +73,7 @@ def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) ->
 @pytest.mark.slow
 def test_only_a_minority_of_seeds_has_rare_faults() -> None:
     with_some = sum(
-        len(others(s)) < len(s.faults) for s in (drawn("random", i) for i in range(300))
+        len(others(s)) < len(s.faults) for s in (shipped_draw("random", i) for i in range(300))
     )
     assert 20 < with_some < 100
 

@@ -25,7 +25,7 @@ from scenarios.faults import FAULTS
 from scenarios.faults.byzantine import ALTER
 from scenarios.loader import load, load_text, resolved_toml
 from tests.cases import sized
-from tests.unit.explore.support import quick_base, shipped_base
+from tests.unit.explore.support import quick_base, shipped_base, shipped_draw
 
 SEEDS = range(20)
 
@@ -46,9 +46,8 @@ def test_generated_scenario_is_deterministic_and_round_trips_through_toml(strate
 @pytest.mark.slow
 @pytest.mark.parametrize("strategy", sorted(WITH_NETWORK))
 def test_every_generated_scenario_stays_within_the_fault_budget(strategy: str) -> None:
-    base = shipped_base()
     for seed in range(sized(50, 300)):
-        scenario = STRATEGIES[strategy].draw(base, model_of(base), seed)
+        scenario = shipped_draw(strategy, seed)
         n = len(scenario.validators)
         hostile = hostile_in(scenario)
         assert len(hostile) <= max_faulty(n) <= n - quorum_size(n)
@@ -70,11 +69,10 @@ def test_a_byzantine_validator_of_the_base_uses_up_the_budget() -> None:
 
 @pytest.mark.slow
 def test_the_random_strategy_reaches_every_fault_kind_behaviour_and_size() -> None:
-    base = shipped_base()
     seen: set[str] = set()
     sizes: set[int] = set()
     for seed in range(400):
-        scenario = STRATEGIES["random"].draw(base, model_of(base), seed)
+        scenario = shipped_draw("random", seed)
         seen |= {getattr(fault, "behaviour", fault.kind) for fault in scenario.faults}
         sizes.add(len(scenario.validators))
     alone = set(IN_COMPANY) - {COALITION}

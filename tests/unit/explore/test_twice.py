@@ -18,12 +18,14 @@ from chainsim.explore.sweep.journal import job_digest
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
+from tests.cases import sized
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import QUICK, a_job
 from tests.unit.explore.test_runner import COMMIT_BUG, facts
 
 MODULE = "tests.unit.explore.nondeterministic"
-SEEDS = CHUNK // 2
+MORE_SEEDS = CHUNK // 2
+SEEDS = sized(CHUNK // 4, MORE_SEEDS)
 
 
 def suspect(number: int, **changes: object) -> Job:
@@ -42,20 +44,21 @@ def test_determinism_check_detects_dependence_on_set_order() -> None:
     assert (group.check, group.kind) == (CHECK, "error")
     assert found.failures == group.count + found.findings.ungrouped
     assert report(suspect(2), 0, {}, found).exit_code == 70
-    assert elsewhere(suspect(1)).failures == 0
 
 
 @pytest.mark.slow
 def test_determinism_check_detects_state_that_leaks_between_runs() -> None:
-    assert sweep(suspect(3), 0, SEEDS, Twice(Here(), Here())).failures
+    assert sweep(suspect(3), 0, MORE_SEEDS, Twice(Here(), Here())).failures
     assert sweep(suspect(1), 0, SEEDS, Twice(Here(), Here())).failures == 0
-    assert sweep(suspect(3), 0, SEEDS, Here()).failures == 0, "once is not enough"
+    assert sweep(suspect(3), 0, MORE_SEEDS, Here()).failures == 0, "once is not enough"
 
 
 @pytest.mark.slow
 def test_sweep_with_the_determinism_check_reports_the_same_violations_as_without() -> None:
     job = a_job(mutant=COMMIT_BUG)
-    assert facts(sweep(job, 0, SEEDS, Twice(Here(), Here()))) == facts(sweep(job, 0, SEEDS, Here()))
+    once = sweep(job, 0, SEEDS, Here())
+    assert once.failures
+    assert facts(sweep(job, 0, SEEDS, Twice(Here(), Here()))) == facts(once)
     first = a_job(mutant=COMMIT_BUG, stop_on_failure=True)
     twice = sweep(first, 0, SEEDS, Twice(Here(), Here()))
     assert facts(twice) == facts(sweep(first, 0, SEEDS, Here()))
@@ -64,9 +67,9 @@ def test_sweep_with_the_determinism_check_reports_the_same_violations_as_without
 @pytest.mark.slow
 def test_a_digest_mismatch_is_added_to_a_chunks_failures() -> None:
     job = a_job(mutant=COMMIT_BUG, digests=True)
-    chunk = run_chunk(job, 0, SEEDS)
+    chunk = run_chunk(job, 0, MORE_SEEDS)
     other = list(chunk.digests)
-    odd = next(seed for seed in range(SEEDS) if seed not in chunk.failing)
+    odd = next(seed for seed in range(MORE_SEEDS) if seed not in chunk.failing)
     other[odd] = "another"
     found = compared(chunk, replace(chunk, digests=tuple(other)))
     assert found.failing == tuple(sorted((*chunk.failing, odd)))

@@ -20,6 +20,7 @@ from nodes.ledger.receipts import BlockOutcome, Receipt
 from nodes.ledger.records import Account, Day, FxFix, Party, Series
 from nodes.ledger.transactions import AnyBody, Transaction, body_of
 from nodes.ledger.versions import LATEST_RULES
+from tests.cases import sized
 
 MILLION = 100_000_000
 """Paisa in a million rupees."""
@@ -170,14 +171,16 @@ class Desk:
         return Request(**(fields | changes))
 
     def block(self, *requests: Request, after_us: int = 1_000) -> BlockOutcome:
-        """Execute one block, ``after_us`` later than the one before, and audit the result."""
+        """Execute one block, ``after_us`` later than the one before, and audit the result. An audit
+        scans the whole state, so below full size a long chain has one for every fifth block."""
         outcome = self.ledger.execute_block(
             self.ledger.height + 1, self.time_us, Batch(self.time_us + after_us, requests)
         )
         self.time_us = outcome.time_us
         self.receipts.extend(outcome.receipts)
         self.system_receipts.extend(outcome.system_receipts)
-        assert self.ledger.audit() == []
+        if sized(self.ledger.height <= 50 or not self.ledger.height % 5, True):
+            assert self.ledger.audit() == []
         return outcome
 
     def send(self, sender: str, body: AnyBody | bytes, *cosigners: str, **more: Any) -> Receipt:

@@ -120,16 +120,20 @@ def test_pause_blocks_exactly_the_types_marked_in_roles_csv(
         assert desk.ledger.state_root == before
 
 
-@pytest.mark.parametrize("licence", LICENCES)
 @pytest.mark.parametrize(("type_name", "make"), ALL)
 def test_vasps_and_their_clients_need_a_licence_state_from_roles_csv(
-    type_name: str, make: Callable[[Desk], Sample], licence: str
+    type_name: str, make: Callable[[Desk], Sample]
 ) -> None:
+    desk = Desk()
+    if role_of(desk, make(desk)[0]) in ("vasp", "investor"):
+        for licence in LICENCES:
+            assert_licence_rule(type_name, make, licence)
+
+
+def assert_licence_rule(type_name: str, make: Callable[[Desk], Sample], licence: str) -> None:
     desk = Desk()
     sender, body, cosigners = make(desk)
     role = role_of(desk, sender)
-    if role not in ("vasp", "investor"):
-        return
     row = row_of(type_name, role)
     assert row is not None
     holder = sender if role == "vasp" else desk.ledger.get("party", sender).custodian
@@ -139,7 +143,7 @@ def test_vasps_and_their_clients_need_a_licence_state_from_roles_csv(
     if licence in row["licence_states"].split("|") or row["licence_states"] in ("", "any"):
         assert receipt.code == "OK", receipt
     else:
-        assert receipt.code == "E_LICENCE"
+        assert receipt.code == "E_LICENCE", licence
         assert desk.ledger.state_root == before
 
 

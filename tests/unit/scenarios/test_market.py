@@ -21,6 +21,7 @@ from scenarios.rng import PPM
 from scenarios.schema import Scenario
 from scenarios.workload.market.features import FEATURES, GENERATORS
 from scenarios.workload.market.terms import TERMS
+from tests.cases import sized
 from tests.unit.scenarios.bare_market import receipts_of
 
 ALWAYS_REFUSED = {"VALIDATOR_UPDATE", "EVIDENCE"}
@@ -133,7 +134,7 @@ def test_explicit_steps_in_a_file_plan_the_same_transactions(seed: int):
 def test_every_generated_step_is_read_back_from_a_script_unchanged(genesis: str | None):
     base = own(genesis) if genesis else money()
     base = replace(base, workload=(replace(base.workload[0], near_misses=PPM, cycles=20),))
-    for seed in range(10):
+    for seed in range(sized(4, 10)):
         scenario = replace(base, seed=seed)
         assert planned(spelt_out(scenario)) == planned(scenario), seed
 
