@@ -17,6 +17,8 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 SEED_SIZE: Final = 32
 MEMO_LIMIT: Final = 1 << 16
 """Maximum number of cached verification results; the cache is cleared when full."""
+FAST_MEMO_LIMIT: Final = 1 << 11
+"""The same for the fast scheme, where a large cache is slower than verifying again."""
 MEMO_BYTES: Final = 1 << 26
 """Maximum total size of the payloads in the verification cache: 64 MiB."""
 
@@ -62,7 +64,8 @@ class _MemoisingVerifier:
     The modelled CPU cost is still charged to each of them; see ``effects.Compute``.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, limit: int) -> None:
+        self._limit: Final = limit
         self._verdicts: dict[tuple[bytes, bytes, bytes], bool] = {}
         self._bytes = 0
 
@@ -78,7 +81,7 @@ class _MemoisingVerifier:
         """Cache the verification result for (public key, payload, signature)."""
         size = len(key[1])
         self._bytes += size
-        if len(self._verdicts) >= MEMO_LIMIT or self._bytes > MEMO_BYTES:
+        if len(self._verdicts) >= self._limit or self._bytes > MEMO_BYTES:
             self._verdicts.clear()
             self._bytes = size
         self._verdicts[key] = verdict
@@ -127,7 +130,7 @@ class Ed25519Scheme:
         self._trusting.append(verifier)
 
     def verifier(self) -> Verifier:
-        return _Ed25519Verifier()
+        return _Ed25519Verifier(MEMO_LIMIT)
 
 
 class _FastSigner:
@@ -149,7 +152,7 @@ class _FastSigner:
 
 class _FastVerifier(_MemoisingVerifier):
     def __init__(self, secrets: dict[bytes, bytes]) -> None:
-        super().__init__()
+        super().__init__(FAST_MEMO_LIMIT)
         self._secrets = secrets
 
     def _check(self, public_key: bytes, payload: bytes, signature: bytes) -> bool:

@@ -31,7 +31,7 @@ _HASHES_START: Final = 3
 """Offset of the child hashes in a branch's hash input, after the prefix and the bitmap."""
 _PATH: Final = itemgetter(0)
 EMPTY_ROOT: Final[Digest] = ZERO_DIGEST
-CACHED_UPDATES: Final = 32
+CACHED_UPDATES: Final = 64
 """The number of tree updates that are cached, since all simulated validators repeat them."""
 
 
@@ -134,7 +134,7 @@ class StateTree:
         items.sort(key=_PATH)
         tree = StateTree(_merge(self.top, items, 0))
         if len(_UPDATES) >= CACHED_UPDATES:
-            _UPDATES.clear()
+            del _UPDATES[next(iter(_UPDATES))]
         _UPDATES[root] = entries, tree
         return tree
 

@@ -206,7 +206,7 @@ class Validator:
 
     def consume(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         """Carry out the replica's effects that are meant for the validator; return the host's."""
-        if _OWN_EFFECTS.isdisjoint(map(type, effects)):
+        if not effects or _OWN_EFFECTS.isdisjoint(map(type, effects)):
             return effects
         done: list[Effect] = []
         waiting = effects[::-1]  # a stack: executing one block may lead to hundreds more

@@ -90,7 +90,7 @@ class Outbox:
             if host.incarnation != incarnation:
                 return  # the effect triggered a crash
         self.is_applying = False
-        if self._disk.appended != appended:
+        if self._disk.appended != appended and host.promised.may_crash:
             host.promised.note()
         if STEPPED in self._awaited_events and any(type(it) in _WRITES for it in effects):
             self._world.faults.happened(now_us, STEPPED, host)
@@ -117,10 +117,7 @@ class Outbox:
 
     def emit_all(self, now_us: int) -> None:
         """Emit all withheld records at the end of the run, when no crash can undo them."""
-        self._emit(now_us, self._disk.appended)
-
-    def _emit(self, now_us: int, durable: int) -> None:
-        for what in self._queue.disclose(durable):
+        for what in self._queue.disclose(self._disk.appended):
             self._world.emitter.emit(now_us, self._host, what)
 
     def _send(self, now_us: int, host: HostBase, effect: do.Send | do.Broadcast) -> None:
@@ -183,7 +180,8 @@ class Outbox:
         world.recorder.record(Persisted(now_us, host.id, count))
         if host.disk_watched:
             world.faults.reaches(now_us, host, "synced")
-        self._emit(now_us, disk.synced)
+        for what in self._queue.disclose():
+            world.emitter.emit(now_us, host, what)
         if "persisted" in world.faults.awaited:
             world.faults.happened(now_us, "persisted", host)
         if not host.paused:

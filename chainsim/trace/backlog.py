@@ -12,7 +12,7 @@ from typing import Any, Final
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Record, Sent, Signed, TimerExpired
 
-BATCH_SIZE: Final = 2000
+BATCH_SIZE: Final = 800
 """The number of buffered records from which the next block or timer makes the backlog catch up."""
 
 

@@ -11,6 +11,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
+from msgspec.structs import force_setattr
+
 from consensus.certificates import (
     Authentic,
     commit_certificate_is_valid,
@@ -36,13 +38,7 @@ from consensus.effects import (
 )
 from consensus.elapsed import Elapsed
 from consensus.evidence import Judge, Rules, verify
-from consensus.messages import (
-    Certificate,
-    Checkpoint,
-    Message,
-    Request,
-    signed,
-)
+from consensus.messages import Certificate, Checkpoint, Message, Request
 from consensus.misbehaviour import Misbehaviour
 from consensus.records import HaltedRecord, MutedRecord
 from consensus.types import Committee, Digest, NodeId, Sequence, View
@@ -236,7 +232,7 @@ class Core(ABC):
         return self.chain, self.committee.epoch, self.id
 
     def sign(self, message: M) -> M | None:
-        """``message`` with its signature, or None if this replica must not sign it.
+        """Sign the newly built ``message`` in place; return None if this replica must not sign it.
 
         The sign guard forbids contradictions (rule 24). A replica that fetches a state signs no
         votes (rule 22). A non-member signs nothing, and sends its queries unsigned (rule 29).
@@ -248,7 +244,8 @@ class Core(ABC):
         if not self.guard.allows(message):
             return None
         self._signatures += 1
-        return signed(message, self._signer)
+        force_setattr(message, "signature", self._signer.sign(message.signing_bytes))
+        return message
 
     def authentic(self, message: Message) -> bool:
         """Whether a committee member's message carries its valid signature, in this epoch."""

@@ -56,7 +56,7 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
     if not signs(core):
         return
     wanted = [change.view for change in core.views.received.values()]
-    if sum(view > core.view for view in wanted) > core.committee.f:
+    if wanted and sum(view > core.view for view in wanted) > core.committee.f:
         yield "has not joined f+1 others that ask for a later view (rule 19)"
     if core.active:
         yield from _deadlines(core, timers)

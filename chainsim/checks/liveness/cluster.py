@@ -224,7 +224,7 @@ class ClusterState:
 
     def _on_height(self, record: Executed | Installed) -> None:
         state, now_us = self.validators[record.node], record.at_us
-        block = record.block if isinstance(record, Executed) else None
+        block = record.block if type(record) is Executed else None
         if record.node in self.context.honest:
             self._announce(now_us)  # also before the step of a laggard, which may be overdue
             if isinstance(record, Executed) and record.sequence > self.top:
@@ -232,7 +232,7 @@ class ClusterState:
             self.executed_us = self.active_us = now_us
         state.height, state.height_us = record.sequence, now_us
         state.reached.append((record.sequence, now_us))
-        if isinstance(record, Installed):
+        if type(record) is Installed:
             state.installed_us = now_us
             if not record.replayed:
                 lag = self.top - state.height

@@ -50,10 +50,12 @@ class Liveness(ClusterCheck):
 
     name = "liveness"
     needs_honest = False
-    subscribes = (Executed, Installed)
+    subscribes: tuple[type[Record], ...] = (Executed, Installed)
 
     def __init__(self, context: CheckContext, cluster: ClusterState | None = None) -> None:
         super().__init__(context, cluster)
+        if context.within_us is None:  # only that deadline needs the end of a validator's wait
+            self.subscribes = ()
         cluster, profile = self.cluster, profile_of(context.protocol)
         self._bound = profile.bound(cluster)
         self._diagnosis = profile.diagnosis(cluster, profile.causes)
@@ -82,9 +84,7 @@ class Liveness(ClusterCheck):
             rules.listen(recorder)
 
     def on_record(self, record: Record) -> None:
-        if self.context.within_us is None or record.node not in self.context.honest:
-            return
-        if isinstance(record, Executed | Installed):
+        if isinstance(record, Executed | Installed) and record.node in self.context.honest:
             since_us = self.cluster.block_us.get(record.sequence, record.at_us)
             self._wait_ended(record.node, 0, since_us, record.at_us)
 

@@ -137,7 +137,7 @@ def test_fast_key_of_another_scheme_instance_does_not_verify() -> None:
 
 
 def test_verifier_cache_stays_within_its_entry_limit(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("consensus.crypto.MEMO_LIMIT", 8)
+    monkeypatch.setattr("consensus.crypto.FAST_MEMO_LIMIT", 8)
     scheme = FastScheme()
     signer, verifier = scheme.signer(bytes(32)), scheme.verifier()
     for index in range(100):
