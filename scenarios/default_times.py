@@ -11,6 +11,7 @@ import msgspec
 
 from scenarios.business_days import DayGrid
 from scenarios.opening_hours import OpeningHours
+from scenarios.raw_genesis import tables
 from scenarios.schema import Calendar
 from scenarios.units import UnitError, parse_hours
 from scenarios.workload import WORKLOADS
@@ -45,9 +46,8 @@ def fill_in(document: dict[str, Any], text: str, days: DayGrid) -> None:
         )
         return f"{since_us + default_us * min(usual_us, closes_us - opens_us) // usual_us}us"
 
-    tables = document.get("workload")
-    for table in tables if isinstance(tables, list) else ():
-        kind = str(table.get("kind")) if isinstance(table, dict) else ""
+    for table in tables(document, "workload"):
+        kind = str(table.get("kind"))
         if kind in WORKLOADS and issubclass(WORKLOADS[kind], Steady):
             if not {"start", "stop"} <= table.keys():
                 table.setdefault("within_hours", True)

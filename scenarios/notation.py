@@ -20,18 +20,16 @@ from msgspec import inspect
 from nodes.ledger.calendar import is_business_day
 from nodes.ledger.codes import OK
 from nodes.ledger.instruments.validation import LATEST_YEAR
-from nodes.ledger.transactions import BODIES, SeriesDefine
+from nodes.ledger.transactions import BODIES
 from scenarios import default_times
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.genesis import (
     decimals_of,
     first_business_day,
-    home_currency,
     merged,
-    series_currency,
 )
-from scenarios.raw_genesis import Raw
+from scenarios.raw_genesis import Raw, RawGenesis
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import token_decimals
@@ -51,10 +49,8 @@ from scenarios.units import (
     with_point,
     without_percent_sign,
 )
-from scenarios.validation.genesis import cheap_keys
 from scenarios.workload import WORKLOADS, Workload
-from scenarios.workload.bodies import convert_amounts, convert_fields, read_body, unit_of
-from scenarios.workload.script import Script, Step
+from scenarios.workload.bodies import convert_amounts, convert_fields, unit_of
 
 _IN_PERCENT: Final = ("coupon_e4", "spread_e4", "rate_e4", "cutoff_e4")
 """The fields of transactions that are in percent, except for the exchange rate of FX_FIX."""
@@ -123,7 +119,7 @@ class Notation:
         """Report the face values that are not in the currency of a known series."""
         if not self._faces or not whole(scenario.genesis):
             return
-        currencies = _series_currencies(scenario)
+        currencies = RawGenesis(self._document).series_currencies()
         for (series, stated), path in self._faces.items():
             yield from unknown(path, "series", series, currencies)
             if (currency := currencies.get(series, stated)) != stated:
@@ -247,17 +243,3 @@ def _tables(parent: Raw, key: str, prefix: str = "") -> Iterator[tuple[str, Raw]
 def _steps(document: Raw) -> Iterator[tuple[str, Raw]]:
     for path, workload in _tables(document, "workload"):
         yield from _tables(workload, "steps", f"{path}.")
-
-
-def _series_currencies(scenario: Scenario) -> dict[str, str]:
-    """The currency of each series that genesis or a script defines; empty for a metal."""
-    found = {}
-    for _, script in entries("", scenario.workload, Script):
-        for _, step in entries("", script.steps, Step):
-            if step.tx == "SERIES_DEFINE":
-                body = read_body(step.tx, step.body, cheap_keys(scenario), lambda *_: None)
-                if isinstance(body, SeriesDefine):
-                    found[body.id] = "" if body.metal else body.currency
-    spec = merged(scenario)
-    home = home_currency(spec)
-    return found | {it.id: "" if it.metal else series_currency(it, home) for it in spec.series}

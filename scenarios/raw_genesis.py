@@ -63,18 +63,22 @@ class RawGenesis:
         is_currency = (unit in CURRENCIES or unit in self.currencies) and unit != series.get("id")
         return str(series.get("currency", unit if is_currency else default or self.home))
 
-    def series_places(self) -> dict[str, int]:
-        """The decimal places of each series that the genesis or a script defines: those of its
-        currency, or of a fine ounce."""
+    def series_currencies(self) -> dict[str, str]:
+        """The currency of each series that the genesis or a script defines; empty for a metal."""
         steps = (it for load in tables(self._document, "workload") for it in tables(load, "steps"))
         bodies = (it.get("body") for it in steps if it.get("tx") == "SERIES_DEFINE")
         series = [(it, PKR) for it in bodies if isinstance(it, dict)]
         series += [(it, self.home) for it in self.merged("series").values()]
+        return {
+            str(it.get("id")): "" if it.get("metal") else self.currency_of(it, default)
+            for it, default in series
+        }
+
+    def series_places(self) -> dict[str, int]:
+        """The decimal places of each series: those of its currency, or of a fine ounce."""
         tokens = token_decimals(self._own)
         return {
-            str(it.get("id")): _OUNCE_PLACES
-            if it.get("metal")
-            else places_of(self.currency_of(it, default), tokens)
-            for it, default in series
-            if it.get("id") not in self.currencies
+            id_: places_of(currency, tokens) if currency else _OUNCE_PLACES
+            for id_, currency in self.series_currencies().items()
+            if id_ not in self.currencies
         }

@@ -214,11 +214,11 @@ def test_face_value_uses_its_own_currency_even_if_the_series_is_named_like_a_cur
     assert scenario == holdings("500 ALL", *settings) == load_text(resolved_toml(scenario))
 
 
-def test_face_value_without_a_currency_is_read_as_minor_units_with_a_warning() -> None:
+def test_face_value_without_a_currency_is_read_as_major_units_with_a_warning() -> None:
     reported: list[object] = []
     scenario = holdings(f"10000000.00 {BOND}", report=reported.append)
-    assert scenario.genesis == holdings(f"10000000 {BOND}").genesis
-    assert [f'write "10000000.00 PKR {BOND}"' in str(it) for it in reported] == [True]
+    assert scenario.genesis == holdings(f"10000000.00 PKR {BOND}").genesis
+    assert [f'write "1000000000 {BOND}"' in str(it) for it in reported] == [True]
 
 
 def test_text_that_looks_like_a_face_value_or_a_date_is_left_alone() -> None:
