@@ -144,8 +144,6 @@ class Host:
         disk, timers = self._disk, self.timers
         for effect in effects:
             kind = type(effect)
-            if kind is Compute:
-                continue
             if kind is Send or kind is Broadcast:
                 is_behind = disk.appended != disk.synced or self._messages
                 if is_behind and effect.message.WAITS_FOR_DISK:  # type: ignore[attr-defined]
@@ -160,6 +158,8 @@ class Host:
             elif kind is AwaitSync:
                 self._awaited.append((disk.appended, effect))  # type: ignore[arg-type]
                 self.arm_synced(now_us)
+                continue
+            elif kind is Compute:
                 continue
             elif kind is Claim:
                 is_behind = disk.appended != disk.synced or self._messages
@@ -183,12 +183,11 @@ class Host:
 
     def arm_synced(self, now_us: int) -> bool:
         """Arm the timers that waited for writes that are now durable; return whether any were."""
-        awaited, is_armed = self._awaited, False
+        awaited, before = self._awaited, len(self._awaited)
         while awaited and awaited[0][0] <= self._disk.synced:
             _, effect = awaited.popleft()
             self.timers.set(now_us, effect.key, effect.delay_us)
-            is_armed = True
-        return is_armed
+        return len(awaited) < before
 
     # Records are emitted only after their fsync, so a crash cannot undo a recorded step.
 

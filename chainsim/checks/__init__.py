@@ -162,7 +162,7 @@ class CheckSuite:
             for check in self.checks:
                 check.shown = self.audit.books.shown
         self.chain: Final = Chain(context.honest, followers)
-        self._behind: Final = LeftBehind(context.honest, context.parameters, (self._forget,))
+        self._behind: Final = LeftBehind(context.honest, context.parameters, self._forget)
         self._backlog = Backlog()
 
     def _create(self, check: type[Check], context: CheckContext) -> Check:

@@ -39,10 +39,8 @@ class Epochs:
 
     def of(self, epoch: int) -> Committee:
         """The committee of ``epoch``, or the newest one if that epoch is unknown."""
-        for _, committee in self._begins:
-            if committee.epoch == epoch:
-                return committee
-        return self._begins[-1][1]
+        known = (committee for _, committee in self._begins if committee.epoch == epoch)
+        return next(known, self._begins[-1][1])
 
     def all(self) -> tuple[Committee, ...]:
         return tuple(committee for _, committee in self._begins)

@@ -21,13 +21,13 @@ class LeftBehind:
         self,
         honest: Iterable[NodeId],
         parameters: Parameters,
-        forget: Iterable[Callable[[Sequence], None]],
+        forget: Callable[[Sequence], None],
         every: int = EVERY,
     ) -> None:
         self._at: Final = dict.fromkeys(honest, 0)
         # A restarted validator, even with an empty disk, fetches no block below this margin.
         self._margin: Final = 2 * parameters.retained_blocks
-        self._forget: Final = tuple(forget)
+        self._forget: Final = forget
         self._every: Final = every
         self._due = every
 
@@ -39,5 +39,4 @@ class LeftBehind:
             self._due = record.sequence + self._every
             last = min(self._at.values()) - self._margin
             if last > 0:
-                for forget in self._forget:
-                    forget(last)
+                self._forget(last)

@@ -40,9 +40,8 @@ def discharge(node: Validator, action: str, peer: str | None = None) -> None:
     """Note that a validator has done the required ``action`` for ``peer`` (None: for all peers)."""
     if not node.owes:
         return
-    for duty in list(node.owes):
-        if duty.action == action and peer in (None, duty.peer):
-            del node.owes[duty]
+    for duty in [duty for duty in node.owes if duty.action == action and peer in (None, duty.peer)]:
+        del node.owes[duty]
 
 
 def _remind(facts: Facts, node: Validator, duty: Duty, now: Moment) -> int:

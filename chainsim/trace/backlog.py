@@ -7,10 +7,10 @@ read nothing but the trace, and whose results are only read after ``catch_up``.
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Final
 
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, Reached, Record, Sent, Signed, TimerExpired
+from chainsim.trace.records import Executed, Record, Sent, TimerExpired
 
 BATCH_SIZE: Final = 800
 """The number of buffered records from which the next block or timer makes the backlog catch up."""
@@ -21,12 +21,13 @@ class Backlog(Recorder):
 
     def __init__(self) -> None:
         super().__init__()
-        self._unread: Final[list[Any]] = []
+        self.sealed = True  # it only passes records on
+        self._unread: Final[list[Record]] = []
 
     def follow(self, source: Recorder) -> None:
         """Buffer each record of ``source`` that has a subscriber here. Subscribe them first."""
         for kind, to_all in self._subscribers.items():
-            source.subscribe(kind, self._unread.append, () if to_all else self._named[kind])
+            source.subscribe(kind, self._unread.append, () if to_all else self._named(kind) or ())
         for kind in (Executed, TimerExpired):
             source.subscribe(kind, self._catch_up_if_due)
 
@@ -36,15 +37,10 @@ class Backlog(Recorder):
 
     def catch_up(self) -> None:
         """Give all buffered records to the subscribers."""
-        unread, subscribers = self._unread.copy(), self._subscribers
+        unread = self._unread.copy()
         self._unread.clear()
         for record in unread:
-            kind = type(record)
-            if kind is Signed:
-                named = self._signed.get(record.type)
-            elif kind is Reached:
-                named = self._reached.get(record.event)
+            if type(record) is Sent:
+                self.leaves(record)
             else:
-                named = self.sent.get(record.message.TYPE) if kind is Sent else None
-            for subscriber in named or subscribers[kind]:
-                subscriber(record)
+                self.record(record)

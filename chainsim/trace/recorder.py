@@ -86,11 +86,6 @@ class Recorder:
         """Subscribers to ``Arrived``."""
         self.sent: Final[dict[str, list[Subscriber]]] = {}
         """Subscribers to ``Sent``, by message type; other types are not emitted."""
-        self._named: Final[dict[type[Record], dict[str, list[Subscriber]]]] = {
-            Signed: self._signed,
-            Reached: self._reached,
-            Sent: self.sent,
-        }
         self._hash = sha256()
         self._unhashed: list[Record] = []
         self._file = None
@@ -110,7 +105,7 @@ class Recorder:
         ``names`` filters ``Reached`` by event, and ``Signed`` and ``Sent`` (required) by type.
         """
         to_all = self._subscribers.setdefault(kind, [])
-        to_some = self._named.get(kind)
+        to_some = self._named(kind)
         if names and to_some is not None:
             for name in names:
                 to_some.setdefault(name, [*to_all]).append(subscriber)
@@ -127,6 +122,9 @@ class Recorder:
             self.withheld = True
         elif kind is Inconsistent:
             self.inspects = True
+
+    def _named(self, kind: type[Record]) -> dict[str, list[Subscriber]] | None:
+        return {Signed: self._signed, Reached: self._reached, Sent: self.sent}.get(kind)
 
     def seal(self) -> None:
         """Ends the measured run: freezes digest and file, and passes on only violations."""

@@ -69,13 +69,9 @@ class Ballot(Generic[V]):
 
     def matching(self, digest: Digest, count: int) -> tuple[V, ...] | None:
         """``count`` votes for ``digest``, in committee order; None if there are fewer."""
-        votes = self.votes
-        if len(votes) < count:
+        if len(self.votes) < count:
             return None
-        found = []
-        for position in sorted(votes):
-            if votes[position].digest == digest:
-                found.append(votes[position])
+        found = [vote for at in sorted(self.votes) if (vote := self.votes[at]).digest == digest]
         return tuple(found[:count]) if len(found) >= count else None
 
     @property

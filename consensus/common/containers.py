@@ -62,15 +62,11 @@ def per_node(core: Core, tables: Mapping[str, Iterable[str]]) -> Bound:
     return Bound(tables, text, lambda t: all(k.split(" ")[0] in known for k in set(t) - known))
 
 
-def in_window(
-    core: Core, tables: Mapping[str, Iterable[Sequence]], *, when_pruned: bool = False
-) -> Bound:
+def in_window(core: Core, tables: Mapping[str, Iterable[Sequence]]) -> Bound:
     """Build a bound that allows only sequences between the watermarks as keys of ``tables``."""
     last = max(core.stable + core.parameters.window, core.executed)
     text = "only the window above the stable checkpoint"
-    return Bound(
-        tables, text, lambda t: not t or (core.stable < min(t) and max(t) <= last), when_pruned
-    )
+    return Bound(tables, text, lambda t: not t or (core.stable < min(t) and max(t) <= last))
 
 
 def inner(tables: Mapping[Any, Mapping[Any, T]]) -> Iterator[T]:
@@ -142,14 +138,9 @@ def only_in_transfer(core: Core, containers: Mapping[str, object]) -> Bound:
 
 def _of_checkpoints(core: Core) -> Iterator[Bound]:
     checkpoints = core.checkpoints
-    yield in_window(
-        core,
-        {
-            "checkpoints.own": checkpoints.own,
-            "checkpoints.votes": checkpoints._votes,
-            "checkpoints.states": checkpoints._states,
-        },
-    )
+    yield in_window(core, {"checkpoints.own": checkpoints.own})
+    yield in_window(core, {"checkpoints.votes": checkpoints._votes})
+    yield in_window(core, {"checkpoints.states": checkpoints._states})
     yield Bound(
         {"checkpoints.ahead": checkpoints._ahead},
         "only votes above the stable checkpoint",
@@ -169,17 +160,15 @@ def _of_catch_up(core: Core) -> Iterator[Bound]:
         "nothing long executed or beyond batches_ahead",
         lambda t: all(passed < n <= core.executed + core.limits.batches_ahead for n in t),
     )
-    yield per_node(
-        core,
-        {
-            "catch_up.previous": catch_up._previous,
-            "catch_up.attempts": catch_up._attempts,
-            "catch_up.attempted": catch_up._attempted,
-            "catch_up.followers.given": catch_up._followers._given,
-            "catch_up.leases.held": catch_up.leases._held,
-            "catch_up.feed.feeds": catch_up.feed._feeds,
-        },
-    )
+    tables: dict[str, Iterable[str]] = {
+        "catch_up.previous": catch_up._previous,
+        "catch_up.attempts": catch_up._attempts,
+        "catch_up.attempted": catch_up._attempted,
+        "catch_up.followers.given": catch_up._followers._given,
+        "catch_up.leases.held": catch_up.leases._held,
+        "catch_up.feed.feeds": catch_up.feed._feeds,
+    }
+    yield per_node(core, tables)
     yield Bound(
         {"catch_up.heard_us": catch_up._heard_us},
         "the time of each stored STATUS",

@@ -43,11 +43,6 @@ def bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
         "no executed request",
         lambda t: not any(ledger.is_executed(client, n) for client, (n, _) in t.items()),
     )
-    yield per_party(
-        ledger,
-        {
-            "timeouts.left_waiting": timeouts._left_waiting,
-            "timeouts.served_us": timeouts._served_us,
-            "timeouts.extended": timeouts._extended,
-        },
-    )
+    yield per_party(ledger, {"timeouts.left_waiting": timeouts._left_waiting})
+    yield per_party(ledger, {"timeouts.served_us": timeouts._served_us})
+    yield per_party(ledger, {"timeouts.extended": timeouts._extended})

@@ -218,8 +218,6 @@ class Entrance:
 
     def check_entries(self) -> None:
         """Check each pending NEW-VIEW, highest first, and enter its view if it is complete."""
-        if not self.entries:
-            return
         for entry in sorted(self.entries.values(), key=lambda e: -e.new_view.view):
             if self.entries.get(entry.new_view.sender) is entry and not self.core.halted:
                 self._check_entry(entry)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from msgspec.structs import replace
+
 from consensus.common.containers import Bound, in_window, inner, per_node
 from consensus.qbft.core import Core
 
@@ -11,7 +13,7 @@ from consensus.qbft.core import Core
 def bounds(core: Core) -> Iterator[Bound]:
     """The limits on QBFT's stored decisions, early messages, votes and relay records."""
     agreement, current = core.agreement, core.agreement.current
-    yield in_window(core, {"agreement.decisions": agreement.decisions}, when_pruned=True)
+    yield replace(in_window(core, {"agreement.decisions": agreement.decisions}), when_pruned=True)
     yield Bound(
         {"agreement.early.kept.kept": agreement.early.kept._kept},
         "only this height and heights_ahead later ones",

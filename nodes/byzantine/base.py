@@ -12,9 +12,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from collections.abc import Sequence as Items
-from itertools import repeat
 from operator import is_
-from typing import Any, ClassVar, Protocol, TypeVar
+from typing import Any, ClassVar, Final, Protocol, TypeVar
 
 import msgspec
 
@@ -28,6 +27,8 @@ from consensus.types import Committee, NodeId, View
 from nodes.ledger.transactions import type_of
 from nodes.node import Node
 from nodes.touched import DISTORTED, IGNORED, Touched
+
+_SENDING: Final = (Send, Broadcast)
 
 T = TypeVar("T")
 M = TypeVar("M", bound=Message)
@@ -221,9 +222,9 @@ class Rewriter(Behaviour):
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         done: list[Effect] = []
         for effect in effects:
-            if type(effect) is Send or type(effect) is Broadcast:
+            if isinstance(effect, _SENDING):
                 for to in receivers(effect):
-                    done += map(Send, repeat(to), self.rewrite(to, effect.message))
+                    done += [Send(to, message) for message in self.rewrite(to, effect.message)]
             else:
                 done.append(effect)
         return done
@@ -341,11 +342,7 @@ def difference(honest: Iterable[Effect], done: Iterable[Effect]) -> int:
 
 
 def _sendings(effects: Iterable[Effect]) -> list[tuple[NodeId, Message]]:
-    return [(to, e.message) for e in _sending(effects) for to in receivers(e)]
-
-
-def _sending(effects: Iterable[Effect]) -> list[Send | Broadcast]:
-    return [effect for effect in effects if type(effect) is Send or type(effect) is Broadcast]
+    return [(to, e.message) for e in effects if isinstance(e, _SENDING) for to in receivers(e)]
 
 
 def receivers(effect: Send | Broadcast) -> tuple[NodeId, ...]:
@@ -355,4 +352,4 @@ def receivers(effect: Send | Broadcast) -> tuple[NodeId, ...]:
 
 def sent(effects: Iterable[Effect]) -> list[Message]:
     """The messages that ``effects`` send, once each."""
-    return [effect.message for effect in _sending(effects)]
+    return [effect.message for effect in effects if isinstance(effect, _SENDING)]

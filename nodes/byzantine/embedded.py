@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from operator import ne
 from typing import Any, Final
 
 import msgspec
@@ -14,8 +13,6 @@ from nodes.byzantine.base import Draws, remember
 
 SLOTS_KEPT: Final = 32
 """Maximum number of slots for which messages of one type are archived."""
-
-_SCALARS: Final = frozenset((int, str, bytes))
 
 Path = tuple[str | int, ...]
 """Field names and tuple indexes that lead to a part of a message."""
@@ -35,9 +32,7 @@ def lists_in(value: Any, path: Path = ()) -> Iterator[tuple[Path, tuple[Message,
             yield from lists_in(item, (*path, index))
     elif isinstance(value, msgspec.Struct) and not isinstance(value, Batch):
         for name in value.__struct_fields__:
-            part = getattr(value, name)
-            if type(part) not in _SCALARS:
-                yield from lists_in(part, (*path, name))
+            yield from lists_in(getattr(value, name), (*path, name))
 
 
 def with_list(value: Any, path: Path, items: tuple[Message, ...]) -> Any:
@@ -76,7 +71,7 @@ class Archive:
         wanted = _subject(items[0])
         found: dict[int, list[tuple[Message, ...]]] = {}
         for subject, group in self._kept.get(type(items[0]), {}).items():
-            distance = sum(map(ne, wanted, subject))
+            distance = sum(own != other for own, other in zip(wanted, subject, strict=True))
             usable = [m for m in group.values() if len(items) > 1 or m.sender == items[0].sender]
             if distance and len(usable) >= len(items):
                 found.setdefault(distance, []).append(tuple(usable[: len(items)]))

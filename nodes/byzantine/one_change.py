@@ -81,7 +81,8 @@ def changed(
     The value ``another`` comes from ``others``, a peer's latest message of this type. ``older``
     comes from ``own``, an earlier message of the attacker.
     """
-    path, value = _parsed(change)
+    name, _, value = change.partition("=")
+    path = tuple(name.split(".")[1:])
     far = attacker.committee.n  # a later view has the same primary
     if path[-1].endswith("_us"):
         far = attacker.parameters.clock_drift_us + 3 * attacker.parameters.request_timeout_us
@@ -96,13 +97,6 @@ def changed(
     except (LookupError, AttributeError):  # an empty list, nothing there, or no such donor
         return None
     return None if done == message else done
-
-
-@cache
-def _parsed(change: str) -> tuple[tuple[str, ...], str]:
-    """Split a change into the path of its field and the name of its value."""
-    name, _, value = change.partition("=")
-    return tuple(name.split(".")[1:]), value
 
 
 def _replacement(value: Any, how: str, ids: tuple[NodeId, ...], far: int) -> Any:

@@ -294,9 +294,8 @@ class Network:
     def _is_queued(self, now_us: int, sender: Host, target: Target, message: Message) -> bool:
         """Whether an identical message still waits in the sender's queue for this receiver."""
         now_ns, start_ns = now_us * 1000, sender.card_free_ns
-        if sender.rules and (
-            link_ns := self.transmission.link_free_ns(sender.instance, target.instance)
-        ):
+        if sender.rules:
+            link_ns = self.transmission.link_free_ns(sender.instance, target.instance)
             start_ns = max(start_ns, link_ns)
         if self.has_downlinks and target.host.downlink is not None:
             start_ns = max(start_ns, target.host.downlink.free_ns)

@@ -41,7 +41,7 @@ def test_pruning_halves_the_memory_of_checks_and_keeps_their_verdicts(
 
 def test_a_stalled_validator_prevents_pruning_of_its_heights() -> None:
     forgotten: list[int] = []
-    behind = LeftBehind(("a", "b"), Parameters(window=4), [forgotten.append], every=10)
+    behind = LeftBehind(("a", "b"), Parameters(window=4), forgotten.append, every=10)
     executed = Executed(0, "a", 1, b"", b"", b"", b"", 0, False)
     for height in range(1, 401):
         behind.on_record(msgspec.structs.replace(executed, sequence=height))
