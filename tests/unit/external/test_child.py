@@ -6,6 +6,7 @@ import shlex
 import sys
 from collections.abc import Iterator
 from contextlib import closing
+from unittest.mock import Mock
 
 import pytest
 
@@ -81,10 +82,10 @@ def test_determinism_check_falls_back_to_single_lines_for_a_child_that_needs_the
     run = Session(commands.resolved_name(f"exec:{command(program)}"), 0, lambda *_: [])
     for now_us in range(3):
         run.ask(wire.Timer(1, now_us, "tick"))
-    started: list[str] = []
-    monkeypatch.setattr(commands, "Child", lambda name: started.append(name) or Child(name))
+    start = Mock(wraps=Child)
+    monkeypatch.setattr(commands, "Child", start)
     for count in processes:
-        started.clear()
+        start.reset_mock()
         assert run.check_determinism(has_failed=True, must_return=False) == ""
-        assert len(started) == count
+        assert start.call_count == count
     run.close()
