@@ -109,13 +109,15 @@ class MessageLog:
     def thinning(self) -> str:
         """A note for the page that says how many messages are drawn, and which are not."""
         missing = self.sent - Counter(flight.type for flight in self.flights.values())
-        skipped = ", apart from those of skipped idle time" if self._has_skipped else ""
+        total = self.sent.total()
+        simulated = " simulated" if self._has_skipped else ""
+        skipped = " The totals add an estimate for skipped idle time." if self._has_skipped else ""
         if not missing:
-            return f"All {self.sent.total():,} messages are drawn{skipped}."
+            return f"All {total:,}{simulated} messages are drawn.{skipped}"
         return (
-            f"Sampled: {len(self.flights):,} of {self.sent.total():,} messages are drawn, so that "
-            f"the page stays small. Only these types are incomplete{skipped}: "
-            f"{', '.join(sorted(missing))}. Every figure and every other chart counts all messages."
+            f"Sampled: {len(self.flights):,} of {total:,}{simulated} messages are drawn, so that "
+            f"the page stays small. Only these types are incomplete: {', '.join(sorted(missing))}. "
+            f"Every figure and every other chart counts all messages.{skipped}"
         )
 
     def on_skipped(self, _record: Skipped) -> None:

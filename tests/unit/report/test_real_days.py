@@ -67,7 +67,7 @@ def test_waits_chart_shows_the_longest_wait_and_marks_the_outage(outage: Observe
 
 
 def test_the_diagram_keeps_all_blocks_of_a_long_idle_run(outage: Observed) -> None:
-    assert "are drawn, apart from those of skipped idle time" in outage.messages.thinning
+    assert "simulated messages are drawn. The totals add an estimate" in outage.messages.thinning
 
 
 def test_slides_label_time_with_dates_past_the_weekend(outage: Observed) -> None:
