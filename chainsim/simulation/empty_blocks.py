@@ -200,6 +200,8 @@ class EmptyBlocks:
             member.due_us[member.rounds.block_timer] = next_us
         self._decided_us = now_us
         self._uncounted += 1
+        if self._height % (CHUNK // 2) == 0:  # so that progress reports show the messages
+            self.count()
         self._plan_block(now_us)
 
     def _carry_out(self, now_us: int, member: Member, effects: list[do.Effect]) -> list[Message]:

@@ -29,6 +29,7 @@ from chainsim.simulation.host import Host
 from chainsim.simulation.repetition import Repetition, Totals
 from chainsim.simulation.scheduler import HALT, INSTANCE_SHIFT, KERNEL, TIMER, Entry, is_activity
 from chainsim.trace.records import Persisted, Skipped
+from consensus.common.back_off import IDLE_INTERVALS
 from consensus.effects import TimerKey
 from consensus.idle import Idle, Skip
 from scenarios.rng import PPM
@@ -93,14 +94,17 @@ class Skipper:
 
     def start(self) -> None:
         """Begin to watch for idle time, except in a short run on an unreliable network."""
-        recorder, network = self._world.recorder, self._world.settings.network
+        recorder, settings = self._world.recorder, self._world.settings
+        network = settings.network
         is_unreliable = network.loss or network.duplicate or network.reorder
-        if is_unreliable and not self._world.settings.is_long:
+        if is_unreliable and not settings.is_long:
             return
         self._repetition.listen()
         if recorder.messages or recorder.work:  # a write voids the sample; many records may follow
             recorder.subscribe(Persisted, lambda _: self._repetition.end_sample())
-        if self._world.settings.is_long and self._world.settings.empty_block_us:
+        # A gap between rarer blocks may be skipped, and only one of the two can hold the timers.
+        is_frequent = 0 < settings.empty_block_us < IDLE_INTERVALS * self._interval_us
+        if settings.is_long and is_frequent:
             self.empty_blocks.start()
         self._look_at(LOOK_INTERVALS * self._interval_us)
 

@@ -99,6 +99,19 @@ def test_votes_are_simulated_unless_the_network_is_calm(line: str) -> None:
     assert not agreed
 
 
+def test_the_gaps_between_rare_empty_blocks_are_skipped_as_idle_time_instead() -> None:
+    rare = scenario('consensus.qbft.empty_block_interval = "200s"')
+    late = replace(rare.workload[1], start=1500 * SECOND, stop=1501 * SECOND)
+    simulation = build(replace(rare, workload=(late,)), memoise=True)
+    skipper = simulation.world.skipper
+    for block in range(1, 7):
+        simulation.world.run(block * 200 * SECOND - SECOND)
+        assert skipper.is_suspended
+        while skipper.is_suspended:
+            simulation.world.step()
+            assert not skipper.empty_blocks.is_running
+
+
 def test_a_short_run_and_a_run_of_an_earlier_release_simulate_all_votes() -> None:
     assert not observed(replace(scenario(), duration=20 * SECOND))[2]
     assert not observed(scenario(), legacy=RELEASES["0.4.0"])[2]
