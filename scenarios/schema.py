@@ -10,7 +10,7 @@ from __future__ import annotations
 import datetime
 from collections.abc import Collection, Iterator
 from decimal import Decimal
-from typing import TYPE_CHECKING, Annotated, Any, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal
 
 import msgspec
 
@@ -39,6 +39,9 @@ from scenarios.units import (
 )
 from scenarios.workload import Workload
 from scenarios.workload.base import HOUR_US
+
+LONG_RUN_US: Final = HOUR_US
+"""The time after which a run is long, and the simulator may estimate its idle time."""
 
 CoreCount = Annotated[int, msgspec.Meta(ge=1, le=1024)]
 
@@ -355,8 +358,8 @@ def conduct(scenario: Scenario) -> Conduct:
 
 
 def is_long(scenario: Scenario) -> bool:
-    """Whether a run may last an hour or more, so that its cost depends on skipping idle time."""
-    return scenario.duration >= HOUR_US
+    """Whether a run may last so long that its cost depends on skipping idle time."""
+    return scenario.duration > LONG_RUN_US
 
 
 def seats(scenario: Scenario) -> list[Validator]:

@@ -17,7 +17,7 @@ class Legacy(msgspec.Struct, frozen=True, kw_only=True):
 
     simulates_idle_time: bool = False
     skips_less: bool = False
-    """Whether a run of an hour or more skips only the idle time that a shorter one would."""
+    """Whether it simulated all votes for empty blocks, and all idle time on unreliable links."""
     hashes_notes: bool = False
     """Whether the digest covers an external protocol's notes."""
     replicas: Mapping[str, str] = {}

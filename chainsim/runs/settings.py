@@ -61,7 +61,7 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         empty_block_us=0 if empty_us is None else max(empty_us, shared.block_interval_us),
         checkpoint_interval=shared.checkpoint_interval,
         skip_idle=scenario.skip_idle is not False,
-        is_long=schema.is_long(scenario),
+        estimates_from_us=schema.LONG_RUN_US,
         answer_us=answer_us,
         # After an outage, a client has to retransmit before it can get its result.
         patience_us=patience_us or max_retry_us(shared) + answer_us,

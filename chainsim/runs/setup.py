@@ -76,7 +76,7 @@ class Setup:
         """Every submission of the workloads and faults, by planned time."""
         settings = world_settings(scenario)
         if legacy.skips_less:
-            settings = replace(settings, is_long=False)
+            settings = replace(settings, estimates_from_us=None)
         self.world: Final = world(settings, recorder, self.spec.declared)
         self.nodes: Final = NodeFactories(scenario, self.spec, self.keys, self._memo_of)
         if recorder.has_subscribers(Handled):

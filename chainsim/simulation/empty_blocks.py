@@ -62,7 +62,7 @@ class EmptyBlocks:
         self.busy_until_us = -1
         """The time at which the next block is decided, or would have been had nothing come up."""
         self._sampler: Final = Sampler(world.settings, self._repetition)
-        self._height = self._phase = 0
+        self._from_us = self._height = self._phase = 0
         self._conditions: tuple[int, int] | None = None
         """The number of fault changes and the epoch for which the sample holds."""
         self._sample: Sample | None = None
@@ -75,7 +75,9 @@ class EmptyBlocks:
         """Whether the next block is to be decided without its votes."""
         return bool(self._members)
 
-    def start(self) -> None:
+    def start(self, from_us: int) -> None:
+        """Watch the blocks that are executed from ``from_us`` on."""
+        self._from_us = from_us
         self._world.scheduler.chunk = CHUNK
         self._repetition.listen()
         self._world.recorder.subscribe(Executed, self._on_executed)
@@ -85,7 +87,7 @@ class EmptyBlocks:
     def _on_executed(self, record: Executed) -> None:
         """Measure the round, and look at the network once before the next block is due."""
         block = record.block
-        if self._members or block is None or record.replayed:
+        if self._members or block is None or record.replayed or record.at_us < self._from_us:
             return
         self._sampler.executed(record.at_us, block)
         if record.sequence > self._height:

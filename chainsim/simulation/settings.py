@@ -44,14 +44,23 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     checkpoint_interval: int = 1
     skip_idle: bool = False
     """Whether to skip time in which all nodes only repeat themselves."""
-    is_long: bool = False
-    """Whether idle time is also skipped on unreliable links, under Byzantine validators and
-    across empty blocks."""
+    estimates_from_us: int | None = None
+    """The time from which idle time is also skipped on unreliable links and under Byzantine
+    validators. None: never, and all votes for empty blocks are simulated."""
     answer_us: int = 2_100_000
     """The time within which a healthy network gives a result."""
     patience_us: int = 6_100_000
     """The time for which the network must serve others before a waiting client counts as absent."""
     client_queue: int = DEFAULT_LIMITS.client_queue
+
+    def may_estimate(self, now_us: int) -> bool:
+        return self.estimates_from_us is not None and now_us >= self.estimates_from_us
+
+    @property
+    def is_unreliable(self) -> bool:
+        """Whether all links lose, copy or reorder messages at random."""
+        return bool(self.network.loss or self.network.duplicate or self.network.reorder)
+
     """The number of unsigned submissions that a client can keep."""
 
     def machine(self, node: NodeId) -> Machine:

@@ -93,20 +93,19 @@ class Skipper:
         return self._world.network.skipped
 
     def start(self) -> None:
-        """Begin to watch for idle time, except in a short run on an unreliable network."""
+        """Begin to watch for idle time; on an unreliable network, only once the run is long."""
         recorder, settings = self._world.recorder, self._world.settings
-        network = settings.network
-        is_unreliable = network.loss or network.duplicate or network.reorder
-        if is_unreliable and not settings.is_long:
+        from_us = settings.estimates_from_us if settings.is_unreliable else 0
+        if from_us is None:
             return
         self._repetition.listen()
         if recorder.messages or recorder.work:  # a write voids the sample; many records may follow
             recorder.subscribe(Persisted, lambda _: self._repetition.end_sample())
         # A gap between rarer blocks may be skipped, and only one of the two can hold the timers.
         is_frequent = 0 < settings.empty_block_us < IDLE_INTERVALS * self._interval_us
-        if settings.is_long and is_frequent:
-            self.empty_blocks.start()
-        self._look_at(LOOK_INTERVALS * self._interval_us)
+        if is_frequent and settings.estimates_from_us is not None:
+            self.empty_blocks.start(from_us)
+        self._look_at(from_us + LOOK_INTERVALS * self._interval_us)
 
     # Watching and sampling
 
@@ -119,9 +118,8 @@ class Skipper:
         world.scheduler.now_us = now_us
         first, self._first = self._first, None
         before = self._activity
-        self._activity = self._faults.changes, sum(it.disk.appended for it in world.validators)
-        if world.settings.is_long:
-            self._activity += world.network.lost, self._faults.irregularities()
+        faults, writes = self._faults, sum(it.disk.appended for it in world.validators)
+        self._activity = faults.changes, writes, world.network.lost, faults.irregularities()
         declared = self._declarations(now_us) if self._activity == before else None
         self._repetition.end_sample()
         if declared is None:

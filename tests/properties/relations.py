@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
 from decimal import Decimal
 from unittest.mock import patch
 
@@ -12,6 +14,7 @@ from chainsim.simulation import empty_sample
 from chainsim.simulation.latency import model_of
 from chainsim.testing.generator import validated
 from nodes.byzantine import BEHAVIOURS
+from scenarios import schema
 from scenarios.cities import city_matrix
 from scenarios.faults import When
 from scenarios.faults.byzantine import ByzantineFault
@@ -19,13 +22,10 @@ from scenarios.faults.network import Isolate, Link, Mangle, Partition
 from scenarios.faults.process import Crash
 from scenarios.loader import load_text
 from scenarios.rng import Stream
-from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario, conduct, is_long
+from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario, conduct
 from scenarios.syntax.toml_writer import to_document, to_toml
 from scenarios.units import UNITS, UnitError
 from scenarios.validation.rules import largest_round_trip_us, problems
-from scenarios.workload.base import HOUR_US
-from scenarios.workload.requests import Requests
-from scenarios.workload.script import Script
 from scenarios.workload.transfers import Transfers
 from tests.properties.generated import CAPPED, Run, run
 
@@ -117,21 +117,17 @@ def with_idle_time(scenario: Scenario) -> Scenario:
 
 
 def _as_long_run(scenario: Scenario) -> Scenario:
-    """In two of three seeds, allow an hour, and add something under which only long runs skip idle
-    time. Workloads that would fill the hour rule that out."""
+    """In two of three seeds, add something under which only long runs skip idle time. Empty blocks
+    get that more rarely, since their votes are left out only while no fault is active."""
     stream = Stream(scenario.seed, "long-run")
-    ends = all(isinstance(it, Transfers | Script | Requests) for it in scenario.workload)
-    if not ends or not stream.chance(667_000):
+    if not stream.chance(222_000 if has_empty_blocks(scenario) else 667_000):
         return scenario
-    long = replace(scenario, duration=max(scenario.duration, HOUR_US))
-    if has_empty_blocks(long) and stream.chance(667_000):
-        return long
     node, ppm = stream.pick(scenario.validators).id, stream.pick((1_000, 1_000, 20_000))
     match stream.below(6):
         case 0 | 1:
             field = stream.pick(("loss", "loss", "loss", "duplicate", "reorder"))
-            unreliable = replace(long, network=replace(long.network, **{field: ppm}))
-            return long if problems(unreliable) else unreliable
+            unreliable = replace(scenario, network=replace(scenario.network, **{field: ppm}))
+            return scenario if problems(unreliable) else unreliable
         case 2:
             fault = Link(to=node, loss=5 * ppm, at=1)
         case 3:
@@ -140,7 +136,14 @@ def _as_long_run(scenario: Scenario) -> Scenario:
         case _:
             steady = [name for name, behaviour in BEHAVIOURS.items() if behaviour.STEADY]
             fault = ByzantineFault(node=node, behaviour=stream.pick(steady))
-    return with_faults(long, [fault])
+    return with_faults(scenario, [fault])
+
+
+@contextmanager
+def as_if_long() -> Iterator[None]:
+    """Let runs take the shortcuts of long ones from their start."""
+    with patch.object(schema, "LONG_RUN_US", 0), patch.object(empty_sample, "SAMPLES_BEFORE", 0):
+        yield
 
 
 def has_empty_blocks(scenario: Scenario) -> bool:
@@ -150,10 +153,10 @@ def has_empty_blocks(scenario: Scenario) -> bool:
 def _is_random(scenario: Scenario) -> bool:
     """Whether messages may still meet random delays or losses after idle time was skipped, or
     the times of empty blocks are estimates."""
-    if is_long(scenario) and has_empty_blocks(scenario):
+    if has_empty_blocks(scenario):
         return True
     network = scenario.network
-    links = (network, *(it for it in scenario.faults if isinstance(it, Link) and is_long(scenario)))
+    links = (network, *(it for it in scenario.faults if isinstance(it, Link)))
     is_unreliable = any(it.loss or it.duplicate or it.reorder for it in links)
     return bool(is_unreliable or network.jitter or model_of(network.latency).spreads)
 
@@ -173,7 +176,7 @@ def violation(relation: str, scenario: Scenario, before: Run) -> str | None:
     if before.not_judged == CAPPED:
         return None
     variant = validated(RELATIONS[relation](scenario))
-    with patch.object(empty_sample, "SAMPLES_BEFORE", 0):  # generated chains are short
+    with as_if_long() if relation == "unskipped" else nullcontext():
         after = run(variant)
     if after.not_judged == CAPPED or (relation == "loss" and after.digest != before.digest):
         return None

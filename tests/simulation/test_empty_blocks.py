@@ -89,6 +89,7 @@ def test_chain_rounds_and_finality_equal_those_of_a_full_simulation(line, drift_
         'faults = [{ kind = "link", to = "v1", latency = "5ms", at = "0s" }]',
         'faults = [{ kind = "crash", node = "v1", when = { event = "executed", count = 500 } }]',
         'observers = [{ id = "watch" }]',
+        "network.loss = 0.001",  # until the run is long
         'network.latency = { kind = "constant", value = "200ms" }',  # rounds end close to time-out
     ],
 )
@@ -112,8 +113,7 @@ def test_the_gaps_between_rare_empty_blocks_are_skipped_as_idle_time_instead() -
             assert not skipper.empty_blocks.is_running
 
 
-def test_a_short_run_and_a_run_of_an_earlier_release_simulate_all_votes() -> None:
-    assert not observed(replace(scenario(), duration=20 * SECOND))[2]
+def test_the_replay_of_an_earlier_release_simulates_all_votes() -> None:
     assert not observed(scenario(), legacy=RELEASES["0.4.0"])[2]
 
 

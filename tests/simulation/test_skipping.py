@@ -24,6 +24,7 @@ from scenarios.genesis import rules_version
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 from tests.cases import sized
+from tests.properties.relations import as_if_long
 
 SECOND = 1_000_000
 NEVER_NS = 1 << 62
@@ -123,8 +124,10 @@ def test_time_is_not_skipped_where_the_result_could_differ(case: str) -> None:
     assert world.skipper.skipped_messages == 0
 
 
-def long_run(*lines: str) -> Scenario:
-    return replace(scenario(*lines), duration=3600 * SECOND)
+@pytest.fixture
+def _long_at_once():
+    with as_if_long():
+        yield
 
 
 @pytest.mark.slow
@@ -138,9 +141,10 @@ def long_run(*lines: str) -> Scenario:
         ),
     ],
 )
+@pytest.mark.usefixtures("_long_at_once")
 def test_a_long_run_skips_exactly_under_a_silent_validator_or_a_waiting_trigger(line: str) -> None:
-    fast, skipped = outcome(long_run(line))
-    slow, _ = outcome(replace(long_run(line), skip_idle=False))
+    fast, skipped = outcome(scenario(line))
+    slow, _ = outcome(replace(scenario(line), skip_idle=False))
     assert skipped > 0
     assert fast.ok
     assert fast.measures.tables.requests.rows == slow.measures.tables.requests.rows
@@ -158,11 +162,21 @@ def test_a_long_run_skips_exactly_under_a_silent_validator_or_a_waiting_trigger(
         (fault("byzantine", 'node = "v1", behaviour = "stale-replay"'), False),
     ],
 )
+@pytest.mark.usefixtures("_long_at_once")
 def test_a_long_run_skips_only_after_a_period_without_random_events(line: str, skips: bool) -> None:
-    world = build(long_run(line)).world
+    world = build(scenario(line)).world
     world.run(150 * SECOND)
     world.skipper.count(world.now_us)
     assert (world.skipper.skipped_messages > 0) == skips
+
+
+@pytest.mark.slow
+def test_a_lossy_run_skips_only_after_its_first_hour_whatever_its_duration() -> None:
+    world = build(scenario(NOT_SKIPPED["loss"])).world
+    world.run(3600 * SECOND)
+    assert world.skipper.skipped_messages == 0
+    world.run(7200 * SECOND)
+    assert world.skipper.skipped_messages > 0
 
 
 @pytest.mark.slow

@@ -173,11 +173,11 @@ class FaultScheduler:
         return any(host.instance in window.disguises for window in self.active)
 
     def is_steady(self) -> bool:
-        """Whether the faults allow skipping idle time. A long run allows more, provided that
-        ``irregularities`` stays the same for a whole period."""
+        """Whether the faults allow skipping idle time. More of them do once a run is long, provided
+        that ``irregularities`` stays the same for a whole period."""
         if self.watcher is not None or not all(window.is_steady for window in self.active):
             return False
-        if self._world.settings.is_long:
+        if self._world.settings.may_estimate(self._world.now_us):
             return True
         return not any(it.disguises or it.is_random for it in self.active) and not any(
             planned.is_waiting for planned in self._awaiting_idle_events()
