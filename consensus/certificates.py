@@ -36,11 +36,10 @@ def signed_by_member(
 
 def mask_of(committee: Committee, senders: Iterable[str]) -> int:
     """Bit mask of the committee members among ``senders``; non-members are ignored (rule 2)."""
-    mask = 0
+    mask, positions = 0, committee.positions
     for sender in senders:
-        position = committee.position(sender)
-        if position >= 0:
-            mask |= 1 << position
+        if sender in positions:
+            mask |= 1 << positions[sender]
     return mask
 
 
@@ -48,9 +47,8 @@ def are_a_quorum(messages: Collection[Message], committee: Committee) -> bool:
     """Whether ``messages`` come from exactly a quorum of members, one from each (rule 2)."""
     if len(messages) != committee.quorum:
         return False
-    return (
-        mask_of(committee, (message.sender for message in messages)).bit_count() == committee.quorum
-    )
+    senders = [message.sender for message in messages]
+    return mask_of(committee, senders).bit_count() == committee.quorum
 
 
 def mask_to_bytes(mask: int) -> bytes:
@@ -60,8 +58,7 @@ def mask_to_bytes(mask: int) -> bytes:
 
 def in_mask(position: int, mask: bytes) -> bool:
     """Whether the bit at ``position`` is set in a wire-encoded mask."""
-    byte, bit = divmod(position, 8)
-    return byte < len(mask) and bool(mask[byte] >> bit & 1)
+    return position // 8 < len(mask) and mask[position // 8] >> position % 8 & 1 == 1
 
 
 def prepared_certificate_is_valid(

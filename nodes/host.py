@@ -57,6 +57,8 @@ from consensus.effects import (
 )
 
 Write = Persist | Compact
+_EXAMINED: Final = frozenset((Send, Broadcast, Claim, SetTimer, CancelTimer, AwaitSync, Compute))
+"""The effects that a host may delay or consume; it passes on all others at once."""
 
 
 class Disk:
@@ -144,7 +146,11 @@ class Host:
         disk, timers = self._disk, self.timers
         for effect in effects:
             kind = type(effect)
-            if kind is Send or kind is Broadcast:
+            if kind not in _EXAMINED:
+                pass
+            elif kind is Compute:
+                continue
+            elif kind is Broadcast or kind is Send:
                 is_behind = disk.appended != disk.synced or self._messages
                 if is_behind and effect.message.WAITS_FOR_DISK:  # type: ignore[attr-defined]
                     self._messages.append((disk.appended, effect))  # type: ignore[arg-type]
@@ -158,8 +164,6 @@ class Host:
             elif kind is AwaitSync:
                 self._awaited.append((disk.appended, effect))  # type: ignore[arg-type]
                 self.arm_synced(now_us)
-                continue
-            elif kind is Compute:
                 continue
             elif kind is Claim:
                 is_behind = disk.appended != disk.synced or self._messages
@@ -183,6 +187,8 @@ class Host:
 
     def arm_synced(self, now_us: int) -> bool:
         """Arm the timers that waited for writes that are now durable; return whether any were."""
+        if not self._awaited:
+            return False
         awaited, before = self._awaited, len(self._awaited)
         while awaited and awaited[0][0] <= self._disk.synced:
             _, effect = awaited.popleft()

@@ -189,7 +189,10 @@ class Validator:
                     return answered
         elif type(event) is Boot:
             return self._boot(event)
-        return self.consume(event.now_us, self.replica.handle(event))
+        effects = self.replica.handle(event)
+        if not effects or _OWN_EFFECTS.isdisjoint(map(type, effects)):
+            return effects
+        return self.consume(event.now_us, effects)
 
     # -- requests ---------------------------------------------------------------------
 
@@ -206,17 +209,14 @@ class Validator:
 
     def consume(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         """Carry out the replica's effects that are meant for the validator; return the host's."""
-        if not effects or _OWN_EFFECTS.isdisjoint(map(type, effects)):
-            return effects
         done: list[Effect] = []
         waiting = effects[::-1]  # a stack: executing one block may lead to hundreds more
         while waiting:
             effect = waiting.pop()
-            act = self._own_effects.get(type(effect))
-            if act is None:
-                done.append(effect)
+            if type(effect) in _OWN_EFFECTS:
+                waiting += self._own_effects[type(effect)](now_us, effect)[::-1]
             else:
-                waiting.extend(reversed(act(now_us, effect)))
+                done.append(effect)
         return done
 
     def _execute(self, now_us: int, order: Deliver) -> list[Effect]:

@@ -44,13 +44,16 @@ class Ballot(Generic[V]):
         Return 1, the number of signatures checked (a forged vote is dropped), or ``MORE`` if the
         vote was not looked at and needs the full handler.
         """
-        committee, votes, sender = core.committee, self.votes, vote.sender
+        votes = self.votes
+        if needed and len(votes) + 1 >= needed:
+            return MORE
+        committee, sender = core.committee, vote.sender
         position = committee.positions.get(sender)
         if position is None or position in votes or sender == core.id:
             return MORE
         if vote.epoch != committee.epoch or vote.chain != core.chain:
             return MORE
-        if core.halted or core.transfer.due or (needed and len(votes) + 1 >= needed):
+        if core.halted or core.transfer.due:
             return MORE
         elapsed = core.elapsed
         if now_us < elapsed.reading_us:
@@ -69,15 +72,19 @@ class Ballot(Generic[V]):
 
     def matching(self, digest: Digest, count: int) -> tuple[V, ...] | None:
         """``count`` votes for ``digest``, in committee order; None if there are fewer."""
-        if len(self.votes) < count:
+        votes = self.votes
+        if len(votes) < count:
             return None
-        found = [vote for at in sorted(self.votes) if (vote := self.votes[at]).digest == digest]
+        found = []
+        for position in sorted(votes):
+            if votes[position].digest == digest:
+                found.append(votes[position])
         return tuple(found[:count]) if len(found) >= count else None
 
     @property
     def mask(self) -> int:
         """Bit mask of the members that voted."""
-        return sum(1 << position for position in self.votes)
+        return sum([1 << position for position in self.votes])
 
     def decisive(self, votes: bool) -> tuple[Any, ...]:
         """The (sender, digest) pairs for a state fingerprint; empty if ``votes`` is false."""

@@ -78,6 +78,8 @@ class BlockFeed:
 
     def executed(self) -> None:
         """After executing a block, send one more block to each peer that is catching up."""
+        if not self._feeds:
+            return
         for asker, feed in list(self._feeds.items()):
             if self.core.now_us < feed.until_us:
                 self._feeds[asker] = self._send(feed, 1)

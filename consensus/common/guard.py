@@ -17,6 +17,8 @@ from consensus.types import Digest, Sequence, View
 CHECKPOINT: Final = "checkpoint"
 """The one guarded message type that may be signed regardless of the current view."""
 
+Key = tuple[str, int, View, Sequence]
+
 
 def statement(message: Message) -> Digest:
     """The digest that ``message`` votes for or, if it has none, the message's own digest."""
@@ -24,9 +26,10 @@ def statement(message: Message) -> Digest:
     return message.digest_bytes if digest is None else digest
 
 
-def guard_key(message: Message) -> tuple[str, int, View, Sequence]:
+def guard_key(message: Message) -> Key:
     """The (type, epoch, view, sequence) under which an honest sender signs only one digest."""
-    return (message.TYPE, message.epoch, *message.slot())
+    view, sequence = message.slot()
+    return message.TYPE, message.epoch, view, sequence
 
 
 @cache
@@ -41,28 +44,28 @@ class SignGuard:
     """The guarded message types; all others may be signed freely."""
 
     def __init__(self) -> None:
-        self._signed: dict[tuple[str, int, int, int], Digest] = {}
+        self._signed: dict[Key, Digest] = {}
         self._stage: tuple[int, ...] = (0, 0)
         """The highest ``stage`` (such as epoch and view) of any signed message."""
 
-    def stage(self, message: Message) -> tuple[int, ...]:
-        """The (epoch, view) of ``message``, which never decreases for an honest signer."""
-        return message.epoch, message.slot()[0]
+    def stage(self, key: Key) -> tuple[int, ...]:
+        """The (epoch, view) of ``key``, which never decreases for an honest signer."""
+        return key[1:3]
 
     def allows(self, message: Message) -> bool:
         """Whether ``message`` may be signed. If so, it is recorded under its key."""
         if message.TYPE not in self.TYPES:
             return True
-        if self.is_over(message):
+        key = guard_key(message)
+        if self.is_over(key):
             return False
         digest = statement(message)
-        return self._signed.setdefault(guard_key(message), digest) == digest
+        return self._signed.setdefault(key, digest) == digest
 
-    def is_over(self, message: Message) -> bool:
-        """Whether ``message`` is of a past epoch or view. A later one becomes the current one."""
-        if message.TYPE == CHECKPOINT:
+    def is_over(self, key: Key) -> bool:
+        """Whether ``key`` is of a past epoch or view. A later one becomes the current one."""
+        if key[0] == CHECKPOINT or (now := self.stage(key)) == self._stage:
             return False
-        now = self.stage(message)
         if now > self._stage:
             self._stage = now
             self._signed = {

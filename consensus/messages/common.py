@@ -110,7 +110,7 @@ class Request(Message, frozen=True, dict=True, tag="request"):
 
     def body(self) -> tuple[Any, ...]:
         # Every signature covers the list of cosigners, so none can be removed, added or swapped.
-        cosigners = tuple((c.party, c.public_key) for c in self.cosignatures)
+        cosigners = tuple([(c.party, c.public_key) for c in self.cosignatures])
         body = self.number, self.operation, self.public_key, cosigners
         return body if self.padding is msgspec.UNSET else (*body, sha256(self.padding).digest())
 
@@ -124,7 +124,7 @@ class Request(Message, frozen=True, dict=True, tag="request"):
             "request-digest",
             self.signing_bytes,
             self.signature,
-            tuple((c.party, c.public_key, c.signature) for c in self.cosignatures),
+            tuple([(c.party, c.public_key, c.signature) for c in self.cosignatures]),
         )
 
 

@@ -20,7 +20,9 @@ class CatchUp(catch_up.CatchUp[CommitCertificate]):
 
     def view_changes(self) -> int:
         core = self.core
-        held = () if core.active else core.views.received.items()
+        if core.active:
+            return 0
+        held = core.views.received.items()
         return mask_of(core.committee, (id_ for id_, change in held if change.view >= core.view))
 
     def slots(self) -> tuple[SlotStatus, ...]:

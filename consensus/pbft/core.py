@@ -63,11 +63,11 @@ class Core(common.Core):
     def is_primary(self) -> bool:
         """Whether this replica proposes in the active view."""
         return (
-            self.active
+            self.view % self.committee.n == self.position
+            and self.active
             and not self.halted
             and not self.transferring
             and not self.muted
-            and self.view % self.committee.n == self.position
         )
 
     @property
@@ -83,7 +83,8 @@ class Core(common.Core):
             slot = self.slots[sequence] = Slot(sequence, self.slot_view)
             if not comes_last:
                 self.slots = dict(sorted(self.slots.items()))
-            self.slots_peak = max(self.slots_peak, len(self.slots))
+            if len(self.slots) > self.slots_peak:
+                self.slots_peak = len(self.slots)
         return slot
 
     # -- protocol hooks ----------------------------------------------------------------

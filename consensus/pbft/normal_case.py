@@ -17,7 +17,7 @@ from consensus.messages import (
 )
 from consensus.pbft.core import Core
 from consensus.pbft.future import FutureMessages
-from consensus.pbft.slot import Phase, Slot
+from consensus.pbft.slot import COMMITTED, PRE_PREPARED, PREPARED, Slot
 from consensus.records import AcceptedRecord, PreparedRecord
 from consensus.types import Sequence
 
@@ -62,7 +62,7 @@ class NormalCase:
         if self._is_ahead_of_clock(batch):
             self._hold(message)
             return
-        if not all(core.requests.known_authentic(request) for request in batch.requests):
+        if not all(map(core.requests.known_authentic, batch.requests)):
             return
         core.persist(AcceptedRecord(message))
         core.pool.mark_selected(batch.requests)
@@ -91,7 +91,7 @@ class NormalCase:
         """Accept a proposal that is durable: vote for it, and count votes that arrived earlier."""
         core = self.core
         slot.pre_prepare, slot.accepted_us = proposal, core.now_us
-        slot.advance(Phase.PRE_PREPARED)
+        slot.advance(PRE_PREPARED)
         core.milestone("pre-prepare-accepted", proposal.view, proposal.sequence, proposal.digest)
         if proposal.sender != core.id:
             self._vote(Prepare, proposal, slot.prepares)
@@ -100,7 +100,8 @@ class NormalCase:
     def _vote(self, kind: type[V], proposal: PrePrepare, ballot: Ballot[V]) -> None:
         """Send and count this replica's vote for ``proposal``, unless it must not sign it."""
         core = self.core
-        vote = core.sign(kind(*core.origin, proposal.view, proposal.sequence, proposal.digest))
+        chain, epoch, id_ = core.chain, core.committee.epoch, core.id
+        vote = core.sign(kind(chain, epoch, id_, proposal.view, proposal.sequence, proposal.digest))
         if vote is not None:
             core.broadcast(vote)
             ballot.votes[core.position] = vote
@@ -122,13 +123,13 @@ class NormalCase:
 
     def _check_prepared(self, slot: Slot) -> None:
         proposal = slot.pre_prepare
-        if slot.phase is not Phase.PRE_PREPARED or proposal is None:
+        if slot.phase is not PRE_PREPARED or proposal is None:
             return
         core = self.core
         prepares = slot.prepares.matching(proposal.digest, core.committee.quorum - 1)
         if prepares is None:
             return
-        slot.advance(Phase.PREPARED)
+        slot.advance(PREPARED)
         slot.certificate = PreparedCertificate(proposal.header, prepares)
         slot.certificate_batch = proposal.batch
         core.persist(PreparedRecord(slot.certificate))
@@ -152,18 +153,19 @@ class NormalCase:
 
     def _check_committed(self, slot: Slot) -> None:
         proposal = slot.pre_prepare
-        if slot.phase is not Phase.PREPARED or proposal is None or proposal.batch is None:
+        if slot.phase is not PREPARED or proposal is None or proposal.batch is None:
             return
         core = self.core
         commits = slot.commits.matching(proposal.digest, core.committee.quorum)
         if commits is None:
             return
-        slot.advance(Phase.COMMITTED)
-        place = (proposal.view, proposal.sequence, proposal.digest)
-        core.milestone("committed", *place)
+        slot.advance(COMMITTED)
+        view, sequence, digest = proposal.view, proposal.sequence, proposal.digest
+        core.milestone("committed", view, sequence, digest)
         if slot.load:
             core.proposer.committed(slot, proposal.batch)
-        self.decide(slot, proposal.batch, CommitCertificate(core.committee.epoch, *place, commits))
+        certificate = CommitCertificate(core.committee.epoch, view, sequence, digest, commits)
+        self.decide(slot, proposal.batch, certificate)
 
     # -- execution (rule 6) -----------------------------------------------------------
 
@@ -196,7 +198,7 @@ class NormalCase:
         batch = core.execution.ended(event)
         core.proposer.skip_to(core.executed + 1)
         slot = core.slots.get(core.executed)
-        if slot is not None and slot.phase is Phase.COMMITTED:
+        if slot is not None and slot.phase is COMMITTED:
             core.timeouts.block_us = core.now_us - slot.accepted_us
             if slot.load:
                 core.proposer.executed(slot, batch)
@@ -240,7 +242,7 @@ class NormalCase:
             if proposal.sender != core.id and core.position not in slot.prepares.votes:
                 self._vote(Prepare, proposal, slot.prepares)
                 self._check_prepared(slot)
-            if slot.phase is Phase.PREPARED and core.position not in slot.commits.votes:
+            if slot.phase is PREPARED and core.position not in slot.commits.votes:
                 self._vote(Commit, proposal, slot.commits)
                 self._check_committed(slot)
 

@@ -26,6 +26,9 @@ class Phase(StrEnum):
     COMMITTED = "committed"
 
 
+# Reading a member from its enum is slow in Python 3.11, so the normal case uses these names.
+EMPTY, PRE_PREPARED, PREPARED, COMMITTED = Phase
+
 TRANSITIONS: Final[dict[Phase, frozenset[Phase]]] = {
     Phase.EMPTY: frozenset({Phase.PRE_PREPARED}),
     Phase.PRE_PREPARED: frozenset({Phase.PREPARED}),
@@ -69,7 +72,7 @@ class Slot:
     def reset(self, view: View) -> None:
         """Forget votes and proposal: agreement starts afresh in ``view``."""
         self.view = view
-        self.phase = Phase.EMPTY
+        self.phase: Phase = EMPTY
         self.pre_prepare: PrePrepare | None = None
         self.committed_us = 0
         self.load = 0
@@ -92,12 +95,8 @@ class Slot:
 
     def known_batch(self, digest: Digest) -> Batch | None:
         """The slot's proposed, prepared or decided batch with ``digest``, if any."""
-        candidates = (
-            self.pre_prepare.batch if self.pre_prepare is not None else None,
-            self.certificate_batch,
-            self.decided_batch,
-        )
-        for batch in candidates:
+        proposed = self.pre_prepare.batch if self.pre_prepare is not None else None
+        for batch in proposed, self.certificate_batch, self.decided_batch:
             if batch is not None and batch.digest == digest:
                 return batch
         return None

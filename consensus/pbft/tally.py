@@ -11,13 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from consensus.common.ballot import MORE, Ballot
 from consensus.messages import Commit, Message, Prepare
-from consensus.pbft.slot import Phase
+from consensus.pbft.slot import PRE_PREPARED, PREPARED
 
 if TYPE_CHECKING:
     from consensus.pbft.core import Core
-
-_PREPARED: Final = Phase.PREPARED
-_PRE_PREPARED: Final = Phase.PRE_PREPARED
 
 
 class Tally:
@@ -32,7 +29,6 @@ class Tally:
         Return the number of signatures checked, or ``MORE`` if ``handle`` must take the message.
         """
         core = self._core
-        committee = core.committee
         vote: Any = message
         kind = type(message)
         if kind is Commit:
@@ -40,15 +36,16 @@ class Tally:
             if slot is None or vote.view != core.slot_view:
                 return MORE
             ballot: Ballot[Any] = slot.commits
-            needed = committee.quorum if slot.phase is _PREPARED else 0
+            needed = core.committee.quorum if slot.phase is PREPARED else 0
         elif kind is Prepare:
             slot = core.slots.get(vote.sequence)
             if slot is None or vote.view != core.view or not core.active:
                 return MORE
+            committee = core.committee
             if vote.sender == committee.ids[vote.view % committee.n]:  # the primary
                 return MORE
             ballot = slot.prepares
-            needed = committee.quorum - 1 if slot.phase is _PRE_PREPARED else 0
+            needed = committee.quorum - 1 if slot.phase is PRE_PREPARED else 0
         else:
             return MORE
         return ballot.take_quietly(vote, core, needed, now_us)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 from consensus.checkpoint_state import CheckpointState
 from consensus.common import core, guard
-from consensus.messages import Message, Request
+from consensus.messages import Request
 from consensus.qbft.declaration import proposer_of
 from consensus.qbft.evidence import KINDS
 from consensus.qbft.records import (
@@ -34,10 +34,10 @@ class SignGuard(guard.SignGuard):
 
     TYPES: ClassVar = frozenset({"proposal", "prepare", "commit", "round-change", "checkpoint"})
 
-    def stage(self, message: Message) -> tuple[int, ...]:
-        """The (epoch, height, round) of ``message``."""
-        view, sequence = message.slot()
-        return message.epoch, sequence, view
+    def stage(self, key: guard.Key) -> tuple[int, ...]:
+        """The (epoch, height, round) of ``key``."""
+        _, epoch, view, sequence = key
+        return epoch, sequence, view
 
 
 class Core(core.Core):

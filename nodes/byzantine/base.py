@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from collections.abc import Sequence as Items
+from itertools import repeat
 from operator import is_
 from typing import Any, ClassVar, Final, Protocol, TypeVar
 
@@ -224,7 +225,8 @@ class Rewriter(Behaviour):
         for effect in effects:
             if isinstance(effect, _SENDING):
                 for to in receivers(effect):
-                    done += [Send(to, message) for message in self.rewrite(to, effect.message)]
+                    for message in self.rewrite(to, effect.message):
+                        done.append(Send(to, message))
             else:
                 done.append(effect)
         return done
@@ -292,7 +294,7 @@ class Byzantine:
             touched.chances += leads
             if leads and not heard:
                 touched.add(IGNORED)
-        if len(done) != len(honest) or not all(map(is_, done, honest)):
+        if done is not honest and (len(done) != len(honest) or not all(map(is_, done, honest))):
             distorted = difference(honest, done)
             if distorted:
                 touched.add(DISTORTED, distorted)
@@ -342,7 +344,13 @@ def difference(honest: Iterable[Effect], done: Iterable[Effect]) -> int:
 
 
 def _sendings(effects: Iterable[Effect]) -> list[tuple[NodeId, Message]]:
-    return [(to, e.message) for e in effects if isinstance(e, _SENDING) for to in receivers(e)]
+    sendings = []
+    for effect in effects:
+        if isinstance(effect, Send):
+            sendings.append((effect.to, effect.message))
+        elif isinstance(effect, Broadcast):
+            sendings += zip(effect.to, repeat(effect.message))
+    return sendings
 
 
 def receivers(effect: Send | Broadcast) -> tuple[NodeId, ...]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from operator import ne
 from typing import Any, Final
 
 import msgspec
@@ -13,6 +14,7 @@ from nodes.byzantine.base import Draws, remember
 
 SLOTS_KEPT: Final = 32
 """Maximum number of slots for which messages of one type are archived."""
+_NESTING: Final = (tuple, msgspec.Struct)
 
 Path = tuple[str | int, ...]
 """Field names and tuple indexes that lead to a part of a message."""
@@ -32,7 +34,8 @@ def lists_in(value: Any, path: Path = ()) -> Iterator[tuple[Path, tuple[Message,
             yield from lists_in(item, (*path, index))
     elif isinstance(value, msgspec.Struct) and not isinstance(value, Batch):
         for name in value.__struct_fields__:
-            yield from lists_in(getattr(value, name), (*path, name))
+            if isinstance(field := getattr(value, name), _NESTING):
+                yield from lists_in(field, (*path, name))
 
 
 def with_list(value: Any, path: Path, items: tuple[Message, ...]) -> Any:
@@ -47,7 +50,8 @@ def with_list(value: Any, path: Path, items: tuple[Message, ...]) -> Any:
 
 def _subject(message: Message) -> tuple[Any, ...]:
     """The (epoch, view, sequence, digest or None) that a message is about."""
-    return message.epoch, *message.slot(), getattr(message, "digest", None)
+    view, sequence = message.slot()
+    return message.epoch, view, sequence, getattr(message, "digest", None)
 
 
 class Archive:
@@ -71,7 +75,7 @@ class Archive:
         wanted = _subject(items[0])
         found: dict[int, list[tuple[Message, ...]]] = {}
         for subject, group in self._kept.get(type(items[0]), {}).items():
-            distance = sum(own != other for own, other in zip(wanted, subject, strict=True))
+            distance = sum(map(ne, wanted, subject))
             usable = [m for m in group.values() if len(items) > 1 or m.sender == items[0].sender]
             if distance and len(usable) >= len(items):
                 found.setdefault(distance, []).append(tuple(usable[: len(items)]))
