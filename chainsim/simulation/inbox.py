@@ -30,8 +30,8 @@ MAX_WAITING: Final = 4096
 """Look-ahead stops while the queue is longer than this. Only client messages have a per-sender
 limit here; ``cpu.Ingress`` also limits validators."""
 
-TURN_BITS: Final = 40
-
+Turn = tuple[int, int]
+"""A turn of the round robin: (time, number)."""
 Arrival = tuple[int, int, Message]
 """(arrival time, event id, message)"""
 
@@ -63,15 +63,15 @@ class Inbox:
         self.due_us = NEVER_US
         """The next scheduled wake-up; -1 while ``advance`` runs."""
         self._due_id = self._arrival = 0
-        self._deferred: list[tuple[int, int, Message, int]] = []
+        self._deferred: list[tuple[Turn, int, Message, int]] = []
         """A heap of (sender's previous turn, id, message, arrival time), at most one per sender:
         messages that arrived while another from that sender was queued."""
         self._waiting: dict[int, deque[tuple[int, Message, int]]] = {}
         """Sender -> its queued messages behind the one that it has in ``_deferred``."""
-        self._taken: Final[dict[int, int]] = {}
+        self._taken: Final[dict[int, Turn]] = {}
         """Sender -> the turn in which its last message was taken from the queue."""
         self._turns = 0
-        """Round-robin turns so far. A turn is encoded as ``time << TURN_BITS | number``."""
+        """The number of round-robin turns so far."""
 
     # Messages
 
@@ -95,7 +95,7 @@ class Inbox:
             self._due_id = self._host.push(at_us, DISK, self.on_due)
         else:
             self._due_id = arrival
-            self._scheduler.push(at_us, MESSAGE, arrival, self.on_due)
+            heappush(self._scheduler.heap, (at_us, MESSAGE, arrival, self.on_due, None))
 
     def on_due(self, now_us: int, event_id: int, _payload: Any) -> None:
         """Scheduler action for both the end of CPU work and a queue wake-up. The two may share an
@@ -153,13 +153,8 @@ class Inbox:
     def _step(self, now_us: int, event_id: int) -> bool:
         """Tally arrived votes on the fast path until one event needs the node's full handler.
         Returns False if no event can be processed yet."""
-        host = self._host
-        arrivals, deferred, waiting, taken = (
-            self.arrivals,
-            self._deferred,
-            self._waiting,
-            self._taken,
-        )
+        host, arrivals, deferred = self._host, self.arrivals, self._deferred
+        waiting, taken = self._waiting, self._taken
         count, ingress, clock, meter = host.count, host.ingress, host.clock, host.cpu_meter
         verify_us, is_slow = host.verify_us, bool(host.slowed_by)
         known_us, limit_us = self._horizon(now_us, event_id)
@@ -170,8 +165,8 @@ class Inbox:
                 done = self._step_ingress(now_us, known_us, limit_us)
                 if done is not None:
                     return done
-            if deferred and (not arrivals or deferred[0][0] >> TURN_BITS <= arrivals[0][0]):
-                turn_us, fresh, start_us = deferred[0][0] >> TURN_BITS, False, busy_us
+            if deferred and (not arrivals or deferred[0][0][0] <= arrivals[0][0]):
+                turn_us, fresh, start_us = deferred[0][0][0], False, busy_us
                 if start_us > now_us and (turn_us >= known_us or start_us >= limit_us):
                     return False
                 number, message, turn_us = self._pop_deferred(start_us)
@@ -194,15 +189,17 @@ class Inbox:
                     continue
                 else:
                     before = taken.get(sender)
-                    if before is not None and before >> TURN_BITS > turn_us:
+                    if before is not None and before[0] > turn_us:
                         waiting[sender] = deque()
                         heappush(deferred, (before, number, message, turn_us))
                         continue
                     self._turns = turn = self._turns + 1
-                    taken[sender] = start_us << TURN_BITS | turn
+                    taken[sender] = start_us, turn
             else:
                 return False
-            if not fresh:
+            if not fresh and (
+                start_us - turn_us > meter.known_wait_us or start_us >= meter.window_end_us
+            ):
                 since_us = turn_us if turn_us > host.resumed_us else host.resumed_us
                 meter.wait(start_us, since_us, start_us, "cpu")
             local_us = start_us if clock is None else clock.read(start_us)
@@ -211,18 +208,18 @@ class Inbox:
                 event = Receive(local_us, message)
                 self._handle(now_us, start_us, number, event, fresh and number != event_id)
                 return True
-            assert checks <= 1, "several checks round otherwise"
             if checks:
-                cost_us = host.slowed(verify_us) if is_slow else verify_us
-                host.busy_until_us = start_us + cost_us
-                meter.work(start_us, start_us, start_us + cost_us)
+                assert checks == 1, "several checks round otherwise"
+                end_us = start_us + (host.slowed(verify_us) if is_slow else verify_us)
+                host.busy_until_us = end_us
+                meter.work(start_us, start_us, end_us)
 
     def _pop_deferred(self, start_us: int) -> tuple[int, Message, int]:
         """Pop the next queued message in round-robin order, and promote its sender's next one."""
         _, number, message, arrived_us = heappop(self._deferred)
         self._turns += 1
         sender = number >> INSTANCE_SHIFT
-        turn = self._taken[sender] = start_us << TURN_BITS | self._turns
+        turn = self._taken[sender] = start_us, self._turns
         queue = self._waiting[sender]
         if queue:
             heappush(self._deferred, (turn, *queue.popleft()))
@@ -315,4 +312,5 @@ class Inbox:
         if host.ingress.waiting or self._deferred:
             self._schedule_wake(host.busy_until_us, 0)
         elif self.arrivals:
-            self.wake_for(*self.arrivals[0][:2])
+            at_us, event_id, _ = self.arrivals[0]
+            self.wake_for(at_us, event_id)

@@ -44,7 +44,7 @@ class Meter:
     __slots__ = (
         "_busy", "_carried_us", "_emit", "_free_us", "_node", "_notable_us", "_period_delay_us",
         "_period_us", "_reported", "_resource", "_saturated_us", "_timeout_us", "_total_us",
-        "_waits", "_window_end_us", "_window_us",
+        "_waits", "_window_us", "known_wait_us", "window_end_us",
     )
     # fmt: on
 
@@ -62,20 +62,22 @@ class Meter:
         """Start of the current busy period, and the longest notable delay in it."""
         self._carried_us = 0
         """The total length of earlier congested periods with only short breaks since."""
-        self._window_us = self._window_end_us = timeout_us
+        self._window_us = self.window_end_us = timeout_us
         self._busy = [0]
         """Cumulative busy time at the start of each window."""
         self._waits = [0]
+        self.known_wait_us = 0
+        """Before ``window_end_us``, a call of ``wait`` with at most this delay changes nothing."""
 
     def work(self, now_us: int, start_us: int, end_us: int) -> None:
         """Account for work that is queued now and occupies the resource from start to end."""
-        if now_us >= self._window_end_us:
+        if now_us >= self.window_end_us:
             self._advance(now_us)
         if start_us > self._free_us:
             if self._period_delay_us or self._carried_us:
                 self._end_period(now_us, start_us - self._free_us)
             self._period_us = start_us
-        elif start_us - now_us > self._waits[-1]:
+        elif start_us > now_us and start_us - now_us > self._waits[-1]:
             self._waits[-1] = start_us - now_us
         self._total_us += end_us - start_us
         self._free_us = end_us
@@ -84,13 +86,15 @@ class Meter:
 
     def wait(self, now_us: int, since_us: int, until_us: int, queue: Queue) -> None:
         """Account for time in a queue that ``work`` doesn't cover."""
-        if now_us >= self._window_end_us:
+        if now_us >= self.window_end_us:
             self._advance(now_us)
         wait_us = until_us - since_us
         if wait_us > self._waits[-1]:
             self._waits[-1] = wait_us
         if wait_us > self._notable_us:
             self._report(now_us, since_us, until_us, queue)
+        elif wait_us > self.known_wait_us:
+            self.known_wait_us = wait_us
 
     def lasts(self, now_us: int, end_us: int) -> None:
         """Report a delay for work that lasts until ``end_us`` but uses only some of the cores."""
@@ -100,10 +104,10 @@ class Meter:
     def repeat(self, since_us: int, period_us: int, times: int, busy_us: int) -> None:
         """Account for skipped periods from ``since_us`` on, each with ``busy_us`` of work."""
         before_us = self._total_us
-        while self._window_end_us <= since_us + times * period_us:
-            passed_us = max(0, self._window_end_us - since_us)
+        while self.window_end_us <= since_us + times * period_us:
+            passed_us = max(0, self.window_end_us - since_us)
             self._total_us = before_us + busy_us * passed_us // period_us
-            self._advance(self._window_end_us)
+            self._advance(self.window_end_us)
         self._total_us = before_us + times * busy_us
 
     @property
@@ -164,14 +168,15 @@ class Meter:
         self._period_delay_us = 0
 
     def _advance(self, now_us: int) -> None:
-        while now_us >= self._window_end_us:
+        while now_us >= self.window_end_us:
             if len(self._busy) == MAX_WINDOWS:
                 self._busy = self._busy[::2]
                 self._waits = list(map(max, self._waits[::2], self._waits[1::2]))
                 self._window_us *= 2
-            self._busy.append(self._busy_before(self._window_end_us))
+            self._busy.append(self._busy_before(self.window_end_us))
             self._waits.append(0)
-            self._window_end_us += self._window_us
+            self.known_wait_us = 0
+            self.window_end_us += self._window_us
 
     def _report(self, now_us: int, since_us: int, until_us: int, queue: Queue) -> None:
         delay_us = until_us - since_us

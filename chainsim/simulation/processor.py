@@ -94,12 +94,16 @@ class Processor(HostBase):
         clock = self.clock
         local_us = now_us if clock is None else clock.read(now_us)
         checks = self.count(message, local_us)
-        if checks >= 0:
-            self._spend(now_us, checks)
-            return
-        effects = self.handler(Receive(local_us, message))
-        if effects:
-            self._finish(now_us, effects)
+        if checks < 0:
+            effects = self.handler(Receive(local_us, message))
+            if effects:
+                self._finish(now_us, effects)
+        elif cost_us := checks * self.verify_us:  # a vote that was only verified and counted
+            end_us = now_us + (self.slowed(cost_us) if self.slowed_by else cost_us)
+            self.busy_until_us = end_us
+            self.cpu_meter.work(now_us, now_us, end_us)
+            if self.ingress.waiting:
+                self._wake_at(end_us)
 
     def arrive_recorded(self, now_us: int, event_id: int, message: Message) -> None:
         """Handle or queue a message; emit an ``Arrived`` trace record if it is handled now."""
@@ -270,24 +274,13 @@ class Processor(HostBase):
             assert self.inbox is not None
             self._world.scheduler.push(self.busy_until_us, MESSAGE, arrival, self.inbox.on_due)
         else:
-            self._wake_at(self.busy_until_us)
+            self.wake_id = self.push(self.busy_until_us, DISK, self.wake)
 
     def _reschedule_release(self) -> None:
         """Reschedule the end of the current CPU work after an fsync was started ahead of time, so
         that the fsync is handled first if both end at the same time."""
         if self.released:
             self._wake_at(self.busy_until_us)
-
-    def _spend(self, now_us: int, verifications: int) -> None:
-        """Occupy the CPU with signature verifications that have no other effect."""
-        cost_us = verifications * self._cpu.verify
-        if cost_us:
-            if self.slowed_by:
-                cost_us = self.slowed(cost_us)
-            self.busy_until_us = now_us + cost_us
-            self.cpu_meter.work(now_us, now_us, self.busy_until_us)
-            if self.ingress.waiting:
-                self._wake_at(self.busy_until_us)
 
     def _wake_at(self, at_us: int) -> None:
         self.wake_id = self.push(at_us, DISK, self.wake)

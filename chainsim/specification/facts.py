@@ -9,6 +9,8 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
+import msgspec
+
 Statement = tuple[str, int, int, int, bytes]
 """The content of a vote or proposal: (kind, epoch, view, sequence, digest)."""
 
@@ -81,7 +83,7 @@ class Duty(NamedTuple):
     scope: tuple[int, ...]
 
 
-class Moment(NamedTuple):
+class Moment(msgspec.Struct, frozen=True):
     """A validator's local time, and its counts of started and durable disk writes."""
 
     clock_us: int

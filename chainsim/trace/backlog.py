@@ -7,10 +7,10 @@ read nothing but the trace, and whose results are only read after ``catch_up``.
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, Record, Sent, TimerExpired
+from chainsim.trace.records import Executed, Reached, Record, Sent, Signed, TimerExpired
 
 BATCH_SIZE: Final = 800
 """The number of buffered records from which the next block or timer makes the backlog catch up."""
@@ -21,8 +21,7 @@ class Backlog(Recorder):
 
     def __init__(self) -> None:
         super().__init__()
-        self.sealed = True  # it only passes records on
-        self._unread: Final[list[Record]] = []
+        self._unread: Final[list[Any]] = []
 
     def follow(self, source: Recorder) -> None:
         """Buffer each record of ``source`` that has a subscriber here. Subscribe them first."""
@@ -40,7 +39,12 @@ class Backlog(Recorder):
         unread = self._unread.copy()
         self._unread.clear()
         for record in unread:
-            if type(record) is Sent:
-                self.leaves(record)
+            kind = type(record)
+            if kind is Signed:
+                named = self._signed.get(record.type)
+            elif kind is Reached:
+                named = self._reached.get(record.event)
             else:
-                self.record(record)
+                named = self.sent[record.message.TYPE] if kind is Sent else None
+            for subscriber in named or self._subscribers.get(kind) or ():
+                subscriber(record)

@@ -75,8 +75,9 @@ class Reminders:
     def processed(self, node: Validator, record: Arrived) -> str:
         """Count a received message that obliges ``node`` to act; describe an overdue action."""
         facts, message = self._facts, record.message
-        clock_us = self._clocks_us[node.name] = max(self._clocks_us[node.name], record.clock_us)
-        now = Moment(clock_us, record.written, record.durable)
+        if record.clock_us > self._clocks_us[node.name]:
+            self._clocks_us[node.name] = record.clock_us
+        now = Moment(self._clocks_us[node.name], record.written, record.durable)
         if isinstance(message, Request):
             valid = self._keys.get(message.sender) == message.public_key
             if valid and message.digest in facts.submitted and self._is_intact(message):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterable
+from itertools import starmap
 from typing import Final, NamedTuple
 
 from chainsim.trace.records import Hindered, NodeChanged
@@ -66,7 +67,7 @@ class Connectivity:
 
     def impairments_changed(self, record: Hindered) -> None:
         slow = frozenset(record.machines)
-        impaired = frozenset(_link(*link) for link in record.lines)
+        impaired = frozenset(starmap(_link, record.lines))
         for node in slow ^ self._slow:
             self._node_since[node] = self.changed_us = record.at_us
         for link in impaired ^ self._impaired:

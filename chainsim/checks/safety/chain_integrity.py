@@ -57,7 +57,7 @@ class ChainIntegrity(Check):
             self._height = max(self._height, record.sequence)
             if problem:
                 self.fail_at(record, problem)
-            else:
+            elif record.block.system_receipts:
                 self._epochs.learn(record.block)
 
     def _on_installed(self, record: Installed, header: Header) -> None:

@@ -72,15 +72,14 @@ class TrueVotes(Check):
             return
         node, crashed, honest = record.node, self._crashed, self.context.honest
         votes = record.block.certificate.votes
+        if len(votes) == 1 and (own := votes[0]).sender == node:
+            self._sent[node, own.epoch, own.view, own.sequence, own.digest] = None
         for vote in votes:
             signer = vote.sender
-            key = (signer, vote.epoch, vote.view, vote.sequence, vote.digest)
-            if signer == node and len(votes) == 1:
-                self._sent[key] = None
             if signer == node or signer in crashed or signer not in honest:
                 continue
             self._votes += 1
-            if key not in self._sent:
+            if (signer, vote.epoch, vote.view, vote.sequence, vote.digest) not in self._sent:
                 self.fail_at(
                     record,
                     f"executed on {one(self._vote)} of {signer} for {short(vote.digest)} in "

@@ -8,6 +8,8 @@ the record gives the worst such latency and loss.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import groupby
+from operator import itemgetter
 from typing import Final
 
 from chainsim.simulation.cluster import Cluster
@@ -40,29 +42,32 @@ def hindered(
         for primitive in window.planned.primitives:
             if isinstance(primitive, Slow | SlowDisk) and primitive.factor_ppm > PPM:
                 machines.update((host.id, None) for host in window.hit(primitive.nodes))
-        for source, target, rule in window.links or ():
-            link = (source, target)
-            if rule.cut or rule.gate or rule.clog or max(rule.loss, rule.corrupt) >= CERTAIN:
-                cut[link] = None
-                if world.network.ORDERED:
-                    cut[target, source] = None
+        for rule, entries in groupby(window.links or (), itemgetter(2)):
+            links = [entry[:2] for entry in entries]
+            chance = max(rule.loss, rule.corrupt)
+            if rule.cut or rule.gate or rule.clog or chance >= CERTAIN:
+                for source, target in links:
+                    cut[source, target] = None
+                    if world.network.ORDERED:
+                        cut[target, source] = None
             if rule.flapping:
-                flapping.setdefault(rule.flapping, []).append(link)
+                flapping.setdefault(rule.flapping, []).extend(links)
             if not window.touched.counts:
                 continue
-            if link in cut or _impairs(rule):
-                impaired[link] = None
-                continue
-            latency_us = max(latency_us, _latency_us(rule))
-            chance = max(rule.loss, rule.corrupt)
-            if chance:
-                arrives = CERTAIN - lost.get(link, 0)
-                lost[link] = CERTAIN - arrives * (CERTAIN - chance) // CERTAIN
+            impairs, rule_us = _impairs(rule), _latency_us(rule)
+            for link in links:
+                if impairs or link in cut:
+                    impaired[link] = None
+                    continue
+                latency_us = max(latency_us, rule_us)
+                if chance:
+                    arrives = CERTAIN - lost.get(link, 0)
+                    lost[link] = CERTAIN - arrives * (CERTAIN - chance) // CERTAIN
     impaired.update((link, None) for link, chance in lost.items() if chance > MAX_LOSS)
     names = ["", *(host.id for host in world.hosts[1:])]
 
     def named(links: Iterable[tuple[int, int]]) -> tuple[tuple[str, str], ...]:
-        return tuple((names[source], names[target]) for source, target in links)
+        return tuple([(names[source], names[target]) for source, target in links])
 
     return Hindered(
         now_us,

@@ -106,14 +106,15 @@ class Network:
         words = self._draws.words(sender.instance, EVERYBODY, key, era, occurrence, plan.width)
         event_id = sender.last_event = sender.last_event + NEXT_EVENT
         per_message_ns = message.wire_size * sender.ns_per_kbyte // 1000
-        free_ns = start_ns = max(sender.card_free_ns, now_us * 1000)
+        now_ns = now_us * 1000
+        free_ns = start_ns = sender.card_free_ns if sender.card_free_ns > now_ns else now_ns
         if (
             self._always_slow_path
             or sender.rules
             or self._recorder.messages
             or self.has_downlinks
             or plan.mixed
-            or start_ns + per_message_ns * len(to) > now_us * 1000 + BUFFER_NS
+            or start_ns + per_message_ns * len(to) > now_ns + BUFFER_NS
         ):
             targets = plan.targets
             self._send_each(now_us, sender, targets, message, words, event_id, key, era, occurrence)
