@@ -26,14 +26,11 @@ class Configurations:
 
     def __init__(self, first: Committee, chain: bytes, verifier: Verifier) -> None:
         self._committees: Final[list[Committee]] = [first]
+        self.newest = first
         self.boundaries: Final[list[CertifiedState]] = []
         """The last stable checkpoint of each epoch that is over, oldest first."""
         self._chain: Final = chain
         self._verify: Final = verifier.verify
-
-    @property
-    def newest(self) -> Committee:
-        return self._committees[-1]
 
     def of_epoch(self, epoch: int) -> Committee | None:
         first = self._committees[0].epoch
@@ -75,7 +72,8 @@ class Configurations:
         if state.epoch != self.newest.epoch + 1 or not self._is_above_boundaries(certified):
             return False
         self.boundaries.append(certified)
-        self._committees.append(self.newest.successor(state.epoch, state.members))
+        self.newest = self.newest.successor(state.epoch, state.members)
+        self._committees.append(self.newest)
         return True
 
     def _is_above_boundaries(self, certified: CertifiedState) -> bool:

@@ -52,7 +52,7 @@ class Checkpoints:
 
     def executed(self, event: Executed) -> None:
         """Sign a checkpoint if the block just executed is at a checkpoint boundary (rule 9)."""
-        core, sequence = self.core, event.sequence
+        core, sequence = self.core, event.state.sequence
         if not self.is_boundary(sequence):
             return
         self.sign_own(event.state)

@@ -40,7 +40,7 @@ class Execution:
         core = self.core
         batch, self._batch = self._batch, None
         assert batch is not None
-        assert event.sequence == core.executed + 1
+        assert event.state.sequence == core.executed + 1
         core.executed += 1
         core.membership.ordered(event.state)
         core.pool.remove(batch.requests)

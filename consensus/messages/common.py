@@ -253,6 +253,6 @@ class CertifiedState(msgspec.Struct, frozen=True, dict=True):
     state: CheckpointState
     proof: tuple[Checkpoint, ...]
 
-    @property
+    @lazy
     def sequence(self) -> Sequence:
         return self.state.sequence

@@ -29,7 +29,7 @@ from nodes.ledger.transactions import type_of
 from nodes.node import Node
 from nodes.touched import DISTORTED, IGNORED, Touched
 
-_SENDING: Final = (Send, Broadcast)
+SENDING: Final = (Send, Broadcast)
 
 T = TypeVar("T")
 M = TypeVar("M", bound=Message)
@@ -223,7 +223,7 @@ class Rewriter(Behaviour):
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         done: list[Effect] = []
         for effect in effects:
-            if isinstance(effect, _SENDING):
+            if isinstance(effect, SENDING):
                 for to in receivers(effect):
                     for message in self.rewrite(to, effect.message):
                         done.append(Send(to, message))
@@ -360,4 +360,4 @@ def receivers(effect: Send | Broadcast) -> tuple[NodeId, ...]:
 
 def sent(effects: Iterable[Effect]) -> list[Message]:
     """The messages that ``effects`` send, once each."""
-    return [effect.message for effect in effects if isinstance(effect, _SENDING)]
+    return [effect.message for effect in effects if isinstance(effect, SENDING)]

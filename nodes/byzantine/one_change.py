@@ -70,7 +70,7 @@ def changes_in(protocol: Declaration) -> tuple[str, ...]:
     """The names of all single-field corruptions of any message type of ``protocol``."""
     certified: Any = CertifiedBatch[protocol.certificate]  # type: ignore[name-defined]
     kinds = (certified if kind is CertifiedBatch else kind for kind in protocol.types.values())
-    return tuple(name for kind in kinds for name in changes_of(kind))
+    return sum(map(changes_of, kinds), ())
 
 
 def changed(

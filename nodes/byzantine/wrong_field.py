@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from consensus.effects import Broadcast, Effect, Send
+from consensus.effects import Broadcast, Effect
 from consensus.messages import Message
-from nodes.byzantine.base import Attacker, Behaviour, receivers
+from nodes.byzantine.base import SENDING, Attacker, Behaviour, receivers
 from nodes.byzantine.one_change import changed, changes_of
 
 
@@ -37,9 +37,9 @@ class WrongField(Behaviour):
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         done: list[Effect] = []
         for effect in effects:
-            if isinstance(effect, Send | Broadcast) and effect.message.sender == self.attacker.id:
+            if isinstance(effect, SENDING) and effect.message.sender == self.attacker.id:
                 chosen = self.attacker.options.receivers
-                to = tuple(id_ for id_ in receivers(effect) if not chosen or id_ in chosen)
+                to = tuple([id_ for id_ in receivers(effect) if not chosen or id_ in chosen])
                 if to:
                     done += (Broadcast(to, copy) for copy in self._copies(effect.message))
             done.append(effect)

@@ -39,21 +39,22 @@ def excesses(node: object, limits: Limits, *, pruned: bool) -> Iterator[str]:
                 yield f"its table {name} must hold {bound.text}"
 
 
-def bounds_of(node: object, limits: Limits) -> Iterator[Bound]:
+def bounds_of(node: object, limits: Limits) -> list[Bound]:
     """The bounds that apply to ``node``; none for other kinds of nodes, or a halted validator."""
     if type(node) is Client:
-        yield from _of_client(node, limits)
-    elif isinstance(node, Validator) and not node.halted:
-        ledger = LedgerFacts(
-            is_party=lambda id_: node.ledger.get(PARTY, id_),
-            is_executed=lambda client, n: node.ledger.cached_reply(client, n) is not None,
-        )
-        yield from _of_pool(node.mempool, limits)
-        yield from _of_validator(node, limits, ledger)
-        # A subclass may keep other state, so it doesn't inherit the bounds of its protocol.
-        if isinstance(node.replica, Replica) and "containers" in vars(type(node.replica)):
-            yield from _emptied_by_replica(node, node.replica.core, ledger)
-            yield from node.replica.containers(ledger)
+        return list(_of_client(node, limits))
+    if not isinstance(node, Validator) or node.halted:
+        return []
+    ledger = LedgerFacts(
+        is_party=lambda id_: node.ledger.get(PARTY, id_),
+        is_executed=lambda client, n: node.ledger.cached_reply(client, n) is not None,
+    )
+    bounds = [*_of_pool(node.mempool, limits), *_of_validator(node, limits, ledger)]
+    # A subclass may keep other state, so it doesn't inherit the bounds of its protocol.
+    if isinstance(node.replica, Replica) and "containers" in vars(type(node.replica)):
+        bounds += _emptied_by_replica(node, node.replica.core, ledger)
+        bounds += node.replica.containers(ledger)
+    return bounds
 
 
 def _of_pool(pool: Mempool, limits: Limits) -> Iterator[Bound]:
