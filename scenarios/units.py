@@ -217,11 +217,19 @@ def microseconds(milliseconds: Decimal) -> int:
 
 
 _RATE_WANTED: Final = 'a rate, like "50/s" or "10/m"'
+_RATE_TOO_LOW: Final = (
+    'expected a rate per s, m or h, of at least "1/h" (for a few payments a day, use a script, or '
+    "a workload for each day)"
+)
 
 
 def parse_rate(value: Any) -> int:
     """Parse a positive rate such as ``"50/s"`` into events per hour. Raises ``UnitError``."""
+    if isinstance(value, str) and re.search(r"/\s*(d|day|w|week)\s*$", value):
+        raise UnitError(_RATE_TOO_LOW)
     number, unit = _match(_RATE, value, _RATE_WANTED)
+    if 0 < number < 1 and number * _PER_HOUR[unit] < 1:
+        raise UnitError(_RATE_TOO_LOW)
     result = _whole(number, _PER_HOUR[unit], "one an hour")
     if result <= 0:
         raise UnitError(f"expected {_RATE_WANTED}, above zero")

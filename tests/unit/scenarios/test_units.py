@@ -126,3 +126,9 @@ def test_any_input_parses_or_raises_unit_error(value: Any, unit: str) -> None:
 )
 def test_the_fast_path_for_amounts_agrees_with_decimal_arithmetic(text: str) -> None:
     assert parse_amount(text) == parse_amount(f" {text}"), "a space avoids the fast path"
+
+
+@pytest.mark.parametrize("rate", ["4/d", "100 / day", "0.17/h", "0.001/m"])
+def test_rate_below_the_lowest_says_how_to_write_a_few_payments_a_day(rate: str) -> None:
+    with pytest.raises(UnitError, match=r'at least "1/h" .* a workload for each day'):
+        parse_rate(rate)
