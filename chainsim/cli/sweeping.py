@@ -46,7 +46,7 @@ def _failure_text(group: Group) -> str:
 
 
 def _progress_text(found: Sweep, total: int) -> str:
-    rate = found.runs * 1e9 / max(1, found.wall_ns)
+    rate = max(0, found.runs - found.resumed) * 1e9 / max(1, found.wall_ns)
     speed = f"{rate:,.0f}" if rate >= 10 else f"{rate:.1f}"
     fails = f", {found.failures:,} failing" if found.failures else ""
     return f"{found.runs:,} of {total:,} seeds{fails}, {speed}/s"

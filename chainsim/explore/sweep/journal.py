@@ -1,6 +1,7 @@
 """The journal of a sweep: a header and one line for each finished chunk, append-only.
 
 A torn last line (the process was killed in the middle of it) is ignored, so its chunk runs again.
+A sweep that starts again uses no saved result, but keeps them until a new one contradicts them.
 """
 
 from __future__ import annotations
@@ -121,30 +122,40 @@ class Journal:
         """Whether the protocol's code has changed, so that no saved result is used."""
         self.version = __version__
         """The version of chainsim that began the journal."""
+        self._resumes: Final = resume
         self._done: dict[tuple[int, int], Chunk] = {}
         try:
             folder.mkdir(parents=True, exist_ok=True)
-            if resume and self.path.exists():
+            header = msgspec.json.encode(self._header)
+            if self.path.exists() and (resume or self.path.read_bytes().startswith(header)):
                 self._read()
-            if resume and self.path.exists() and not self.is_outdated:
-                self._file = self.path.open("ab")
+            self._file = self.path.open("ab")
+            if self._done:
                 self._file.write(b"\n")  # ends a torn line
             else:
-                self._file = self.path.open("wb")
-                self._write(self._header)
+                self._clear()
         except OSError as error:
             raise WrongJournal(f"can't use {self.path}: {error.strerror}") from error
 
     def done(self, first: int, count: int) -> Chunk | None:
         """The saved result of the batch of ``count`` seeds from ``first``, if any."""
-        return self._done.get((first, count))
+        return self._done.get((first, count)) if self._resumes else None
 
     def add(self, chunk: Chunk, count: int) -> None:
-        """Append and flush the result of a chunk of ``count`` seeds."""
+        """Append and flush the result of a chunk of ``count`` seeds, unless it is saved."""
+        if saved := self._done.get((chunk.first, count)):
+            if (saved.digest, saved.failing) == (chunk.digest, chunk.failing):
+                return
+            self._clear()  # code has changed that the header doesn't cover
         self._write(Line(count=count, chunk=chunk, format=FORMAT))
 
     def close(self) -> None:
         self._file.close()
+
+    def _clear(self) -> None:
+        self._done.clear()
+        self._file.truncate(0)
+        self._write(self._header)
 
     def _write(self, line: msgspec.Struct) -> None:
         self._file.write(msgspec.json.encode(line) + b"\n")

@@ -103,6 +103,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """The number of short runs with aimed faults."""
     interrupted_seeds: tuple[int, ...] = ()
     """The seeds that ``--time`` or Ctrl-C ended before they were judged; no part of ``runs``."""
+    seeds_left: int = 0
+    """The number of seeds, begun or not, that have no result because ``--time`` was up."""
 
     @property
     def title(self) -> str:
@@ -138,6 +140,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         resumed=found.resumed,
         interrupted=found.interrupted,
         interrupted_seeds=tuple(found.interrupted_seeds),
+        seeds_left=found.seeds_left,
         states=found.states,
         lost=found.lost,
         specification=SPECIFICATION in job.further and STRATEGIES[job.strategy].has_network,
@@ -227,7 +230,7 @@ def render(
         parts.append(_worst_table(reports) if reports[0].worst else _table(reports))
     for number, one in enumerate(reports):
         remarks = (one.late, one.not_judged, one.undecided_seeds, one.excluded_features)
-        is_cut = one.lost or one.interrupted_seeds
+        is_cut = one.lost or one.interrupted_seeds or one.seeds_left
         if len(reports) == 1 or one.groups or is_cut or one.worst or any(remarks):
             parts.append(_sweep(one, program, flags[number] if flags else ""))
     unjudged = [
@@ -308,7 +311,11 @@ def _unbroken(text: str, style: str = "") -> Text:
 def caveats(one: SweepReport) -> Iterator[str]:
     """One line for each thing that the sweep didn't judge or test."""
     if one.interrupted_seeds:
-        yield f"interrupted and not judged: {_seeds(one.interrupted_seeds)}; continue with --resume"
+        advice = "" if one.seeds_left else "; continue with --resume"
+        yield f"interrupted and not judged: {_seeds(one.interrupted_seeds)}{advice}"
+    if one.seeds_left:
+        done = f"{one.runs:,} of {one.runs + one.seeds_left:,} seeds"
+        yield f"the time limit ended the sweep after {done}; {_how_to_continue(one)}"
     if one.late:
         seeds = ", ".join(map(str, one.late_seeds)) + (" …" * (one.late > len(one.late_seeds)))
         yield (
@@ -333,6 +340,16 @@ def caveats(one: SweepReport) -> Iterator[str]:
             f"open requests, at the cap on messages or where no bound applies "
             f"({_seeds(undecided)}){saved}"
         )
+
+
+def _how_to_continue(one: SweepReport) -> str:
+    """Advice after a time limit. If no seed finished, ``--resume`` alone would get no further."""
+    if one.runs > one.resumed:
+        return "continue with --resume"
+    return (
+        f"one seed needs more than the {one.wall_s:.1f} s that it had, so use --resume with a "
+        "longer --time; `chainsim run` of the scenario says how long a run takes, and why"
+    )
 
 
 def _seeds(seeds: Sequence[int]) -> str:

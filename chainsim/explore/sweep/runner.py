@@ -70,6 +70,8 @@ class Sweep:
         self.interrupted = False
         self.interrupted_seeds: list[int] = []
         """The seeds that were handed out, but had no result when the sweep ended."""
+        self.seeds_left = 0
+        """The number of seeds without a result because the time limit ended the sweep."""
         self.lost = ""
         """Why the executor couldn't go on; empty if it could."""
         self.resumed = 0
@@ -176,6 +178,7 @@ class _Dispatcher:
         search: Feedback[Any] | None,
     ) -> None:
         self._job = job
+        self._total = last - first
         strategy = STRATEGIES[job.strategy]
         is_long = strategy.is_long or command_of(job.base.consensus.protocol) is not None
         is_timed = left_s() < inf
@@ -208,6 +211,8 @@ class _Dispatcher:
             self._sweep.interrupted = True
             self._sweep.lost = str(error)
         self._wind_up()
+        if left_s() <= 0 and not (self._stopped or self._sweep.interrupted):
+            self._sweep.seeds_left = self._total - self._sweep.runs
         self._sweep.wall_ns = wall_clock.now_ns() - self._start_ns
         return self._sweep
 

@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from chainsim import stopping, wall_clock
+from chainsim.cli import sweeping
 from chainsim.cli.progress import ECHO_NS, interruptible, terminable
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.sweep import strategies
@@ -21,7 +22,7 @@ from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Found, Outcome
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import caveats, headline, report
-from chainsim.explore.sweep.runner import sweep
+from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.planning.variation import measure
 from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import run_recorded
@@ -54,10 +55,10 @@ def in_seed(monkeypatch):
     return actions
 
 
-def swept(folder, executor=None, **options):
+def swept(folder, executor=None, *, resume=True, tell=bool, **options):
     job = a_job("random")
-    with closing(Journal(folder, job, resume=True)) as journal:
-        found = sweep(job, 0, 5, executor or Here(), journal=journal, tell=bool, **options)
+    with closing(Journal(folder, job, resume=resume)) as journal:
+        found = sweep(job, 0, 5, executor or Here(), journal=journal, tell=tell, **options)
     return report(job, 0, {}, found)
 
 
@@ -68,7 +69,8 @@ def test_seed_that_is_cut_short_is_not_judged_and_runs_again(in_seed, clock, tmp
         cut = swept(tmp_path, limit_s=None if by_ctrl_c else 1)
     assert (cut.runs, cut.failures, cut.interrupted_seeds) == (3, 1, (3,))
     assert cut.exit_code == (130 if by_ctrl_c else 3)
-    assert next(caveats(cut)).startswith("interrupted and not judged: seeds 3;")
+    assert next(caveats(cut)).startswith("interrupted and not judged: seeds 3")
+    assert " ".join(caveats(cut)).count("continue with --resume") == 1
     rest = swept(tmp_path)
     assert (rest.resumed, rest.interrupted_seeds) == (3, ())
     assert rest.digest == swept(tmp_path / "uncut").digest
@@ -90,6 +92,55 @@ def test_sweep_without_a_finished_seed_does_not_say_that_nothing_was_found(
 ):
     in_seed[0] = lambda: clock.insert(0, HOUR_NS)
     assert headline(swept(tmp_path, limit_s=1)).endswith("the time was up before a seed finished")
+
+
+@pytest.mark.parametrize("seed", [0, 2], ids=["first", "resumed"])
+def test_sweep_that_gets_no_further_asks_for_more_time(in_seed, clock, tmp_path, seed):
+    for _ in range(2):
+        in_seed[seed] = lambda: clock.insert(0, clock[0] + 25 * 10**9)
+        cut = swept(tmp_path, limit_s=25)
+    told = " ".join(caveats(cut))
+    assert "one seed needs more than the 25.0 s" in told
+    assert "`chainsim run`" in told
+    assert "continue with --resume" not in told
+
+
+@pytest.mark.parametrize(("runs", "left"), [(2, 3), (5, 0)])
+def test_time_limit_between_two_seeds_is_reported(in_seed, clock, tmp_path, runs, left):
+    cut = swept(tmp_path, limit_s=1, tell=lambda it: clock.insert(0, HOUR_NS * (it.runs == runs)))
+    assert (cut.seeds_left, cut.interrupted_seeds) == (left, ())
+    line = f"the time limit ended the sweep after {runs} of 5 seeds; continue with --resume"
+    assert (line in caveats(cut)) == bool(left)
+
+
+def test_sweep_that_starts_again_runs_all_seeds_and_keeps_the_saved_ones(in_seed, clock, tmp_path):
+    swept(tmp_path)
+    in_seed[2] = lambda: clock.insert(0, HOUR_NS)
+    again = swept(tmp_path, resume=False, limit_s=1)
+    assert (again.runs, again.resumed) == (2, 0)
+    assert swept(tmp_path).resumed == 5
+    assert (tmp_path / "journal.jsonl").read_text().count('"count"') == 5
+
+
+@pytest.mark.parametrize("change", ["result", "version"])
+def test_saved_results_of_other_code_are_dropped(in_seed, clock, tmp_path, monkeypatch, change):
+    swept(tmp_path)
+    if change == "version":
+        monkeypatch.setattr("chainsim.explore.sweep.journal.__version__", "99")
+    else:
+        other = Outcome(seed=0, digest="other", found=())
+        monkeypatch.setattr(strategies, "run_scenario", lambda *_, **__: other)
+    swept(tmp_path, resume=False, limit_s=1, tell=lambda _: clock.insert(0, HOUR_NS))
+    assert swept(tmp_path).resumed == 1
+
+
+def test_progress_rate_leaves_out_resumed_seeds(capsys, monkeypatch):
+    found = Sweep()
+    found.runs, found.resumed, found.wall_ns = 68, 60, 10 * 10**9
+    with sweeping.watching_sweep("base", 100) as show:
+        monkeypatch.setattr(wall_clock, "now_ns", lambda: HOUR_NS)
+        show(found)
+    assert capsys.readouterr().err == "base: 68 of 100 seeds, 0.8/s\n"
 
 
 def test_block_without_checkpoints_is_abandoned_even_if_it_catches_that(clock, monkeypatch):
