@@ -18,6 +18,7 @@ from chainsim.planning.cost_figures import YearCosts
 from chainsim.planning.costs import measure, measure_trades
 from chainsim.planning.horizon import DAY_US, MAX_YEARS, YEAR_DAYS, Period, horizon_of
 from chainsim.planning.trades import Kind, Trades
+from chainsim.runs.forecast import Watch
 from chainsim.text.quantities import byte_count, long_duration, percent, plural
 from scenarios.schema import Scenario, declared
 from scenarios.workload.base import HOUR_US
@@ -39,6 +40,7 @@ def price(
     years: int | None,
     market_hours: float | None,
     business_days: int | None,
+    watch: Watch | None = None,
 ) -> Costs:
     """Measures costs with the options of ``chainsim costs``; ``source`` describes where the
     scenario is from. Raises ``Refused``."""
@@ -52,12 +54,12 @@ def price(
         business_days = whole_number("business days", business_days, YEAR_DAYS)
     horizon = horizon_of(scenario, years, market_hours, business_days)
     if trades is None:
-        return Costs(scenario, replace(measure(scenario, horizon), source=source))
+        return Costs(scenario, replace(measure(scenario, horizon, watch), source=source))
     try:
         stream = Trades(scenario, kind or "transfer", _per_hour(trades, horizon.market_us))
     except ValueError as error:
         raise Refused(f"--trades: {error}") from None
-    return Costs(scenario, replace(measure_trades(stream, horizon), source=source))
+    return Costs(scenario, replace(measure_trades(stream, horizon, watch), source=source))
 
 
 def _per_hour(trades: str, market_us: int) -> int:

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Executor
+from concurrent.futures import Executor, wait
 from typing import Final
 
 import msgspec
 
 from chainsim.exit_codes import Refused
+from chainsim.explore.sweep.pools import Here
 from chainsim.planning.variation import Point, Row, measure, require_small_grid
+from chainsim.stopping import POLL_S
 from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
 
@@ -40,11 +42,15 @@ def measure_all(
     """Runs each combination's scenario with ``seeds`` seeds; ``progress`` gets (done, total)."""
     require_small_grid((len(scenarios), seeds))
     tasks = [(each, point) for point, first in scenarios for each in seeded(first, seeds)]
-    running = [executor.submit(measure, *task) for task in tasks]
-    rows = []
-    for future in running:
+    rows: list[Row] = []
+    if isinstance(executor, Here):  # it can't be polled, so each run reports
+        for task in tasks:
+            rows.append(measure(*task, progress=lambda _: progress(len(rows), len(tasks))))
+        return rows
+    for future in [executor.submit(measure, *task) for task in tasks]:
+        while wait([future], POLL_S).not_done:
+            progress(len(rows), len(tasks))
         rows.append(future.result())
-        progress(len(rows), len(running))
     return rows
 
 

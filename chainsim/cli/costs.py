@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 import rich_click as click
@@ -61,8 +62,11 @@ def command(
     loaded = load(argument, overrides, to_run=True)
     from chainsim.api.costs import price
     from chainsim.cli.costs_report import show
+    from chainsim.cli.progress import estimating, watching
 
-    costs = price(loaded, source, trades, kind, years, market_hours, business_days)
+    with watching(loaded) as progress:
+        watch = partial(estimating, progress)
+        costs = price(loaded, source, trades, kind, years, market_hours, business_days, watch)
     if as_json:
         output.write_json(costs.report)
     else:

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from chainsim.cli import installation, output, own_protocol
-from chainsim.exit_codes import DISK_FULL, ExitCode
+from chainsim.exit_codes import DISK_FULL, ExitCode, Interrupted
 
 if TYPE_CHECKING:
     from click import ClickException
@@ -58,7 +58,7 @@ def _guarded(arguments: list[str]) -> int:
     except click.ClickException as error:
         output.note(usage_error(error))
         return error.exit_code
-    except (click.Abort, KeyboardInterrupt):
+    except (click.Abort, KeyboardInterrupt, Interrupted):
         output.note("Interrupted.")
         return ExitCode.INTERRUPTED
     except BrokenPipeError:

@@ -16,6 +16,8 @@ from typing import Final
 from chainsim import stopping, wall_clock
 from chainsim.cli import output
 from chainsim.exit_codes import Interrupted
+from chainsim.runs.build import Simulation
+from chainsim.runs.forecast import Forecast
 from chainsim.simulation.status import Progress
 from chainsim.text.moments import Clock, clock_of
 from consensus.protocol import known
@@ -67,6 +69,19 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
                 show(progress.now_us, say(_progress_text(progress, rate, clock)))
 
         yield watch
+
+
+def estimating(watch: Callable[[Progress], None], run: Simulation) -> Callable[[Progress], None]:
+    """Extends the callback of ``watching`` to say once how long a long run will take, and why."""
+    forecast, warning = Forecast(run), ""
+
+    def on_progress(progress: Progress) -> None:
+        nonlocal warning
+        watch(progress)
+        if not warning and (warning := forecast.warning()):
+            output.note(warning)
+
+    return on_progress
 
 
 @contextmanager

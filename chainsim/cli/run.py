@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -222,8 +223,7 @@ class Runner:
         return specified(loaded)
 
     def _recorded(self, loaded: Scenario) -> RunSummary:
-        from chainsim.cli.progress import terminable, watching
-        from chainsim.runs.forecast import Forecast
+        from chainsim.cli.progress import estimating, terminable, watching
         from chainsim.runs.recorded import record, run_recorded
 
         out, level, live = self.out, self.level, self.live
@@ -234,19 +234,16 @@ class Runner:
             return real_run.recorded(loaded, out, level, live=live, as_json=self.as_json)
         if live and dashboard.possible(as_json=self.as_json):
             return run_recorded(loaded, out, level, player=dashboard.player(pace))
-        forecasts: list[Forecast] = []
         further = self._further(loaded)
+        watches: list[Callable[[Progress], None]] = []
 
         def listen(simulation: Simulation) -> None:
-            forecasts.append(Forecast(simulation))
+            watches.append(estimating(watch, simulation))
             if live:
                 dashboard.print_events(simulation)
 
         def progress(so_far: Progress) -> None:
-            watch(so_far)
-            if forecasts and (warning := forecasts[0].warning()):
-                forecasts.clear()
-                output.note(warning)
+            watches[0](so_far)
 
         with terminable(), watching(loaded) as watch:
             summary, played = record(loaded, out, level, progress, further=further, listen=listen)

@@ -19,6 +19,7 @@ from chainsim.cli import options, output, variation_export
 from chainsim.cli.progress import interruptible
 from chainsim.cli.report import needs_extra
 from chainsim.cli.scenario_argument import load
+from chainsim.cli.sweeping import watching
 from chainsim.cli.variation_table import NOTE, brief_table, search_columns, tables
 from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.explore.sweep.pools import executor_for
@@ -111,12 +112,8 @@ def _values(text: str) -> list[str]:
 def _run(request: Request, executor: Executor, points: Sequence[Point]) -> Sequence[Row]:
     """Runs each combination of ``--vary`` values with every seed, after validating them all."""
     scenarios = [(point, _load(request, None, point)) for point in points]
-
-    def progress(done: int, total: int) -> None:
-        if output.animated():
-            output.note(f"{done} of {total} runs")
-
-    return measure_all(executor, scenarios, request.seeds, progress)
+    with watching("runs") as progress:
+        return measure_all(executor, scenarios, request.seeds, progress)
 
 
 def _search(request: Request, jobs: int, path: str, values: str) -> Capacity:

@@ -24,6 +24,7 @@ from chainsim.planning.usage import Meter, Work
 from chainsim.planning.utilisation import Utilisation
 from chainsim.results.requests import Requests
 from chainsim.runs.build import build
+from chainsim.runs.forecast import Watch
 from chainsim.trace.records import Executed
 from consensus.encoding import encode
 from nodes import durable
@@ -45,31 +46,30 @@ IDLE_MESSAGES: Final = 50
 each link that it uses. Status messages get rarer while nothing happens, so that can take long."""
 
 
-def measure(scenario: Scenario, horizon: Horizon = ALWAYS_OPEN) -> Costs:
+def measure(
+    scenario: Scenario, horizon: Horizon = ALWAYS_OPEN, watch: Watch | None = None
+) -> Costs:
     """Runs the scenario and returns its resource use."""
     idle, sample = _idle(scenario, horizon), _Sample(scenario, steady_load(scenario), 0)
-    return sample.costs(sample.simulation.run().measures.tables.requests, horizon, idle)
+    result = sample.simulation.run(watch and watch(sample.simulation))
+    return sample.costs(result.measures.tables.requests, horizon, idle)
 
 
-def measure_trades(trades: Trades, horizon: Horizon = ALWAYS_OPEN) -> Costs:
+def measure_trades(
+    trades: Trades, horizon: Horizon = ALWAYS_OPEN, watch: Watch | None = None
+) -> Costs:
     """Measures the resource use of a steady stream of trades, excluding warm-up and wind-down."""
-    load = steady_load(trades.scenario)
+    idle, load = _idle(trades.scenario, horizon), steady_load(trades.scenario)
     assert load is not None
-    idle = _idle(trades.scenario, horizon)
-    costs = _until_stop(load, trades.since_us, horizon, idle)
-    for _ in range(MAX_DOUBLINGS):
+    for _ in range(1 + MAX_DOUBLINGS):
+        sample = _Sample(load.scenario, load, trades.since_us)
+        sample.simulation.world.run(load.stop_us, progress=watch and watch(sample.simulation))
+        costs = sample.costs(sample.simulation.measurement.requests(load.stop_us), horizon, idle)
         if costs.sustained or 10 * costs.final < 9 * costs.offered:
             break
         load = load.lasting(load.length_us + costs.virtual_time_us)
-        costs = _until_stop(load, trades.since_us, horizon, idle)
     per_day = round(Fraction(trades.per_hour * horizon.market_us, HOUR_US))
-    return replace(costs, trade_kind=trades.kind, trades_per_day=per_day)
-
-
-def _until_stop(load: SteadyLoad, since_us: int, horizon: Horizon, idle: Idle) -> Costs:
-    sample = _Sample(load.scenario, load, since_us)
-    sample.simulation.world.run(load.stop_us)
-    return sample.costs(sample.simulation.measurement.requests(load.stop_us), horizon, idle)
+    return replace(costs, trade_kind=trades.kind, trades_per_day=per_day)  # type: ignore[possibly-undefined]
 
 
 def _idle(scenario: Scenario, horizon: Horizon) -> Idle:

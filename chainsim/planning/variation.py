@@ -9,7 +9,7 @@ No fault is added. Each run is that of ``chainsim run`` with the same ``--set``.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from decimal import ROUND_HALF_EVEN, Context, Decimal
 from itertools import product
 from math import prod
@@ -156,7 +156,12 @@ def grid(varied: Sequence[tuple[str, Sequence[str]]]) -> list[Point]:
     return list(product(*named))
 
 
-def measure(scenario: Scenario, point: Point, steady: SteadyLoad | None = None) -> Row:
+def measure(
+    scenario: Scenario,
+    point: Point,
+    steady: SteadyLoad | None = None,
+    progress: Callable[[object], None] = checkpoint,
+) -> Row:
     """Runs and measures a scenario to which the overrides in ``point`` are already applied.
     ``steady`` is the load whose backlog to measure, by default the one that stops last. Raises
     ``Abandoned`` after the deadline."""
@@ -166,7 +171,7 @@ def measure(scenario: Scenario, point: Point, steady: SteadyLoad | None = None) 
         simulation = build(scenario, meter.recorder, memoise=True)
         period = (0, scenario.duration) if steady is None else steady.second_half
         utilisation = Utilisation(simulation, *period)
-        result = simulation.run(checkpoint)
+        result = simulation.run(progress)
     figures, outcome = result.measures.figures, outcome_of(result)
     inner = list(product(meter.work, meter.work))
     row = Row(

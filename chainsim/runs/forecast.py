@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from chainsim import wall_clock
 from chainsim.runs.build import Simulation
+from chainsim.simulation.empty_sample import SAMPLES_BEFORE
 from chainsim.simulation.scheduler import FAULT
+from chainsim.simulation.status import Progress
 from chainsim.text.quantities import long_duration, plural, seconds
 
 WINDOW_NS: Final = 3 * 10**9
@@ -18,6 +21,9 @@ QUIET_INTERVALS: Final = 10
 SAMPLING_INTERVALS: Final = 100
 """The status intervals after which idle time is skipped, if it can be."""
 MANY_VALIDATORS: Final = 10
+
+Watch = Callable[[Simulation], Callable[[Progress], None]]
+"""A function that returns the progress callback for a simulation."""
 
 
 class Totals(NamedTuple):
@@ -43,6 +49,8 @@ class Forecast:
         self._planned: Final = sum(
             it.at_us <= simulation.scenario.duration for it in simulation.plan
         )
+        self._sample: Final = len(self._world.validators) + self._world.settings.checkpoint_interval
+        """An upper bound on the blocks in a sample of empty blocks."""
         self._last = self._totals()
         self._start_ns: Final = self._last.wall_ns
 
@@ -90,6 +98,9 @@ class Forecast:
         may_skip = settings.skip_idle and not (settings.empty_blocks or self._simulation.session)
         if intervals < SAMPLING_INTERVALS and (may_skip or self._open.count):
             return 0
+        may_sample = settings.empty_block_us and settings.skip_idle and window.blocks
+        if may_sample and self._last.blocks - window.blocks < SAMPLES_BEFORE * self._sample:
+            return 0  # empty blocks may get cheaper after their sample
         changes_us = self._faults_us() if world.faults.active and may_skip else []
         return self._until_ns(window, min([self._end_us(), *changes_us]))
 
@@ -112,7 +123,7 @@ class Forecast:
             return (
                 f"It simulates a block every {seconds(window.virtual_us // window.blocks)}, and "
                 "most are empty. For fewer, raise consensus.qbft.empty_block_interval (Besu's "
-                "emptyblockperiodseconds)."
+                f"emptyblockperiodseconds). {self._why_votes_are_simulated(window)}"
             )
         if window.skipped > window.messages:
             return ""
@@ -129,6 +140,19 @@ class Forecast:
         if window.messages <= window.finished * 4 * count**3:  # more means other traffic
             return f"Its workload has {plural(left, 'transaction')} left."
         return ""
+
+    def _why_votes_are_simulated(self, window: Totals) -> str:
+        """The reason why empty blocks cost their full price; empty if they don't, or if unclear."""
+        world, settings, text = self._world, self._world.settings, "Their votes are all simulated"
+        if world.skipper.empty_blocks.is_running or not (settings.skip_idle and settings.is_long):
+            return ""
+        if self._simulation.scenario.observers:
+            return f"{text}, because there is an observer."
+        if not world.faults.is_dormant():
+            return f"{text} while a fault is active or waits for its trigger."
+        if window.skipped or window.finished > 0 or window.blocks < 2 * self._sample:
+            return ""
+        return f"{text}, probably because rounds take over half of the block period or time-out."
 
     def _why_not_skipped(self) -> str:
         world = self._world

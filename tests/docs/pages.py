@@ -34,7 +34,9 @@ PAGES = tuple(
 
 FENCE = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SECTION = re.compile(r"(<!-- generated: ([\w-]+) -->\n)(.*?)(<!-- end -->)", re.DOTALL)
-PROGRESS = re.compile(r"^(?:\d+\.\d s simulated, |seed \d+: \S+=).*\n", re.MULTILINE)
+PROGRESS = re.compile(
+    r"^(?:.* simulated, height |seed \d+: \S+=|\d+ of \d+ runs$|At this speed, ).*\n", re.MULTILINE
+)
 WALL = re.compile(r"^ *(.* simulated in )\d+\.\d s", re.MULTILINE)
 """Matches the wall time, and the indentation of its centred line, which depends on it."""
 LONG_CALL = ".venv/bin/python -m chainsim "

@@ -26,8 +26,9 @@ workload = [{ kind = "transfers", rate = "1/s", start = "6000s", stop = "6002s" 
 STEADY = ("workload[0].start=0s", "workload[0].stop=600s")
 
 
-def warning(monkeypatch, until_s, *settings):
+def warning(monkeypatch, until_s, *settings, samples_before=0):
     """The warning of a run whose first ``until_s`` of virtual time take one window."""
+    monkeypatch.setattr("chainsim.runs.forecast.SAMPLES_BEFORE", samples_before)
     now = [0]
     monkeypatch.setattr(wall_clock, "now_ns", lambda: now[0])
     simulation = build(loader.load_text(LATE, overrides=settings))
@@ -58,9 +59,29 @@ def test_long_run_names_its_time_and_cause(monkeypatch, until_s, settings, time,
     assert cause in text
 
 
+def test_estimate_waits_for_the_sample_of_empty_blocks(monkeypatch):
+    assert not warning(monkeypatch, 10, "consensus.protocol=besu", samples_before=20)
+
+
 def test_empty_blocks_remain_the_cause_when_their_votes_are_left_out(monkeypatch):
     monkeypatch.setattr(empty_sample, "SAMPLES_BEFORE", 0)
-    assert "empty_block_interval" in warning(monkeypatch, 60, "consensus.protocol=besu")
+    text = warning(monkeypatch, 60, "consensus.protocol=besu")
+    assert "empty_block_interval" in text
+    assert "votes" not in text
+
+
+@pytest.mark.parametrize(
+    ("until_s", "setting", "reason"),
+    [
+        (6, 'observers=[{id="o", role="exchange"}]', "there is an observer"),
+        (12, pause("3000s"), "while a fault is active"),
+        (6, 'faults=[{kind="crash", node="v1", when={event="executed", sequence=999}}]', "trigger"),
+        (50, 'network.latency={kind="constant", value="150ms"}', "rounds take over half"),
+    ],
+)
+def test_reason_for_simulating_votes_is_named(monkeypatch, until_s, setting, reason):
+    monkeypatch.setattr(empty_sample, "SAMPLES_BEFORE", 0)
+    assert reason in warning(monkeypatch, until_s, "consensus.protocol=besu", setting)
 
 
 @pytest.mark.parametrize(
@@ -92,3 +113,19 @@ def test_run_prints_one_warning_on_standard_error_and_keeps_its_digest(chainsim,
     slow = chainsim(*asked)
     assert slow.stderr.count("At this speed") == 1
     assert json.loads(slow.stdout)["digest"] == json.loads(plain.stdout)["digest"]
+
+
+@pytest.mark.parametrize(
+    ("command", "lines"),
+    [
+        ("costs quick --set workload[0].rate=4/s", ["s simulated, height", "At this speed"]),
+        ("costs quick --trades 20/hour", ["s simulated, height", "At this speed"]),
+        ("run quick --vary workload[0].rate=4/s --jobs 1", ["0 of 1 runs"]),
+    ],
+)
+def test_other_long_commands_are_not_silent(chainsim, monkeypatch, command, lines):
+    ticks = count(step=10 * WINDOW_NS)
+    monkeypatch.setattr(scheduler, "CHUNK", 100)
+    monkeypatch.setattr(wall_clock, "now_ns", lambda: next(ticks))
+    told = chainsim(*command.split()).stderr
+    assert [line for line in lines if line in told] == lines
