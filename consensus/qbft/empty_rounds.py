@@ -13,6 +13,7 @@ from consensus.effects import Effect, TimerKey
 from consensus.messages import Batch, Certificate, Vote
 from consensus.qbft.core import Core
 from consensus.qbft.messages import Commit, Seals
+from consensus.qbft.records import DecidedRecord
 from consensus.qbft.schedule import EMPTY
 
 
@@ -53,6 +54,7 @@ class EmptyRounds:
     def decide(self, clock_us: int, batch: Batch, certificate: Seals) -> list[Effect]:
         core = self._core
         core.begin(clock_us)
+        core.remember(DecidedRecord(core.height))  # in place of its votes, for a restart (rule 13)
         core.agreement.decide(batch, certificate)
         core.deliver_next()
         return core.finish()
