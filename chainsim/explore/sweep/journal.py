@@ -147,7 +147,13 @@ class Journal:
             if (saved.digest, saved.failing) == (chunk.digest, chunk.failing):
                 return
             self._clear()  # code has changed that the header doesn't cover
+        elif any(map(self._has_passed, chunk.failing)):  # likewise, in a chunk of another size
+            self._clear()
         self._write(Line(count=count, chunk=chunk, format=FORMAT))
+
+    def _has_passed(self, seed: int) -> bool:
+        saved = self._done.values()
+        return any(0 <= seed - it.first < it.runs and seed not in it.failing for it in saved)
 
     def close(self) -> None:
         self._file.close()

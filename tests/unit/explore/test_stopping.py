@@ -134,6 +134,18 @@ def test_saved_results_of_other_code_are_dropped(in_seed, clock, tmp_path, monke
     assert swept(tmp_path).resumed == 1
 
 
+def test_failure_replaces_a_saved_chunk_in_which_its_seed_passed(clock, tmp_path, monkeypatch):
+    def run(scenario, **_):
+        return Outcome(seed=scenario.seed, digest="", found=found)
+
+    monkeypatch.setattr(strategies, "run_scenario", run)
+    found = ()
+    swept(tmp_path, tell=None)  # as one chunk
+    found = (FORK,)
+    swept(tmp_path, resume=False, limit_s=1, tell=lambda _: clock.insert(0, HOUR_NS))
+    assert swept(tmp_path).failures == 5
+
+
 def test_progress_rate_leaves_out_resumed_seeds(capsys, monkeypatch):
     found = Sweep()
     found.runs, found.resumed, found.wall_ns = 68, 60, 10 * 10**9
