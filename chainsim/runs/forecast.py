@@ -93,15 +93,18 @@ class Forecast:
         return min(max(by_time_ns, self._open.count * each_ns), left * each_ns)
 
     def _idle_ns(self, window: Totals, intervals: int) -> int:
-        """Extrapolate by virtual time, until the active faults change; 0 if it is too early."""
+        """Extrapolate by virtual time, until the cost may change; 0 if it is too early."""
         world, settings = self._world, self._world.settings
         may_skip = settings.skip_idle and not (settings.empty_blocks or self._simulation.session)
         if intervals < SAMPLING_INTERVALS and (may_skip or self._open.count):
             return 0
-        may_sample = settings.empty_block_us and settings.skip_idle and window.blocks
+        may_sample = settings.has_frequent_empty_blocks and settings.skip_idle and window.blocks
         if may_sample and self._last.blocks - window.blocks < SAMPLES_BEFORE * self._sample:
             return 0  # empty blocks may get cheaper after their sample
         changes_us = self._faults_us() if world.faults.active and may_skip else []
+        cheaper_us = settings.estimates_from_us or 0
+        if (may_skip or may_sample) and settings.is_unreliable and world.now_us < cheaper_us:
+            changes_us.append(cheaper_us)
         return self._until_ns(window, min([self._end_us(), *changes_us]))
 
     def _faults_us(self) -> list[int]:
@@ -144,12 +147,16 @@ class Forecast:
     def _why_votes_are_simulated(self, window: Totals) -> str:
         """The reason why empty blocks cost their full price; empty if they don't, or if unclear."""
         world, settings, text = self._world, self._world.settings, "Their votes are all simulated"
-        if world.skipper.empty_blocks.is_running or not (settings.skip_idle and settings.is_long):
+        if world.skipper.empty_blocks.is_running or not settings.skip_idle:
+            return ""
+        if not settings.has_frequent_empty_blocks:
             return ""
         if self._simulation.scenario.observers:
             return f"{text}, because there is an observer."
         if not world.faults.is_dormant():
             return f"{text} while a fault is active or waits for its trigger."
+        if settings.is_unreliable and not settings.may_estimate(world.now_us):
+            return f"{text} during the first hour, because the network is unreliable."
         if window.skipped or window.finished > 0 or window.blocks < 2 * self._sample:
             return ""
         return f"{text}, probably because rounds take over half of the block period or time-out."

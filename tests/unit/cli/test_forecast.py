@@ -74,6 +74,7 @@ def test_empty_blocks_remain_the_cause_when_their_votes_are_left_out(monkeypatch
     ("until_s", "setting", "reason"),
     [
         (6, 'observers=[{id="o", role="exchange"}]', "there is an observer"),
+        (6, "network.loss=0.001", "during the first hour"),
         (12, pause("3000s"), "while a fault is active"),
         (6, 'faults=[{kind="crash", node="v1", when={event="executed", sequence=999}}]', "trigger"),
         (50, 'network.latency={kind="constant", value="150ms"}', "rounds take over half"),
