@@ -68,7 +68,9 @@ class EmptyBlocks:
         self._sample: Sample | None = None
         self._members: dict[str, Member] = {}
         """All validators by id while blocks are decided here; otherwise empty."""
-        self._event_id = self._since_us = self._decided_us = self._uncounted = 0
+        self._event_id = self._since_us = self._decided_us = 0
+        self._uncounted = self._counted_us = 0
+        """The blocks whose messages and work are not counted yet, and when they would begin."""
 
     @property
     def is_running(self) -> bool:
@@ -154,6 +156,8 @@ class EmptyBlocks:
         ]
         heapify(heap)
         self._members, self._since_us, self._decided_us = members, now_us, now_us
+        period_us = self._world.settings.empty_block_us
+        self._counted_us = now_us - (self._uncounted + 1) * period_us
         self._plan_block(now_us)
 
     def _plan_block(self, now_us: int) -> None:
@@ -250,5 +254,5 @@ class EmptyBlocks:
             return
         first, last, blocks, *_ = self._sample
         times, self._uncounted = divmod(self._uncounted, blocks)
-        since_us = self._decided_us - times * (last.at_us - first.at_us)
-        self._repetition.repeat(first, last, since_us, times)
+        self._repetition.repeat(first, last, self._counted_us, times)
+        self._counted_us += times * (last.at_us - first.at_us)

@@ -8,6 +8,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.simulation.latency import LatencyModel, model_of
+from consensus.common.back_off import IDLE_INTERVALS
 from consensus.lazy import lazy
 from consensus.parameters import DEFAULT_LIMITS
 from consensus.types import NodeId
@@ -52,8 +53,10 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     patience_us: int = 6_100_000
     """The time for which the network must serve others before a waiting client counts as absent."""
     client_queue: int = DEFAULT_LIMITS.client_queue
+    """The number of unsigned submissions that a client can keep."""
 
     def may_estimate(self, now_us: int) -> bool:
+        """Whether the run is long by now; see ``estimates_from_us``."""
         return self.estimates_from_us is not None and now_us >= self.estimates_from_us
 
     @property
@@ -61,7 +64,10 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
         """Whether all links lose, copy or reorder messages at random."""
         return bool(self.network.loss or self.network.duplicate or self.network.reorder)
 
-    """The number of unsigned submissions that a client can keep."""
+    @property
+    def has_frequent_empty_blocks(self) -> bool:
+        """Whether empty blocks follow so closely that no gap between them can be skipped."""
+        return 0 < self.empty_block_us < IDLE_INTERVALS * self.status_interval_us
 
     def machine(self, node: NodeId) -> Machine:
         """A node's hardware settings: the defaults, with the node's overrides applied."""

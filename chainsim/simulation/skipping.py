@@ -29,7 +29,6 @@ from chainsim.simulation.host import Host
 from chainsim.simulation.repetition import Repetition, Totals
 from chainsim.simulation.scheduler import HALT, INSTANCE_SHIFT, KERNEL, TIMER, Entry, is_activity
 from chainsim.trace.records import Persisted, Skipped
-from consensus.common.back_off import IDLE_INTERVALS
 from consensus.effects import TimerKey
 from consensus.idle import Idle, Skip
 from scenarios.rng import PPM
@@ -102,8 +101,7 @@ class Skipper:
         if recorder.messages or recorder.work:  # a write voids the sample; many records may follow
             recorder.subscribe(Persisted, lambda _: self._repetition.end_sample())
         # A gap between rarer blocks may be skipped, and only one of the two can hold the timers.
-        is_frequent = 0 < settings.empty_block_us < IDLE_INTERVALS * self._interval_us
-        if is_frequent and settings.estimates_from_us is not None:
+        if settings.has_frequent_empty_blocks and settings.estimates_from_us is not None:
             self.empty_blocks.start(from_us)
         self._look_at(from_us + LOOK_INTERVALS * self._interval_us)
 

@@ -16,6 +16,7 @@ from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.results.complaints import complaints
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
+from chainsim.runs.settings import world_settings
 from chainsim.simulation.scheduler import END
 from chainsim.testing import black_box, verdict
 from chainsim.testing.errors import WrongUse
@@ -73,6 +74,8 @@ class Cluster(Readings):
     """A simulated network under a test's control; create one with ``chainsim.testing.cluster``."""
 
     def __init__(self, scenario: Scenario, *, messages: bool = False) -> None:
+        if scenario.skip_idle is None and world_settings(scenario).has_frequent_empty_blocks:
+            scenario = replace(scenario, skip_idle=False)  # a test may wait for any round's votes
         self._recording: Final = Recording(scenario)
         self._messages: Final = messages
         self.has_ended = False
@@ -326,12 +329,14 @@ class Cluster(Readings):
     def _rebuild(self) -> None:
         """Rebuild the simulation after its future faults have changed, and replay it up to now."""
         before, clients = self.digest, self._simulation.clients
+        # A new fault makes the replay simulate the round that is being held back.
+        holds_round = self._simulation.world.skipper.empty_blocks.is_running
         self._simulation.release_child()
         self._build()
         if self._now_us >= 0:
             self._simulation.world.run(self._now_us)
         has_new_client = self._simulation.clients != clients  # whose boot is in the digest
-        assert self.digest == before or has_new_client, "the replay diverged"
+        assert self.digest == before or has_new_client or holds_round, "the replay diverged"
 
     def _on_record(self, record: Record) -> None:
         self._history.add(record)

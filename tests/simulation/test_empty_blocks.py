@@ -11,6 +11,7 @@ from chainsim.dashboard.live_run import LiveRun
 from chainsim.runs.build import build
 from chainsim.runs.legacy import RELEASES
 from chainsim.simulation import empty_sample
+from chainsim.testing import Cluster
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Agreed, Executed
 from scenarios.faults.process import Crash
@@ -100,6 +101,13 @@ def test_votes_are_simulated_unless_the_network_is_calm(line: str) -> None:
     assert not agreed
 
 
+def test_a_validator_that_remembers_its_votes_still_does_after_a_restart() -> None:
+    crash = 'faults = [{ kind = "crash", node = "v1", at = "10500ms", for = "1s" }]'
+    result, _, agreed = observed(scenario(f"consensus.qbft.remember_round = true\n{crash}"))
+    assert 10 in agreed
+    assert result.ok
+
+
 def test_the_gaps_between_rare_empty_blocks_are_skipped_as_idle_time_instead() -> None:
     rare = scenario('consensus.qbft.empty_block_interval = "200s"')
     late = replace(rare.workload[1], start=1500 * SECOND, stop=1501 * SECOND)
@@ -126,6 +134,7 @@ def test_the_digest_depends_on_neither_the_trace_level_nor_pauses(tmp_path) -> N
     cut = simulation.run()
     recorder.close()
     assert (cut.digest, cut.messages) == (whole.digest, whole.messages)
+    assert cut.resources == whole.resources
     times_us = [it.at_us for it in read_trace(tmp_path / "trace")]
     assert times_us == sorted(times_us)
 
@@ -139,3 +148,18 @@ def test_a_fault_injected_on_the_way_reproduces_from_the_saved_scenario(at_us: i
     live.inject(Crash(nodes=("v0", "v1"), at=at_us + 1, for_=SECOND))
     live.advance(900 * SECOND, 1 << 62)
     assert live.leave().digest == observed(live.scenario)[0].digest
+
+
+def test_a_test_cluster_sees_the_votes_of_every_round() -> None:
+    cluster = Cluster(scenario())
+    cluster.run_for("9500ms")
+    cluster.run_until("prepared", within="1s")
+    assert cluster.now_us // SECOND == 10
+
+
+def test_a_test_cluster_that_skips_takes_a_byzantine_validator_inside_a_round() -> None:
+    cluster = Cluster(replace(scenario(), skip_idle=True))
+    cluster.run_for("10020ms")
+    cluster.byzantine("v1", "silent")
+    cluster.run_for("2s")
+    assert cluster.reproduces()
