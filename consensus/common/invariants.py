@@ -95,6 +95,7 @@ def _unanswered(core: Core) -> Iterator[str]:
     double.back_off = copy(double.back_off)
     double.back_off.end()
     double.feed, double.leases = _double(double.feed), _double(double.leases)
+    double.feed.note(status)  # a FETCH-STATE may have named another height since
     double.is_my_turn, double.resend = lambda _now: True, lambda _before, _now: None
     double._heard_us[status.sender] = core.now_us - core.parameters.status_interval_us
     effects = _effects(core, lambda: double.on_status(status))
