@@ -34,6 +34,7 @@ from tests.docs import (
     sampled,
     settings,
     transaction_reference,
+    unseen,
 )
 from tests.docs.pages import library
 from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
@@ -157,16 +158,25 @@ def bench_rows() -> str:
 def headlines() -> str:
     """Tabulates the README's figures from the saved measurements."""
     cost = {row.name: f"{row.ms_each:,.3g} ms" for row in runner.read(MEASURED / "bench.json").rows}
-    found = score(*mutation_results())
+    planted = "[unseen bugs](docs/internals/testing.md#the-default-search)"
     speed = "[performance](docs/internals/performance.md)"
     rows = (
-        ("seeded bugs that `explore` finds", found, "[mutants](docs/internals/testing.md#mutants)"),
+        (
+            "unseen bugs in other consensus protocols that `explore` finds in 90 CPU seconds",
+            unseen.score(*unseen.PROTOCOLS),
+            planted,
+        ),
+        (
+            "unseen bugs in the ledger and the nodes, likewise",
+            unseen.score(*unseen.OWN_CODE),
+            planted,
+        ),
         (
             "random harmful mutants that it finds in 60 CPU seconds",
             sampled.score(),
             "[random mutants](docs/internals/testing.md#random-mutants)",
         ),
-        ("CPU time per explored run, 4 validators", cost["explore"], speed),
+        ("CPU time per seed of `explore`, 4 validators", cost["explore"], speed),
         ("CPU time per block, 4 validators", cost["decide-4-once"], speed),
         ("CPU time per block, 64 validators", cost["decide-64-once"], speed),
     )
@@ -313,6 +323,8 @@ GENERATED: dict[str, Callable[[], str]] = {
     "disk-example": disk_example,
     "mutant-totals": mutant_totals,
     "mutants": mutants,
+    "unseen-totals": lambda: table(("bugs in", "found"), unseen.totals()),
+    "unseen-survivors": lambda: table(("in", "bug"), unseen.survivors()),
     "sampled-totals": lambda: table(
         ("code", "mutants", "harmful survivors", "harmless", "equivalent", "score"),
         sampled.totals(),

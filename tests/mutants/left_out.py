@@ -34,6 +34,7 @@ _NEW = "if request not in core.pool:"
 _UNFORGIVING = (Timeouts, "request_timer_fired", "self._forgives(client, number)", "False")
 
 UNSEEN: Final = {
+    "a piece of a state is asked of one member alone": "the reason is unknown",
     "each batch begins with the same client": "few seeds have the load for it",
     "any executed block restarts all deadlines": (
         "few seeds draw a censor and steady traffic; with `censor` as the only behaviour, the "
