@@ -13,6 +13,7 @@ from chainsim.explore.generate.declared import excluded_in
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.shrink.passes import PASSES, size_of
 from chainsim.explore.shrink.shrinker import Shrinker
+from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.results.summary import from_json
 from chainsim.runs.build import build
@@ -108,7 +109,8 @@ def test_shrinking_shortens_the_requests_and_drops_the_settings_of_the_base() ->
         plan = submissions(scenario, make_genesis(scenario, keys), keys)
         return sum(it.at_us > 2_000_000 for it in plan) >= 2
 
-    work = Shrinker(base, None, has_two_late_requests, lambda _: None, 2**63, None)
+    unread = Outcome(seed=0, digest="", found=())
+    work = Shrinker(base, unread, has_two_late_requests, lambda _: unread, 2**63, None)
     assert work.simplify(PASSES)
     text = loader.brief_toml(work.scenario)
     assert size_of(work.scenario) == 4 + 2
