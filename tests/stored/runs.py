@@ -27,6 +27,9 @@ OVERSEAS = "overseas-investors-1-9d9449e4"
 LATER_BESU = "besu-restart-forks-1-623d2751"
 PAXOS = "explore-protocol-0-b79b9ab4"
 RAFT = "explore-protocol-1-1662dd75"
+ABSENCE = "absence-called-a-race-1-7a9b7421"
+INVESTIGATED_BESU = "besu-restart-forks-1-db51c66d"
+LATER_OVERSEAS = "overseas-investors-1-95243310"
 EXTERNALS = (EXTERNAL, PAXOS)
 """The runs that can be repeated only with ``--exec``."""
 

@@ -27,7 +27,7 @@ DEPLOYMENTS = [
 ]
 PAYMENT = 'source = "bank-a/cash", target = "bank-b/cash", amount = "1.00 PKR"'
 V3_IS_DOWN = "warning: it doesn't reach v3\n"
-"""Ends the output of ``/health`` that 835668c recorded."""
+"""Ends the output of ``/health`` that releases since 835668c recorded."""
 
 
 async def health_of(network: Network) -> str:
@@ -49,7 +49,8 @@ async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) 
         assert service.validator.chain.tip_hash.hex() == tip_hash
         assert set(expected["metrics"]) <= set(metric_types(service))
     if "health" in expected:  # recorded since 8c7a066
-        assert await health_of(network) == expected["health"].removesuffix(V3_IS_DOWN)
+        page = expected["health"].partition("release ")[0]
+        assert await health_of(network) == page.removesuffix(V3_IS_DOWN)
         assert set(expected["series"]) <= set(await metric_series(network.services["v0"]))
     result = await network.submit("bank-a", operation_of("TRANSFER", PAYMENT))
     assert (result.code, result.height) == ("OK", height + 1)

@@ -33,20 +33,22 @@ def test_every_released_scenario_file_loads(release: Path, tmp_path: Path) -> No
 
 def test_a_released_sweep_journal_decodes_without_loss(release: Path) -> None:
     (journal,) = release.glob("sweep/*/journal.jsonl")
-    header, line = journal.read_bytes().splitlines()
+    header, *lines = journal.read_bytes().splitlines()
     assert msgspec.json.decode(header, type=Header).chunk == 16
-    stored = json.loads(line)["chunk"]
-    assert preserved_fields(stored, msgspec.json.decode(line, type=Line).chunk) == stored
+    assert lines
+    for line in lines:
+        stored = json.loads(line)["chunk"]
+        assert preserved_fields(stored, msgspec.json.decode(line, type=Line).chunk) == stored
 
 
 @pytest.mark.slow
 def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, release: Path) -> None:
     (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")
     stored = journal.read_bytes()
-    header, line = map(json.loads, stored.splitlines())
+    header, *lines = map(json.loads, stored.splitlines())
     base = journal.parent.name.removeprefix(".explore-").rpartition("-swarm-")[0]
     # The base scenario of 6f8ddc4 differs, so its journal belongs to another sweep.
-    resumed = 0 if release.name == "6f8ddc4" else line["count"]
+    resumed = 0 if release.name == "6f8ddc4" else sum(line["count"] for line in lines)
     seeds = str(resumed or 1)
     done = chainsim("explore", base, "--seeds", seeds, "--jobs", "1", "--resume", "--json")
     assert done.returncode == 0, done.stderr

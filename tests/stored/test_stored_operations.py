@@ -82,8 +82,9 @@ def test_a_stored_queued_payment_and_offer_settle_and_a_stored_holiday_stays(
         before = await free(call, "client-1/main", "PIB-3Y")
         assert await code("OFFER_CLOSE", 'offer = "open"') == "OK"
         assert await code("DAY_OPEN", "date = 2021-03-08") == "E_DATE"
-        assert await code("DAY_OPEN", "date = 2021-03-09") == "OK"
-        assert await code("FX_FIX", "date = 2021-03-09, rate = 157.10") == "OK"
+        day = "2021-03-09" if RULES_VERSIONS[commit] < 4 else "2021-03-10"  # a longer history
+        assert await code("DAY_OPEN", f"date = {day}") == "OK"
+        assert await code("FX_FIX", f"date = {day}, rate = 157.10") == "OK"
         assert await code("OFFER_SETTLE", 'offer = "open"') == "OK"
         assert await free(call, "client-1/main", "PIB-3Y") == before + 200_000_00
 

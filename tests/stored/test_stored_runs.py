@@ -4,8 +4,9 @@
 coupon day in a partition. ``f4a4dff/`` has a QBFT run and a run of real processes. ``8c7a066/`` has
 queues, a retail offer, a replayed log with ``inputs/``, a fork under Besu's rules and a run of an
 external protocol. ``835668c/`` has tax, gold and an exchange of currencies, a Raft run, a fork
-under Besu's rules, and the timeline of an external protocol's fork. Stored samples never change;
-each release adds a folder.
+under Besu's rules, and the timeline of an external protocol's fork. ``560c052/`` has rules
+version 4, a fork with ``forensics.json``, and changes against the run without faults. Stored
+samples never change; each release adds a folder.
 """
 
 from __future__ import annotations
@@ -25,12 +26,15 @@ from scenarios.keys import Keys
 from tests.cases import sized, slow_if
 from tests.stored.releases import RULES_VERSIONS
 from tests.stored.runs import (
+    ABSENCE,
     BESU,
     COUPON,
     EXTERNAL,
     EXTERNALS,
     FORK,
+    INVESTIGATED_BESU,
     LATER_BESU,
+    LATER_OVERSEAS,
     OVERSEAS,
     PAXOS,
     QUIET,
@@ -47,20 +51,22 @@ from tests.unit.cli.conftest import Chainsim
 
 DIVERGING = (FORK, COUPON)
 """Runs whose replay diverges from the recording in every later release."""
-FORKED = (FORK, BESU, LATER_BESU, *EXTERNALS)
+FORKED = (FORK, BESU, LATER_BESU, INVESTIGATED_BESU, *EXTERNALS)
 
-LONG = sized((COUPON, OVERSEAS, RETAIL), ())
+LONG = sized((COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL), ())
 """Long runs, which below full size are replayed, but neither investigated nor run anew."""
 
 
-@pytest.fixture(params=slow_if(lambda name: name in (RETAIL, TRADES, OVERSEAS), RUNS))
+@pytest.fixture(
+    params=slow_if(lambda name: name in (RETAIL, TRADES, OVERSEAS, LATER_OVERSEAS), RUNS)
+)
 def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
     return copied(request.param, tmp_path)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "run", sized([FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS], RUNS), indirect=True
+    "run", sized([FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE], RUNS), indirect=True
 )
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str
@@ -176,7 +182,7 @@ def test_forensics_names_the_culprits_of_a_stored_fork(chainsim: Chainsim, tmp_p
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [BESU, LATER_BESU])
+@pytest.mark.parametrize("name", [BESU, LATER_BESU, INVESTIGATED_BESU])
 def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
     chainsim: Chainsim, tmp_path: Path, name: str
 ) -> None:
