@@ -3,6 +3,7 @@
 import pytest
 
 from chainsim.results.changes.values import Cause
+from chainsim.results.service.periods import Period
 from tests.simulation.market_day import HOUR, down, leg, outage, pay, run, script, step, trade
 
 COUPONS = """{ kind = "coupons", start = "0s", \
@@ -29,7 +30,9 @@ def test_outage_only_delays_payments_that_have_no_deadline():
 def test_coupon_lost_with_an_expired_trade_is_attributed_to_the_missed_deadline():
     workloads = f"{script(*trade('9h', '11h', '12h'))}, {COUPONS}"
     changes = run(workloads, outage("10h", "13h"), duration="60h").beside.changes
-    late = Cause("deadline", "c", "DVP_MATCH")
+    out = changes.receipts[0].cause.outage
+    assert (out.state, out.from_us, out.until_us // HOUR) == ("no-quorum", 10 * HOUR, 13)
+    late = Cause("deadline", "c", "DVP_MATCH", out)
     assert receipts(changes) == [
         ("DVP_MATCH", "OK", "E_DEADLINE", late),
         ("DVP_PROPOSE", "settled", "expired", late),
@@ -56,16 +59,17 @@ def test_payments_that_fail_because_a_client_was_lost_are_attributed_to_that_cli
     assert differences(changes) == {("a", "EUR"): 10_000, ("c", "EUR"): -10_000}
 
 
-def test_payment_that_overtakes_its_funding_is_attributed_to_a_race():
+def test_payment_that_overtakes_its_funding_is_attributed_to_the_absent_funder():
     steps = script(pay("9h", "a", "b", more=", wait = false"), pay("10h", "b", "c"))
     changes = run(steps, down("a", "8h", "11h")).beside.changes
-    assert receipts(changes) == [("TRANSFER", "OK", "E_FREE_BAL", Cause("race", "b", "TRANSFER"))]
+    assert receipts(changes) == [("TRANSFER", "OK", "E_FREE_BAL", Cause("absent", "a", "TRANSFER"))]
     assert differences(changes) == {("b", "EUR"): 10_000, ("c", "EUR"): -10_000}
 
 
 def test_payment_blocked_by_a_permanent_outage_is_reported_as_unfinished():
     changes = run(script(pay("9h", "a", "b")), outage("8h")).beside.changes
-    assert receipts(changes) == [("TRANSFER", "OK", "", Cause("unfinished", "a", "TRANSFER"))]
+    out = Period("no-quorum", 8 * HOUR, 23 * HOUR, "v2, v3 are down")
+    assert receipts(changes) == [("TRANSFER", "OK", "", Cause("unfinished", "a", "TRANSFER", out))]
     (balance,) = (it for it in changes.balances if it.party == "a")
     assert (balance.undisturbed, balance.disturbed) == (0, 10_000)
 

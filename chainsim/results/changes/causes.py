@@ -1,212 +1,194 @@
-"""Finds the steps whose outcomes differ between two runs of one plan, and the cause of each.
+"""Finds the steps whose outcomes differ between two runs of one plan, and the root cause of each.
 
-A difference either begins at its own step, which is unfinished, deferred or too late, or follows
-from an earlier difference in something that the step depends on (``scenarios.plan.remedies``). If
-it does neither, but the steps around it were executed in another order, it comes from a race.
+A difference begins where a step is unfinished, too late, or overtaken by a related step; its root
+is then that of the delay (``delays``). Any other difference inherits the cause of an earlier one
+that it depends on (``relations``).
 """
 
 from __future__ import annotations
 
-from bisect import bisect_left
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterable
 from functools import cached_property
-from operator import attrgetter
-from typing import Final, NamedTuple
+from typing import Final
 
+from msgspec import UNSET
+
+from chainsim.checks.context import CheckContext
+from chainsim.results.changes import relations
+from chainsim.results.changes.delays import Delays
 from chainsim.results.changes.outcomes import NEVER, Outcomes
-from chainsim.results.changes.pairs import Pair
-from chainsim.results.changes.values import Cause, Kind
+from chainsim.results.changes.overtaking import Overtaking
+from chainsim.results.changes.pairs import Pair, pairs
+from chainsim.results.changes.relations import Needs
+from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind
 from nodes.ledger.codes import E_LATE
-from scenarios.plan import remedies
-from scenarios.plan.order import Place, body_of, subjects_of
-from scenarios.plan.remedies import Key
+from scenarios.plan.remedies import TOO_LATE, Key
 from scenarios.workload import Submission
 
-
-class _Trace(NamedTuple):
-    """A difference between the two runs that may explain later differences."""
-
-    order: int
-    cause: Cause
-    until: int = NEVER
-    """For a merely delayed step, its chain position; it explains only steps before that."""
-
-
-class _Credit(NamedTuple):
-    """A payment into an account that was delayed because a party was absent."""
-
-    position: int
-    arrived_us: int
-    cause: Cause
+_MISSED: Final = TOO_LATE | {"expired"}
+_OF_ALL: Final[list[Key]] = [("type", "DAY_OPEN"), ("type", "HOLIDAYS_ADD"), ("type", "PAUSE")]
+"""The keys of the steps that can change any later step's outcome without naming it."""
 
 
 class Causes:
-    """Finds the cause of each difference between a run with faults and the same run without."""
+    """The differences between a run with faults and the same run without, and their causes."""
 
-    def __init__(self, pairs: Sequence[Pair], run: Outcomes, absent: dict[int, str]) -> None:
-        """``run`` is the run with faults; ``absent`` has each deferred step's absent party."""
-        self._pairs: Final = pairs
-        self._run: Final = run
-        self._absent: Final = absent
-        self._changed: Final[dict[Key, _Trace]] = {}
-        """The latest difference for each key, such as an account, a series or ``_OPERATORS``."""
-        self._late: Final[dict[Key, _Trace]] = {}
-        """For each key, such as an account, the deferred step that was executed last."""
-        for request, receipt, _ in reversed(run.foreign):
+    def __init__(
+        self, undisturbed: Outcomes, disturbed: Outcomes, context: CheckContext, late_us: int
+    ) -> None:
+        """``context`` belongs to the run with faults. A delay of up to ``late_us`` is normal."""
+        self.pairs: Final = pairs(undisturbed, disturbed, context.places)
+        self._run: Final = disturbed
+        self._funds: Final = Overtaking(self.pairs, relations.funds_moved)
+        self._related: Final = Overtaking(self.pairs, relations.affected)
+        self._delays: Final = Delays(self.pairs, disturbed.requests, self._funds, late_us)
+        self._changed: Final[dict[Key, tuple[int, Cause]]] = {}
+        """For each key, such as an account: the number and the cause of its latest difference."""
+        self.differences: Final[list[tuple[Pair, Cause]]] = []
+        """Each step or deal whose outcome differs, with the cause, in the order of the plan."""
+        for request, receipt, _ in reversed(disturbed.foreign):
             step = Submission(0, request.sender, receipt.type, request.operation)
             keys = [("account", it.account) for it in receipt.postings]
-            trace = _Trace(-1, Cause("fault", request.sender, receipt.type))
-            self._changed.update(dict.fromkeys((*_provided(step, None), *keys), trace))
+            keys += (*relations.provided(step, None), *relations.funds(receipt.postings))
+            self._note(keys, Cause("fault", request.sender, receipt.type))
+        for pair in (it for it in self.pairs if it.differs):
+            cause = self._own_cause(pair) or self._cause_elsewhere(pair)
+            self.differences.append((pair, cause))
+            moved = relations.funds(pair.disturbed.postings, pair.undisturbed.postings)
+            self._note((*relations.affected(pair), *moved), cause)
 
-    def differences(self) -> Iterator[tuple[Pair, Cause]]:
-        """Yield each planned step whose outcome differs between the two runs, with the cause."""
-        for order, pair in enumerate(self._pairs):
-            if pair.differs:
-                cause = self._own_cause(pair) or self._cause_elsewhere(pair)
-                keys = (*_provided(pair.step, pair.place), *pair.accounts())
-                self._changed.update(dict.fromkeys(keys, _Trace(order, cause)))
-                yield pair, cause
-            elif absence := (self._missing_money if pair.is_deal else self._absence)(pair):
-                trace = _Trace(order, absence, pair.disturbed.position)
-                for key in (*_provided(pair.step, pair.place), *pair.accounts()):
-                    if key not in self._late or self._late[key].until < trace.until:
-                        self._late[key] = trace
+    def of_step(self, index: int) -> Cause | None:
+        """The root cause if the step at ``index`` of the plan, or its trade or queued payment, has
+        another outcome than without faults or came later; otherwise None."""
+        step = self._steps.get(index)
+        if step is None:
+            return None
+        if changed := self._first_causes.get(step.deal):
+            return changed
+        late = [it for it in self._deals[step.deal] if self._delays.is_late(it)]
+        return (self._delays.root(late[-1]) or _cause("unknown", step)) if late else None
 
-    def _absence(self, pair: Pair) -> Cause | None:
-        """The cause of a step's delay, if the plan skipped it because a party was absent."""
-        return None if pair.is_deal or pair.row is None else self._absences.get(pair.row.step)
+    def of_holdings(self) -> dict[tuple[str, str], tuple[Cause, ...]]:
+        """Map each (account, asset) to the causes of its changes, the largest effect first."""
+        effects: dict[tuple[str, str], Counter[Cause]] = defaultdict(Counter)
+        for request, receipt, _ in self._run.foreign:
+            cause = Cause("fault", request.sender, receipt.type)
+            for it in receipt.postings:
+                effects[it.account, it.asset][cause] += it.delta
+        for pair, cause in self.differences:
+            one, other = Counter(pair.undisturbed.postings), Counter(pair.disturbed.postings)
+            for sign, postings in ((-1, one - other), (1, other - one)):
+                for it in postings.elements():
+                    effects[it.account, it.asset][cause] += sign * it.delta
+        return {
+            holding: tuple(
+                it for it, _ in sorted(found.items(), key=lambda it: -abs(it[1]))[:MAX_CAUSES]
+            )
+            for holding, found in effects.items()
+        }
 
     @cached_property
-    def _absences(self) -> dict[int | None, Cause]:
-        """Map each postponed step's position in the plan to its cause: an absent party, with the
-        step that this party last missed, preferably in the same deal."""
-        found: dict[int | None, Cause] = {}
-        latest: dict[tuple[object, ...], Cause] = {}
-        for step, place, row, *_ in (it for it in self._pairs if not it.is_deal):
-            if row is None or row.step is None:
-                continue
-            is_unsent = row.open and self._run.requests.outcome(row) == "never-sent"
-            party = step.party if is_unsent else self._absent.get(row.step, "")
-            in_deal = (party, *remedies.deal_of(place))
-            if party == step.party:
-                latest[in_deal] = latest[party,] = Cause("absent", party, step.type)
-            if party:
-                found[row.step] = latest.get(in_deal) or latest.get(
-                    (party,), Cause("absent", party)
-                )
+    def _steps(self) -> dict[int | None, Pair]:
+        return {it.row.step: it for it in self.pairs if it.row and not it.is_deal}
+
+    @cached_property
+    def _deals(self) -> dict[Key, list[Pair]]:
+        found = defaultdict(list)
+        for pair in self.pairs:
+            found[pair.deal].append(pair)
         return found
+
+    @cached_property
+    def _first_causes(self) -> dict[Key, Cause]:
+        return {pair.deal: cause for pair, cause in reversed(self.differences)}
+
+    def _note(self, keys: Iterable[Key], cause: Cause) -> None:
+        self._changed.update(dict.fromkeys(keys, (len(self.differences), cause)))
+
+    def _inherited(self, keys: Iterable[Key]) -> Cause | None:
+        """The cause of the latest earlier difference on one of ``keys``."""
+        latest = max(filter(None, map(self._changed.get, keys)), key=lambda it: it[0], default=None)
+        return latest and latest[1]
 
     def _own_cause(self, pair: Pair) -> Cause | None:
-        """The cause of a step's different outcome, if that doesn't lie in an earlier step."""
-        if absence := self._absence(pair):
-            return absence
+        """The cause of a difference that begins with this step or its deal."""
+        code = pair.disturbed.code
         if pair.row is None:
             return _cause("fault", pair)
-        if not pair.is_deal and not pair.disturbed.code:
-            return _cause("unfinished", pair)
-        if in_deal := self._latest(pair, remedies.deal_of(pair.place)):
-            return in_deal
-        if pair.disturbed.code == "expired":
-            return self._missing_money(pair) or _cause("deadline", pair)
-        if pair.disturbed.code == E_LATE and self._has_raced_with_operators(pair):
-            return _cause("race", pair)  # it came after a step that closes, not after a time
-        return _cause("deadline", pair) if pair.disturbed.code in remedies.TOO_LATE else None
+        if found := self._inherited([pair.deal]) or self._wrong_clock(pair):
+            return found
+        if code and code not in _MISSED:
+            return None
+        close = self._close_before(pair) if code == E_LATE else None
+        root = self._delays.root(pair, close.disturbed.at_us if close else self._deadline_us(pair))
+        if pair.is_deal and not root:
+            found = self._lack_of_funds(pair) or self._through(pair, relations.named(pair))
+        kind: Kind = "race" if close else "deadline" if code else "unfinished"
+        return found or _cause(kind, pair, root)
 
-    def _missing_money(self, deal: Pair) -> Cause | None:
-        """If a deal failed because an absent party's payment came too late, return that cause."""
-        for debit in (it for it in deal.undisturbed.postings if it.delta < 0):
-            known = self._deferred_credits.get((debit.account, debit.asset), [])
-            before = bisect_left(known, deal.undisturbed.position, key=attrgetter("position"))
-            if before and known[before - 1].arrived_us >= deal.disturbed.at_us:
-                return known[before - 1].cause
-        return None
+    def _close_before(self, pair: Pair) -> Pair | None:
+        """The close of its offer or auction, if that has overtaken an order or bid."""
+        closes = filter(None, map(self._closes.get, relations.sale_of(pair.step)))
+        return next((it for it in closes if it.disturbed.position < pair.disturbed.position), None)
 
     @cached_property
-    def _deferred_credits(self) -> dict[tuple[str, str], list[_Credit]]:
-        """The payments delayed by absent parties, by receiving account and asset."""
-        found: dict[tuple[str, str], list[_Credit]] = defaultdict(list)
-        for pair in sorted(self._pairs, key=lambda it: it.undisturbed.position):
-            if absence := self._absence(pair):
-                arrived_us = pair.disturbed.at_us if pair.disturbed.code else NEVER
-                own = _Credit(pair.undisturbed.position, arrived_us, absence)
-                for posting in (it for it in pair.undisturbed.postings if it.delta > 0):
-                    known = found[posting.account, posting.asset]
-                    last = max((own, *known[-1:]), key=attrgetter("arrived_us"))
-                    known.append(last._replace(position=own.position))
-        return found
+    def _closes(self) -> dict[Key, Pair]:
+        closes = (it for it in self.pairs if it.step.type in ("AUCTION_CLOSE", "OFFER_CLOSE"))
+        return {
+            key: it for it in closes if it.disturbed.succeeded for key in relations.sale_of(it.step)
+        }
+
+    def _deadline_us(self, pair: Pair) -> int:
+        """The deadline of a step's trade or queued payment; ``NEVER`` if it has none."""
+        return min(it.deadline_us for it in self._deals[pair.deal])
+
+    def _wrong_clock(self, pair: Pair) -> Cause | None:
+        """The leader's clock, if the ledger's time was on the wrong side of a deadline."""
+        one, other = pair.undisturbed, pair.disturbed
+        if not other.code or (one.code in _MISSED) == (other.code in _MISSED):
+            return None
+        deadline_us, time = self._deadline_us(pair), other.ledger_time
+        if other.code in _MISSED:
+            is_wrong = other.at_us <= deadline_us < time.time_us
+        else:
+            is_wrong = time.time_us <= deadline_us < max(pair.step.at_us, time.proposed_us)
+        if not is_wrong:
+            return None
+        return Cause("clock", self._run.requests.history.leader_before(time.proposed_us + 1))
 
     def _cause_elsewhere(self, pair: Pair) -> Cause:
-        keys = _concerned(pair)
-        for outcome in (pair.undisturbed, pair.disturbed):
-            keys += remedies.lacked(pair.step, pair.place, outcome.code)
-        if cause := self._latest(pair, keys):
-            return cause
-        if pair.is_deal and not pair.disturbed.code:
-            return _cause("unfinished", pair)
-        if any(self._divergences.get(key, NEVER) <= pair.disturbed.position for key in keys):
-            return _cause("race", pair)
-        if cause := self._latest(pair, [_OPERATORS]):
-            return cause
-        return _cause("race" if self._has_raced_with_operators(pair) else "unknown", pair)
+        """The cause of a difference that other steps explain; the closest relation comes first."""
+        found = self._lack_of_funds(pair)
+        for keys in (
+            relations.sale_of(pair.step),
+            relations.named(pair),
+            relations.accounts(pair),
+            _OF_ALL,
+        ):
+            found = found or self._through(pair, keys)
+        root = self._delays.root(pair) if self._delays.is_late(pair) else None
+        return found or root or _cause("unknown", pair)
 
-    def _latest(self, pair: Pair, keys: Iterable[Key]) -> Cause | None:
-        """The cause of the latest earlier difference in one of the accounts or names ``keys``."""
-        traces = (it.get(key) for key in keys for it in (self._changed, self._late))
-        met = (it for it in traces if it and it.until >= pair.disturbed.position)
-        latest = max(met, key=lambda it: it.order, default=None)
-        return latest and latest.cause
+    def _lack_of_funds(self, pair: Pair) -> Cause | None:
+        needs = relations.funds_needed(pair)
+        return self._inherited(needs.extra) or self._reordering(pair, needs, self._funds)
 
-    @cached_property
-    def _divergences(self) -> dict[Key, int]:
-        """For each key, such as an account: the position from which the two runs order its steps
-        differently. Only steps that both runs executed count."""
-        by_key: dict[Key, list[tuple[int, int]]] = defaultdict(list)
-        for pair in self._pairs:
-            if pair.undisturbed.code and pair.disturbed.code:
-                for key in set(_concerned(pair)):
-                    by_key[key].append((pair.disturbed.position, pair.undisturbed.position))
-        found = {}
-        for key, steps in by_key.items():
-            orders = zip(sorted(steps), sorted(steps, key=lambda it: it[1]), strict=True)
-            found[key] = next((one[0] for one, other in orders if one != other), NEVER)
-        return found
+    def _through(self, pair: Pair, keys: list[Key]) -> Cause | None:
+        return self._inherited(keys) or self._reordering(pair, Needs(keys, keys), self._related)
 
-    @cached_property
-    def _operator_positions(self) -> tuple[list[int], list[int]]:
-        steps = [it for it in self._pairs if it.place and it.place.subjects is None]
-        return (
-            sorted(it.undisturbed.position for it in steps),
-            sorted(it.disturbed.position for it in steps),
-        )
-
-    def _has_raced_with_operators(self, pair: Pair) -> bool:
-        """Whether a different number of operators' steps preceded this step in the two runs."""
-        one, other = self._operator_positions
-        before = bisect_left(one, pair.undisturbed.position)
-        return before != bisect_left(other, pair.disturbed.position)
+    def _reordering(self, pair: Pair, needs: Needs, index: Overtaking) -> Cause | None:
+        """The cause of a related step's changing places with this one: the absence that delayed
+        the slower of the two, or else a race. None if no such step did."""
+        swaps = [(it, pair) for it in index.fell_behind(pair, needs.missing)]
+        swaps += [(pair, it) for it in index.got_ahead(pair, needs.extra)]
+        roots = (self._delays.root(slow, fast.disturbed.at_us or NEVER) for slow, fast in swaps)
+        root = max(filter(None, roots), key=lambda it: it.kind == "absent", default=None)
+        return _cause("race", pair, root) if swaps else None
 
 
-_OPERATORS: Final[Key] = ("type", "")
-"""The key of all operators' steps, which can affect any later step."""
-
-
-def _cause(kind: Kind, pair: Pair) -> Cause:
-    return Cause(kind, pair.step.party, pair.step.type)
-
-
-def _concerned(pair: Pair) -> list[Key]:
-    """The keys of the accounts and names that a step mentions or changed in either run."""
-    names = remedies.names_of(pair.step, pair.place)
-    return [*((kind, name) for name in names for kind in ("account", "name")), *pair.accounts()]
-
-
-def _provided(step: Submission, place: Place | None) -> list[Key]:
-    """The keys of the accounts and names that a different outcome of this step can affect."""
-    subjects = place.subjects if place else subjects_of(step.party, body_of(step))
-    keys = remedies.provided(step, Place(0, subjects))
-    if subjects is None:
-        return [*keys, _OPERATORS]
-    keys += (("account", account) for account in subjects.accounts)
-    sale = getattr(body := body_of(step), "offer", "") or getattr(body, "auction", "")
-    return [*keys, ("name", sale)] if sale else keys
+def _cause(kind: Kind, pair: Pair, root: Cause | None = None) -> Cause:
+    """The cause of a difference that begins at ``pair``, given the ``root`` of its delay."""
+    if root and root.kind == "absent":
+        return root
+    return Cause(kind, pair.step.party, pair.step.type, root.outage if root else UNSET)

@@ -33,6 +33,13 @@ Deal = tuple[str, str]
 """("dvp" or "payment", its id on the ledger)."""
 
 
+class LedgerTime(NamedTuple):
+    """The ledger's time, and the true time at which a leader proposed it from its own clock."""
+
+    time_us: int = 0
+    proposed_us: int = 0
+
+
 class Outcome(NamedTuple):
     """The result of a planned step or of a deal; the default value means that there was none."""
 
@@ -43,6 +50,11 @@ class Outcome(NamedTuple):
     at_us: int = 0
     by_ledger: bool = False
     """Whether the ledger ended the deal by itself."""
+    ledger_time: LedgerTime = LedgerTime()
+
+    @property
+    def succeeded(self) -> bool:
+        return self.code in (OK, "settled")
 
 
 class Outcomes:
@@ -60,6 +72,7 @@ class Outcomes:
         self._bodies: Final[dict[Deal, tx.Body | None]] = {}
         self._fates: Final[dict[Deal, Outcome]] = {}
         self._position = 0
+        self._time = LedgerTime()
         rows = {row.digest: row for row in requests.rows if row.plan and row.plan.fault is None}
         for block in chain:
             self._read(block, rows)
@@ -74,13 +87,18 @@ class Outcomes:
 
     def _read(self, block: Block, rows: Mapping[bytes, RequestRow]) -> None:
         requests = block.batch.requests
-        known = (row.executed_us for it in requests if (row := rows.get(it.digest)))
-        at_us = max(filter(None, known), default=block.header.time_us)
+        known = [row.batch for it in requests if (row := rows.get(it.digest)) and row.batch]
+        at_us = max((it.executed_us or 0 for it in known), default=block.header.time_us)
+        if block.header.time_us > self._time.time_us:
+            proposed_us = max((it.proposed_us or at_us for it in known), default=at_us)
+            self._time = LedgerTime(block.header.time_us, proposed_us)
         for receipt in all_receipts(block):
             self._position += 1
             for it in receipt.postings:
                 self.moved[it.account, it.asset, it.partition] += it.delta
-            outcome = Outcome(receipt.code, receipt.postings, self._position, at_us)
+            outcome = Outcome(
+                receipt.code, receipt.postings, self._position, at_us, ledger_time=self._time
+            )
             request = None if receipt.index == receipts.SYSTEM_INDEX else requests[receipt.index]
             if receipt.code == OK and receipt.type in FATES:
                 self._end_deals(receipt, request, outcome)

@@ -6,9 +6,9 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from chainsim.results.changes.outcomes import Outcome, Outcomes
+from chainsim.results.changes.outcomes import NEVER, Outcome, Outcomes
 from chainsim.results.request_log import RequestRow
-from scenarios.plan.order import Place
+from scenarios.plan.order import Place, body_of, subjects_of
 from scenarios.plan.remedies import Key
 from scenarios.workload import Submission
 
@@ -31,6 +31,17 @@ class Pair(NamedTuple):
             return True
         return one.postings != other.postings and Counter(one.postings) != Counter(other.postings)
 
+    @property
+    def deal(self) -> Key:
+        """The key of the step's trade, payment or sealed bid, or else one of the step's own."""
+        name = self.place and self.place.subjects and self.place.subjects.deal
+        return ("deal", name) if name else ("step", str(self.row and self.row.step))
+
+    @property
+    def deadline_us(self) -> int:
+        """The deadline of the trade or queued payment that the step opens, or else ``NEVER``."""
+        return getattr(body_of(self.step), "deadline_us", None) or NEVER
+
     def accounts(self) -> list[Key]:
         """The keys of the accounts that the step changed in either run."""
         postings = (*self.undisturbed.postings, *self.disturbed.postings)
@@ -44,6 +55,7 @@ def pairs(one: Outcomes, other: Outcomes, places: Sequence[Place | None]) -> lis
     for row in reversed(one.requests.planned):
         if step := row.plan:
             unmatched[step.at_us, step.party, step.operation].append(row)
+    places = [it or _unordered(row) for row, it in zip(other.requests.planned, places, strict=True)]
     found: list[tuple[int, Pair]] = []
     last_steps = {it.subjects.deal: n for n, it in enumerate(places) if it and it.subjects}
     for index, (row, place) in enumerate(zip(other.requests.planned, places, strict=True)):
@@ -63,3 +75,10 @@ def pairs(one: Outcomes, other: Outcomes, places: Sequence[Place | None]) -> lis
         Pair(step, None, None, one.of_step(row), Outcome()) for step, row in missing
     ]
     return [*only_undisturbed, *(pair for _, pair in found)]
+
+
+def _unordered(row: RequestRow) -> Place | None:
+    """A place that names the deal of a step without an order; None for steps outside deals."""
+    if row.plan is None or not row.plan.type.startswith(("DVP_", "PAYMENT_", "BID_")):
+        return None
+    return Place(0, subjects_of(row.plan.party, body_of(row.plan)))

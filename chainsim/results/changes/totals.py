@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TypeVar
 
@@ -10,9 +10,8 @@ from chainsim.checks.context import CheckContext
 from chainsim.checks.money.books import Books
 from chainsim.results.changes.causes import Causes
 from chainsim.results.changes.outcomes import Outcome, Outcomes
-from chainsim.results.changes.pairs import Pair, pairs
+from chainsim.results.changes.pairs import Pair
 from chainsim.results.changes.values import (
-    MAX_CAUSES,
     MAX_ROWS,
     Cause,
     ChangedBalance,
@@ -37,10 +36,8 @@ def compare(
     def owner(account: str) -> str:
         return books.accounts[account].owner if account in books.accounts else account
 
-    steps = pairs(undisturbed, disturbed, context.places)
-    absent = {n: context.clients.get(it, it) for n, it in disturbed.requests.deferred.items()}
-    differences = list(Causes(steps, disturbed, absent).differences())
-    causes = _causes_of_holdings(differences, disturbed)
+    found = Causes(undisturbed, disturbed, context, late_us)
+    steps, differences, causes = found.pairs, found.differences, found.of_holdings()
     balances = [
         ChangedBalance(
             party=owner(key[0]),
@@ -81,27 +78,6 @@ def _receipt(pair: Pair, cause: Cause) -> ChangedReceipt:
         disturbed=codes[1],
         cause=cause,
     )
-
-
-def _causes_of_holdings(
-    differences: Iterable[tuple[Pair, Cause]], disturbed: Outcomes
-) -> dict[Holding, tuple[Cause, ...]]:
-    """Map each (account, asset) to the causes of the differences in its balance changes."""
-    effects: dict[Holding, Counter[Cause]] = defaultdict(Counter)
-    for request, receipt, _ in disturbed.foreign:
-        for it in receipt.postings:
-            effects[it.account, it.asset][Cause("fault", request.sender, receipt.type)] += it.delta
-    for pair, cause in differences:
-        one, other = Counter(pair.undisturbed.postings), Counter(pair.disturbed.postings)
-        for sign, postings in ((-1, one - other), (1, other - one)):
-            for it in postings.elements():
-                effects[it.account, it.asset][cause] += sign * it.delta
-    return {
-        holding: tuple(
-            it for it, _ in sorted(found.items(), key=lambda it: -abs(it[1]))[:MAX_CAUSES]
-        )
-        for holding, found in effects.items()
-    }
 
 
 def _costs(

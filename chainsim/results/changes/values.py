@@ -6,14 +6,18 @@ from typing import Final, Literal
 
 import msgspec
 
-Kind = Literal["deadline", "absent", "race", "unfinished", "fault", "unknown"]
+from chainsim.results.service.periods import Period
+
+Kind = Literal["deadline", "absent", "race", "unfinished", "fault", "unknown", "outage", "clock"]
 """The reason for a difference.
 
 - deadline: a step, a trade or a queued payment missed its deadline.
-- absent: a party was absent, and the others went on without it.
-- race: steps that have no order among themselves were executed in another one.
+- absent: a party was absent, and the others went on without it or had to wait for it.
+- race: related steps that have no order among themselves were executed in another one.
 - unfinished: a step or a deal was not completed by the end of the run.
 - fault: a fault sent transactions of its own, as the revocation of a licence does.
+- outage: the network gave no service, and none of the kinds above applies, as for a mere delay.
+- clock: a leader's clock put the ledger's time on the wrong side of a deadline.
 - unknown: none of these explains it.
 """
 MAX_CAUSES: Final = 4
@@ -26,9 +30,12 @@ class Cause(msgspec.Struct, frozen=True):
 
     kind: Kind
     party: str = ""
-    """The absent party, or else the sender of the step with which the differences began."""
+    """The absent party, the validator with the wrong clock, or else the sender of the step with
+    which the differences began."""
     type: str = ""
     """The transaction type of that party's step."""
+    outage: Period | msgspec.UnsetType = msgspec.UNSET
+    """The outage that delayed that step: its whole length, with its worst state and that cause."""
 
 
 class ChangedReceipt(msgspec.Struct, frozen=True, kw_only=True):

@@ -11,10 +11,12 @@ from chainsim.text.quantities import long_duration, plural
 KINDS: Final[dict[Kind, str]] = {
     "deadline": "a missed deadline",
     "absent": "an absent party",
-    "race": "a race for the same funds",
+    "race": "a race between steps",
     "unfinished": "an unfinished step",
     "fault": "a fault's own transaction",
     "unknown": "an unknown cause",
+    "outage": "an outage",
+    "clock": "a leader's clock",
 }
 _CAUSES: Final[dict[Kind, str]] = {
     "deadline": "{type} of {party} missed a deadline",
@@ -23,12 +25,23 @@ _CAUSES: Final[dict[Kind, str]] = {
     "unfinished": "{type} of {party} is unfinished",
     "fault": "a fault's own transaction, {type} of {party}",
     "unknown": "unknown",
+    "outage": "the network was out",
+    "clock": "the clock of the leader {party} was wrong",
 }
+_IN_OUTAGE: Final[dict[Kind, str]] = {
+    "deadline": "a deadline passed in an outage",
+    "race": "steps raced after an outage",
+    "unfinished": "{type} of {party} is unfinished because of an outage",
+}
+"""The clauses for causes whose root is an outage; they blame no sender."""
 
 
 def cause(found: Cause) -> str:
-    """A cause as a clause: ``DVP_MATCH of bank-a missed a deadline``."""
-    return _CAUSES[found.kind].format(type=found.type, party=found.party)
+    """A cause as a clause: ``bank-a was absent``. Different causes can have the same clause."""
+    clause = _CAUSES[found.kind]
+    if found.outage:
+        clause = _IN_OUTAGE.get(found.kind, clause) + " ({outage})"
+    return clause.format(type=found.type, party=found.party, outage=found.outage)
 
 
 def money(changes: Changes, minor: int, asset: str) -> str:

@@ -1,0 +1,69 @@
+"""Finds the related steps that two runs of one plan executed in a different order."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from functools import cached_property, partial
+from itertools import accumulate
+from operator import attrgetter
+from typing import Final
+
+from chainsim.results.changes.pairs import Pair
+from scenarios.plan.remedies import Key
+
+_UNDISTURBED: Final = attrgetter("undisturbed.position")
+_DISTURBED: Final = attrgetter("disturbed.position")
+
+
+class _Sequence:
+    """The steps and deals on one key, in the order of the run without faults."""
+
+    def __init__(self, pairs: Iterable[Pair]) -> None:
+        ordered = sorted(pairs, key=_UNDISTURBED)
+        self.positions: Final[list[int]] = list(map(_UNDISTURBED, ordered))
+        self.last: Final = list(accumulate(ordered, partial(max, key=_DISTURBED)))
+        """For each prefix, the pair that came last in the run with faults."""
+        self.first: Final = list(accumulate(ordered[::-1], partial(min, key=_DISTURBED)))[::-1]
+        """For each suffix, the pair that came first in the run with faults."""
+
+
+class Overtaking:
+    """An index of pairs by the keys that they affect. It is built by the first query."""
+
+    def __init__(self, pairs: Sequence[Pair], keys_of: Callable[[Pair], Iterable[Key]]) -> None:
+        self._pairs: Final = pairs
+        self._keys_of: Final = keys_of
+
+    def slowest_before(self, pair: Pair, keys: Iterable[Key]) -> list[Pair]:
+        """For each key: of the pairs before ``pair`` without faults, the last one with faults."""
+        return [
+            it.last[count - 1]
+            for it in self._on(keys)
+            if (count := bisect_left(it.positions, pair.undisturbed.position))
+        ]
+
+    def fell_behind(self, pair: Pair, keys: Iterable[Key]) -> list[Pair]:
+        """Pairs that precede ``pair`` only in the run without faults; at most one for each key."""
+        return [it for it in self.slowest_before(pair, keys) if _DISTURBED(it) > _DISTURBED(pair)]
+
+    def got_ahead(self, pair: Pair, keys: Iterable[Key]) -> list[Pair]:
+        """Pairs that precede ``pair`` only in the run with faults; at most one for each key."""
+        fastest = (
+            it.first[count]
+            for it in self._on(keys)
+            if (count := bisect_right(it.positions, pair.undisturbed.position)) < len(it.first)
+        )
+        return [it for it in fastest if _DISTURBED(it) < _DISTURBED(pair)]
+
+    def _on(self, keys: Iterable[Key]) -> list[_Sequence]:
+        return [self._sequences[key] for key in keys if key in self._sequences]
+
+    @cached_property
+    def _sequences(self) -> dict[Key, _Sequence]:
+        by_key = defaultdict(list)
+        for pair in self._pairs:
+            for key in dict.fromkeys(self._keys_of(pair)):
+                by_key[key].append(pair)
+        return {key: _Sequence(pairs) for key, pairs in by_key.items()}

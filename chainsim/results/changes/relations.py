@@ -1,0 +1,90 @@
+"""The keys by which one step's outcome can explain another's: funds, deals, names and accounts."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from chainsim.results.changes.pairs import Pair
+from nodes.ledger.codes import E_FREE_BAL, E_FUNDS
+from nodes.ledger.receipts import Posting
+from scenarios.plan import remedies
+from scenarios.plan.order import Place, body_of, subjects_of
+from scenarios.plan.remedies import Key
+from scenarios.workload import Submission
+
+_UNFUNDED: Final = (E_FREE_BAL, E_FUNDS, "expired", "cancelled", "")
+"""The outcomes of a step or deal that a lack of funds can explain."""
+
+
+class Needs(NamedTuple):
+    """The keys of the other steps that can explain why a step's outcome differs."""
+
+    missing: list[Key]
+    """A step on one of these explains it by coming after it only in the run with faults."""
+    extra: list[Key]
+    """A step on one of these explains it by coming before it only there, or by differing."""
+
+
+def funds(postings: Iterable[Posting], without: Iterable[Posting] = ()) -> list[Key]:
+    """A key for each free balance that ``postings`` leave higher or lower than ``without``."""
+    net = Counter[str]()
+    for sign, side in ((1, postings), (-1, without)):
+        for it in side:
+            net[f"{it.account} {it.asset}"] += sign * it.delta * (it.partition == "free")
+    return [("more" if delta > 0 else "less", holding) for holding, delta in net.items() if delta]
+
+
+def funds_moved(pair: Pair) -> list[Key]:
+    """The keys of the free balances that a step raised or lowered, in either run."""
+    return funds(pair.undisturbed.postings or pair.disturbed.postings)
+
+
+def funding(pair: Pair) -> Needs:
+    """The credits (``missing``) and debits (``extra``) of the balances that a step pays from."""
+    holdings = [holding for direction, holding in funds_moved(pair) if direction == "less"]
+    return Needs([("more", it) for it in holdings], [("less", it) for it in holdings])
+
+
+def funds_needed(pair: Pair) -> Needs:
+    """The movements of funds that can explain why a step was funded in only one of the runs."""
+    one, other = pair.undisturbed, pair.disturbed
+    if one.succeeded and other.code in _UNFUNDED:
+        return funding(pair)
+    if other.succeeded and one.code in _UNFUNDED:
+        return Needs(*reversed(funding(pair)))
+    return Needs([], [])
+
+
+def named(pair: Pair) -> list[Key]:
+    """The keys of a step's deal, of what it names or moves, and of what its refusal asks for."""
+    keys = [("name", account) for _, account in pair.accounts()]
+    for outcome in (pair.undisturbed, pair.disturbed):
+        keys += remedies.lacked(pair.step, pair.place, outcome.code)
+    return [key for key in keys if key[0] != "account"]
+
+
+def accounts(pair: Pair) -> list[Key]:
+    """The keys of the accounts whose postings differ, or else of those that the step names."""
+    one, other = set(pair.undisturbed.postings), set(pair.disturbed.postings)
+    names = sorted({it.account for it in one ^ other}) or remedies.names_of(pair.step, pair.place)
+    return [("account", name) for name in names]
+
+
+def affected(pair: Pair) -> list[Key]:
+    """The keys of the deal, names and accounts that a step or deal changed in either run."""
+    has_effect = pair.is_deal or pair.undisturbed.succeeded or pair.disturbed.succeeded
+    return [*provided(pair.step, pair.place), *pair.accounts()] if has_effect else []
+
+
+def provided(step: Submission, place: Place | None) -> list[Key]:
+    """The keys of the deal, names and accounts that a different outcome of a step can affect."""
+    subjects = place.subjects if place else subjects_of(step.party, body_of(step))
+    return [*remedies.provided(step, Place(0, subjects)), *sale_of(step)]
+
+
+def sale_of(step: Submission) -> list[Key]:
+    """The key of the offer or auction that a step refers to, if any."""
+    sale = getattr(body := body_of(step), "offer", "") or getattr(body, "auction", "")
+    return [("name", sale)] if sale else []
