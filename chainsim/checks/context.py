@@ -8,6 +8,7 @@ from typing import Any
 import msgspec
 
 from chainsim.text.moments import Clock
+from chainsim.trace.availability import Availability
 from consensus.conduct import Conduct
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
@@ -107,6 +108,18 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def conduct(self) -> Conduct:
         """The behaviour of honest validators under this run's protocol and settings."""
         return self.protocol.conduct(self.parameters)
+
+    def availability(self, fault: Callable[[int], Fault]) -> Availability:
+        """A new model of this run's network; ``fault`` looks up a fault by its index."""
+        return Availability(
+            self.committee,
+            self.honest,
+            self.clients,
+            self.client_settings,
+            fault,
+            gossip=self.conduct.relays,
+            rounds=self.protocol.rounds,
+        )
 
     def block_limit(self, batch: Batch) -> str:
         """The name of the ``consensus`` setting that limited the size of ``batch``, or ""."""

@@ -15,7 +15,7 @@ from typing import Final
 import msgspec
 
 from chainsim.results.coalitions import Coalition, smallest
-from chainsim.results.service.quorum import taking_part
+from chainsim.trace.quorums import taking_part
 from consensus.types import NodeId, Tolerance, quorum_size
 
 MAX_LINKS_EXAMINED: Final = 400_000

@@ -33,6 +33,7 @@ from nodes.state_tree import StateTree
 from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
 from scenarios.plan.openings import hours_of
+from scenarios.plan.probe import user_receipts
 from scenarios.schema import Scenario, conduct
 from scenarios.workload.base import HOUR_US
 
@@ -149,7 +150,7 @@ class _Sample:
             state_bytes=ledger.size + replies.size,
             grown_bytes=ledger.size - self._before.size,
             offered=sum(order.due_us >= since_us for order in orders),
-            failed=sum(receipt.code != "OK" for block in blocks for receipt in block.receipts),
+            failed=sum(it.code != "OK" for block in blocks for it in user_receipts(block)),
             sustained=is_sustained,
             bottleneck=None if is_sustained else identify(self._utilisation),
             horizon=horizon,

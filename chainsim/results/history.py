@@ -13,9 +13,9 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.checks.epochs import Epochs
 from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.summary import FaultLine
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Accused,

@@ -13,6 +13,7 @@ from chainsim.results.history import History
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
+    Awaited,
     Deferred,
     Executed,
     Held,
@@ -69,6 +70,8 @@ class RequestRow(msgspec.Struct, gc=False):
     batch: Agreement | None = None
     """The batch in which the request was first executed."""
     plan: Submission | None = None
+    waited_for: int | None = None
+    """The position of the last step that the request waited for, if any."""
 
     @property
     def open(self) -> bool:
@@ -97,6 +100,10 @@ class RequestLog:
         """The steps that are due and that their clients haven't got yet, by position."""
         self.deferred: Final[dict[int, NodeId]] = {}
         """The steps that the plan skipped because a client was absent, each with that client."""
+        self.absent: Final[dict[int, NodeId]] = {}
+        """Like ``deferred``, but also with the steps that the plan could not skip."""
+        self.probes: Final[list[RequestRow]] = []
+        """The central bank's tests of the network, which are not among ``rows``."""
         self.batches: Final[dict[Digest, Agreement]] = {}
         self._heights: Final[set[int]] = set()
         self.tickets: Final[Counter[NodeId]] = Counter()
@@ -113,6 +120,7 @@ class RequestLog:
         recorder.subscribe(Offered, self._on_offered)
         recorder.subscribe(Held, self._on_held)
         recorder.subscribe(Deferred, self._on_deferred)
+        recorder.subscribe(Awaited, self._on_deferred)
         recorder.subscribe(Submitted, self._on_submitted)
         recorder.subscribe(records.Final, self._on_final)
         recorder.subscribe(Refused, self._on_refused)
@@ -132,7 +140,11 @@ class RequestLog:
     def _on_offered(self, record: Offered) -> None:
         client, ticket = record.node, record.ticket
         due_us = record.at_us if record.planned_us is msgspec.UNSET else record.planned_us
-        row = self.rows[client, ticket] = RequestRow(client, ticket, due_us, record.at_us)
+        row = RequestRow(client, ticket, due_us, record.at_us, waited_for=waited_for(record))
+        if record.is_probe:
+            self.probes.append(row)
+        else:
+            self.rows[client, ticket] = row
         if record.step is not msgspec.UNSET:
             self.held.pop(record.step, None)
             if earlier := self.steps.get(record.step):
@@ -144,8 +156,10 @@ class RequestLog:
     def _on_held(self, record: Held) -> None:
         self.held[record.step] = record
 
-    def _on_deferred(self, record: Deferred) -> None:
-        self.deferred[record.step] = record.node
+    def _on_deferred(self, record: Deferred | Awaited) -> None:
+        self.absent[record.step] = record.node
+        if isinstance(record, Deferred):
+            self.deferred[record.step] = record.node
 
     def _on_submitted(self, record: Submitted) -> None:
         """Matches a sent request to its row; clients send requests in the order of queueing."""
@@ -198,6 +212,11 @@ class RequestLog:
                 _execute(row, batch, receipt, is_agreed)
             else:
                 self._early.setdefault(request.digest, (batch, receipt, is_agreed))
+
+
+def waited_for(record: Offered | Held) -> int | None:
+    """The position of the step that a step has waited for, if any."""
+    return None if record.waited_for is msgspec.UNSET else record.waited_for
 
 
 def _execute(row: RequestRow, batch: Agreement, receipt: Receipt, is_agreed: bool) -> None:

@@ -15,11 +15,11 @@ from typing import Final, Literal, NamedTuple
 import msgspec
 
 from chainsim.results.history import History
-from chainsim.results.request_log import RequestLog, RequestRow, Ticket
+from chainsim.results.request_log import RequestLog, RequestRow, Ticket, waited_for
 from chainsim.results.service.periods import OUTAGE_STATES, Service
 from chainsim.results.spans import NEVER_US, Spans
 from consensus.lazy import lazy
-from consensus.types import NodeId
+from consensus.types import Digest, NodeId
 from scenarios.workload import Submission
 
 Outcome = Literal["final", "open", "never-sent", "executed", "no-result", "held", "not-due"]
@@ -57,6 +57,10 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The planned requests in the order of the plan, including those that were never due."""
     deferred: Mapping[int, NodeId] = {}
     """The steps that the plan skipped because their client was absent, each with that client."""
+    absent: Mapping[int, NodeId] = {}
+    """Like ``deferred``, but also with the steps that the plan could not skip."""
+    probes: frozenset[Digest] = frozenset()
+    """The requests with which the central bank tested the network. They have no rows."""
     later: Mapping[Ticket, RequestRow] = {}
     """The requests that were open at the end; these rows keep updating while the run settles."""
     window: int = 64
@@ -191,7 +195,10 @@ def read_requests(
     (planned transaction, client)."""
     later = {ticket: row for ticket, row in log.rows.items() if row.open}
     rows = log.rows | {ticket: copy(row) for ticket, row in later.items()} if later else log.rows
-    held = {n: RequestRow(it.node, _UNISSUED + n, it.at_us, step=n) for n, it in log.held.items()}
+    held = {
+        n: RequestRow(it.node, _UNISSUED + n, it.at_us, step=n, waited_for=waited_for(it))
+        for n, it in log.held.items()
+    }
     planned, due = [], [*rows.values(), *held.values()]
     for index, (submission, client) in enumerate(plan):
         row = rows[log.steps[index]] if index in log.steps else held.get(index)
@@ -199,7 +206,7 @@ def read_requests(
             row = RequestRow(client, _NOT_DUE + index, submission.at_us, step=index)
         row.plan, row.type = submission, row.type or submission.type
         planned.append(row)
-    for row in due if planned and log.deferred else ():
+    for row in due if planned else ():
         if row.is_superseded and row.step is not None:
             row.plan = planned[row.step].plan
     due.sort(key=attrgetter("due_us"))
@@ -213,6 +220,8 @@ def read_requests(
         service=service,
         planned=planned,
         deferred=dict(log.deferred),
+        absent=dict(log.absent),
+        probes=frozenset(row.digest for row in log.probes if row.digest),
         later=later,
         window=window,
     )

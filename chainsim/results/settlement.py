@@ -10,7 +10,9 @@ from itertools import dropwhile
 from typing import Final
 
 from chainsim.checks.results import all_receipts, body_in
+from chainsim.results.auction_delays import AuctionDelays
 from chainsim.results.queues import QueueMeter
+from chainsim.results.requests import Requests
 from chainsim.results.settlement_values import Auction, AuctionRow, Figure, Settlement
 from nodes.block import Block
 from nodes.ledger.issuance.auction_report import (
@@ -58,8 +60,11 @@ def cancelled_by(receipt: Receipt) -> int:
     return sum(name == "dvp" for name, _ in receipt.data) if receipt.type in CANCELLING else 0
 
 
-def settlement(scenario: Scenario, blocks: Iterable[Block]) -> Settlement:
-    """Summarises the DvP trades and auctions in ``blocks``, given in order of height."""
+def settlement(
+    scenario: Scenario, blocks: Iterable[Block], requests: Requests | None = None
+) -> Settlement:
+    """Summarises the DvP trades and auctions in ``blocks``, given in order of height. Without
+    ``requests``, it reports no extensions and no late bids."""
     steps: Counter[str] = Counter()
     auctions: list[Receipt] = []
     meter = QueueMeter()
@@ -80,11 +85,15 @@ def settlement(scenario: Scenario, blocks: Iterable[Block]) -> Settlement:
         for workload in scenario.workload
         if isinstance(workload, AuctionWorkload) and isinstance(workload.bids, str)
     }
+    late_us = scenario.consensus.block_interval + scenario.consensus.request_timeout
+    delays = AuctionDelays(requests, late_us)
     return Settlement(
         dvp={step: steps[step] for step in DVP_STEPS.values() if steps[step]},
         queues=meter.result(),
         auctions=tuple(
-            _auction(report, logs.get(report.id, ""), settled_on.get(report.id))
+            delays.added_to(
+                _auction(report, logs.get(report.id, ""), settled_on.get(report.id)), report.id
+            )
             for report in auction_reports(auctions, decimals_of(scenario))
         ),
     )

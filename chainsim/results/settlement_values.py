@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 import msgspec
 
 from chainsim.results.obligations.values import Obligations, ValueDate
+from chainsim.text.names import names
+from chainsim.text.quantities import long_duration, plural
 
 
 class Figure(msgspec.Struct, frozen=True, kw_only=True):
@@ -34,6 +38,15 @@ class AuctionRow(msgspec.Struct, frozen=True, kw_only=True):
     """The code for which the bid lapsed, such as E_FUNDS."""
 
 
+class LateBid(msgspec.Struct, frozen=True, kw_only=True):
+    """A bid that was planned before the close, but came too late to count."""
+
+    bid: str
+    bidder: str
+    accepted: bool
+    """Whether the ledger took it after the central bank had decided, and before the close."""
+
+
 class Auction(msgspec.Struct, frozen=True, kw_only=True):
     """One auction's result; amounts in millions of the currency, as they are published."""
 
@@ -47,6 +60,20 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
     unsold: int = 0
     """Accepted face value that pro-rata rounding left unallotted, in minor units."""
     currency: str = ""
+    extended_us: int | msgspec.UnsetType = msgspec.UNSET
+    """How long the auction stayed open after its planned close, if it was extended."""
+    late_bids: tuple[LateBid, ...] | msgspec.UnsetType = msgspec.UNSET
+
+    def remarks(self) -> Iterator[str]:
+        """Clauses on the auction's extension and its late bids; none if it went as planned."""
+        subject = f"the auction of {self.series}"
+        if self.extended_us:
+            yield f"{subject} was extended by {long_duration(self.extended_us)}"
+        for accepted in (False, True):
+            if bids := [it for it in self.late_bids or () if it.accepted is accepted]:
+                bidders = names(dict.fromkeys(it.bidder for it in bids))
+                what = "reached the ledger too late to count in" if accepted else "missed"
+                yield f"{plural(len(bids), 'bid')} of {bidders} {what} {subject}"
 
     @property
     def compared(self) -> int:

@@ -22,6 +22,7 @@ from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.hostility import hostile_validators
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.setup import MakeWorld, Setup
+from chainsim.simulation.dispatch.dispatcher import Dispatcher
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
@@ -91,8 +92,7 @@ class Simulation(Setup):
             partial(_bounded_downtime, scenario),
         )
         self.measurement.listen(recorder)
-        if self.world.dispatcher.keeps_order:
-            self.measurement.service.on_service = self.world.dispatcher.on_service
+        self._keep_order()
         self._progress: Callable[[Progress], None] | None = None
         self._closing: Reading | None = None
         """The measurements at the scenario's end, if the run continued afterwards; else None."""
@@ -106,9 +106,21 @@ class Simulation(Setup):
         world, client_of = self.world, self.nodes.client_of
         for index, (item, place) in enumerate(zip(self.plan, self.places, strict=True)):
             host = world.network.hosts[client_of(item.party)]
-            world.dispatcher.add(Step(host, item, index, place))
+            world.dispatch.add(Step(host.id, item, index, place))
         if any(item.fault is not None for item in self.plan):
             world.recorder.subscribe(Offered, self._on_offered)
+
+    def _keep_order(self) -> None:
+        """If any step may wait for another, let the dispatcher follow network and ledger."""
+        world, context = self.world, self.context
+        parties = {it.party for it, place in zip(self.plan, self.places, strict=True) if place}
+        if parties and self.FOLLOWS_PLAN:
+            senders = map(self.nodes.client_of, sorted(parties))
+            dispatcher = Dispatcher(
+                world.settings, self.genesis, senders, context.clients, context.delay_us
+            )
+            availability = context.availability(world.faults.fault)
+            world.dispatch.keep_order(dispatcher, availability, self.recorder)
 
     def _on_offered(self, record: Offered) -> None:
         """Tells the fault scheduler which request carries out a fault's own transaction."""

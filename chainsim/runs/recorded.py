@@ -261,7 +261,7 @@ def summarise(
         misbehaviour=misbehaviour,
         state_root=result.state_root.hex(),
         settlement=msgspec.structs.replace(
-            settlement(scenario, result.chain),
+            settlement(scenario, result.chain, measures.tables.requests),
             log=result.log_delays or msgspec.UNSET,
             market=result.market,
             obligations=result.obligations,

@@ -214,11 +214,6 @@ class Host(Processor):
 
     # Submissions
 
-    @property
-    def next_ticket(self) -> int:
-        """The number (ticket) that will identify the client's next submission."""
-        return self.user.next_ticket
-
     def submit(self, now_us: int, event_id: int, order: Order) -> None:
         """Submit a client's transaction; it waits while the process is down."""
         ticket = self.user.wants(order)

@@ -38,11 +38,6 @@ class User:
         """Whether any transaction has no result yet."""
         return bool(self.wanted or self.signed_us)
 
-    @property
-    def next_ticket(self) -> int:
-        """The number (ticket) that will identify the user's next transaction."""
-        return self._tickets + 1
-
     def wants(self, order: Order) -> int:
         """Add a transaction to submit; return the ticket number that identifies it."""
         self._tickets += 1

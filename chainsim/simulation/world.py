@@ -19,7 +19,8 @@ from typing import ClassVar, Final, cast
 
 from chainsim.simulation import status
 from chainsim.simulation.cluster import Adversary, Council, Intruder
-from chainsim.simulation.dispatch.dispatcher import Dispatcher
+from chainsim.simulation.dispatch.driver import DispatchDriver
+from chainsim.simulation.dispatch.interface import Answer
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.draws import Draws
 from chainsim.simulation.faults.scheduler import FaultScheduler
@@ -97,8 +98,7 @@ class World:
         """Builds the co-signed transaction that rotates a validator's key."""
         self.prosecutors: Final[list[Prosecutor]] = []
         """Callbacks that build parties' transactions with evidence of misbehaviour."""
-        self.submissions_ahead = 0
-        self.dispatcher: Final = Dispatcher(self)
+        self.dispatch: Final = DispatchDriver(self)
         self.skipper: Final = Skipper(self, self.faults)
         self.closed = False
         """Whether new submissions and faults have stopped; see ``close``."""
@@ -160,11 +160,12 @@ class World:
         Raises ``KeyError`` for an unknown node."""
         host = self.network.hosts[node]
         if not self.closed:
-            self.dispatcher.add(Step(host, Submission(at_us, node, "", operation, cosigners)))
+            self.dispatch.add(Step(host.id, Submission(at_us, node, "", operation, cosigners)))
 
     def answered(self, record: Record) -> None:
         """Note that a client has signed a submission, has its result, or has given it up."""
-        self.dispatcher.on_answer(record)
+        assert isinstance(record, Answer)
+        self.dispatch.handle(record)
 
     def accused(self, now_us: int, found: Misbehaviour) -> None:
         """Submit reported misbehaviour as EVIDENCE from each party that is set up to do so."""
@@ -283,6 +284,11 @@ class World:
         """Virtual time; exact whenever ``run`` isn't under way."""
         return self.scheduler.now_us
 
+    @property
+    def submissions_ahead(self) -> int:
+        """The number of submissions that clients have yet to get."""
+        return self.dispatch.unsent
+
     def node(self, id_: NodeId) -> Node | None:
         """The running node, or None while it is down. Raises ``KeyError`` for an unknown id."""
         return self.network.hosts[id_].node
@@ -328,7 +334,6 @@ class World:
         faults end as planned. The run may continue, to settle open requests."""
         self.skipper.resume(self.now_us + 1)
         self.closed, self._closed_us = True, self.now_us
-        self.submissions_ahead = 0
         self.faults.close()
         for host in self.validators:
             host.outbox.emit_all(self.now_us)
@@ -347,7 +352,7 @@ class World:
         self.validators.clear()
         self.network.discard()
         self.faults.discard()
-        break_cycles(self.skipper.empty_blocks, self.skipper, self.dispatcher)
+        break_cycles(self.skipper.empty_blocks, self.skipper, self.dispatch)
         self.emitter.effects.clear()
         self.adversary = self.intruder = self.council = self._stop = None
 

@@ -41,6 +41,8 @@ class AuctionView(msgspec.Struct, frozen=True):
                 "in millions: "
                 + ", ".join(f"{name} {value}" for name, value in auction.totals.items())
             )
+        for remark in auction.remarks():
+            yield Text(remark, style="yellow")
         if auction.rows:
             yield self._table(wide=options.max_width >= WIDE)
         if auction.source and auction.compared:

@@ -109,10 +109,23 @@ class Offered(Record, frozen=True, tag="offered"):
     """The request's position in the plan, from 0. A step that is sent again has two requests."""
     planned_us: int | msgspec.UnsetType = msgspec.UNSET
     """The request's planned time, if it had to wait for earlier steps."""
+    waited_for: int | msgspec.UnsetType = msgspec.UNSET
+    """The position of the last step that it waited for."""
+    is_probe: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set for the NOOP with which a central bank tests the network; it is no user's request."""
 
 
 class Held(Record, frozen=True, tag="held"):
     """A planned transaction of the client ``node`` is due, but waits for earlier ones."""
+
+    step: int
+    """The step's position in the plan."""
+    waited_for: int | msgspec.UnsetType = msgspec.UNSET
+    """The position of the step that blocks it now."""
+
+
+class Awaited(Record, frozen=True, tag="awaited"):
+    """The client ``node`` is unresponsive, but later steps can't do without this one."""
 
     step: int
     """The step's position in the plan."""
@@ -431,7 +444,7 @@ _Milestone = (
     | NodeChanged
     | Accused
 )
-_Note = Offered | Held | Deferred | Refused | Violation | Skipped
+_Note = Offered | Held | Awaited | Deferred | Refused | Violation | Skipped
 AnyRecord = _Milestone | _Note | MessageMoved
 
 MILESTONES: tuple[type[Record], ...] = get_args(_Milestone)

@@ -1,15 +1,15 @@
 """``auction``: a primary auction, from opening to settlement, with bids from a published log.
 
-The central bank sees the bids and decides the cut-off: the price at which the target is
-reached, bids taken from the highest price down. Everything else follows by the ledger's rules.
+The central bank reads the bids on the ledger and decides the cut-off: the price at which the target
+is reached, bids taken from the highest price down. Everything else follows by the ledger's rules.
 """
 
 from __future__ import annotations
 
 import csv
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from collections.abc import Iterator
 from decimal import Decimal
-from functools import cache, partial
+from functools import cache
 from itertools import pairwise
 from typing import Annotated
 
@@ -21,11 +21,7 @@ from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.allotment import (
     Offer,
-    allot,
-    clearing,
-    fine_step,
     non_competitive_ceiling,
-    pro_rata_step,
 )
 from nodes.ledger.rules import RuleSet
 from scenarios.data_files import data_names, data_text
@@ -46,6 +42,7 @@ from scenarios.units import (
     takes_file,
     ten_thousandths,
 )
+from scenarios.workload.auction_book import Book, within_limits
 from scenarios.workload.base import Context, Ordering, Submission, Workload, size_problems
 from scenarios.workload.days import Days
 
@@ -135,7 +132,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     """The lowest clean price per 100, or highest rate, that is accepted. Left out: the best bids
     are taken up to the target."""
     accept: Money | None = None
-    """The face value accepted. Left out: all bids down to the cut-off, up to the target."""
+    """The most face value accepted. Left out: all bids down to the cut-off, up to the target."""
     opens: Time
     """When the auction opens."""
     first_bid: Time
@@ -152,38 +149,41 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     """The business days from the auction to its settlement, n of T+n. Left out: 1."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        sbp = context.sender("sbp")
-        target = parse_amount(self.target).minor
-        lag = msgspec.UNSET if self.settlement_days is None else self.settlement_days
-        opening = tx.AuctionOpen(id=self.id, series=self.series, target=target, settlement_days=lag)
-        yield Submission.of(self.opens, sbp, opening)
-        references = {}
+        sbp, book = context.sender("sbp"), self._planned_book(context)
+        yield Submission.of(self.opens, sbp, book.opening)
         for index, (dealer, bid) in enumerate(self.placed_bids(context)):
-            step = Submission.of(self.first_bid + index * self.bid_interval, dealer, bid)
-            references[step.operation] = bid.reference
-            yield step
-        for at_us, decide in ((self.closes, self._closing), (self.allots, self._allotment)):
-            step = Submission.of(at_us, sbp, decide(context))
-            revised = partial(_without_bids, partial(decide, context), references)
-            yield msgspec.structs.replace(step, revised=revised)
+            yield Submission.of(self.first_bid + index * self.bid_interval, dealer, bid)
+        for at_us, decide in ((self.closes, self._closing), (self.allots, Book.allotment)):
+            yield msgspec.structs.replace(Submission.of(at_us, sbp, decide(book)), revised=decide)
         yield Submission.of(self.settles, sbp, tx.AuctionSettle(auction=self.id))
 
-    def decision(self, missing: Container[int] = ()) -> tuple[int, int]:
-        """Return the auction's cut-off (a price or negated rate, in 10^-4) and accepted face value.
-        The bids whose references are in ``missing`` never arrived, and are left out."""
-        target, bids = parse_amount(self.target).minor, self._competitive(missing)
-        cut_off_e4, amount = clearing(bids, target)
-        if self.cut_off is not None:
-            cut_off_e4 = ten_thousandths(-self.cut_off if self._by_rate() else self.cut_off)
-            amount = min(sum(bid.amount for bid in bids if bid.price_e4 >= cut_off_e4), target)
-        return cut_off_e4, parse_amount(self.accept).minor if self.accept else amount
+    def decision(self) -> tuple[int, int]:
+        """Return the auction's cut-off (a price or negated rate, in 10^-4) and accepted face value,
+        if all bids arrive."""
+        target, (ceiling, limit_e4) = parse_amount(self.target).minor, self._limits()
+        limit_e4 = -limit_e4 if limit_e4 and self._by_rate() else limit_e4
+        return within_limits(self._competitive(), target, ceiling, limit_e4)
 
-    def _closing(self, _context: Context, missing: Container[int] = ()) -> tx.AuctionClose:
-        cut_off_e4, accepted = self.decision(missing)
-        return tx.AuctionClose(auction=self.id, cutoff_e4=abs(cut_off_e4), amount=accepted)
+    def _limits(self) -> tuple[int | None, int | None]:
+        """The stated amount in minor units and the stated cut-off in 10^-4, where there are any."""
+        ceiling = parse_amount(self.accept).minor if self.accept else None
+        return ceiling, None if self.cut_off is None else ten_thousandths(self.cut_off)
 
-    def _competitive(self, missing: Container[int] = ()) -> list[LoggedBid]:
-        return [it for it in log_of(self.bids) if not it.account and it.reference not in missing]
+    def _closing(self, book: Book) -> tx.AuctionClose:
+        return book.closing(*self._limits())
+
+    def _planned_book(self, context: Context) -> Book:
+        """The auction's book after its close, if all bids arrive."""
+        target, genesis = parse_amount(self.target).minor, context.genesis
+        lag = msgspec.UNSET if self.settlement_days is None else self.settlement_days
+        opening = tx.AuctionOpen(id=self.id, series=self.series, target=target, settlement_days=lag)
+        book = Book(opening, context.definitions()[self.series].series, genesis, genesis.rules)
+        book.bids = {(dealer, bid.reference): bid for dealer, bid in self.placed_bids(context)}
+        book.close = self._closing(book)
+        return book
+
+    def _competitive(self) -> list[LoggedBid]:
+        return [it for it in log_of(self.bids) if not it.account]
 
     def _by_rate(self) -> bool:
         return any(bid.rate is not None for _, bid in entries("bids", self.bids, BidSpec))
@@ -208,23 +208,6 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             )
             yield dealer, body
 
-    def _allotment(self, context: Context, missing: Container[int] = ()) -> tx.AuctionAllot:
-        """Build the AUCTION_ALLOT that follows from the bids and the cut-off."""
-        cut_off_e4, accepted = self.decision(missing)
-        series = context.definitions()[self.series].series
-        step = pro_rata_step(context.genesis, series)
-        unit = fine_step(series, context.genesis.rules)
-        bids = self._competitive(missing)
-        shares = allot(bids, cut_off_e4, accepted, step, unit) if accepted else {}
-        if shares:
-            shares |= {bid.reference: bid.amount for bid in log_of(self.bids) if bid.account}
-        allotments = tuple(
-            tx.Allotment(dealer, bid.reference, shares[bid.reference])
-            for dealer, bid in self.placed_bids(context)
-            if bid.reference in shares and bid.reference not in missing
-        )
-        return tx.AuctionAllot(auction=self.id, allotments=allotments)
-
     def ordering(self, context: Context) -> Ordering:
         return "overlapping"
 
@@ -233,7 +216,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         found = list(self._field_problems(context))
         yield from found
         if not found and whole(self):
-            yield from size_problems("bids", self._allotment(context), remedy)
+            yield from size_problems("bids", self._planned_book(context).allotment(), remedy)
 
     def _field_problems(self, context: Context) -> Iterator[ScenarioError]:
         series = context.series(self.series)
@@ -399,12 +382,3 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 day = f"day T+{self.settlement_days} opens"
                 message = f"expected a time later than {show_duration(begins_us)}, when {day}"
                 yield ScenarioError("settles", message)
-
-
-def _without_bids(
-    decide: Callable[[Container[int]], tx.AnyBody],
-    references: Mapping[bytes, int],
-    missing: Iterable[bytes],
-) -> bytes:
-    """Rebuild an auction's transaction with ``decide``, without the bids that never arrived."""
-    return tx.Transaction(decide({references[it] for it in missing if it in references})).encode()

@@ -21,6 +21,7 @@ from scenarios.keys import Keys
 from scenarios.opening_hours import OpeningHours
 from scenarios.rng import Stream
 from scenarios.units import show_duration
+from scenarios.workload.auction_book import Book, Decision
 
 
 class Definition(msgspec.Struct, frozen=True):
@@ -152,9 +153,8 @@ class Submission(msgspec.Struct, frozen=True):
     ordering: Ordering = "usual"
     fault: int | None = None
     """The index of the fault that the submission carries out; None for a workload's step."""
-    revised: Callable[[Iterable[bytes]], bytes] | None = None
-    """For a step that depends on earlier ones: a function that rebuilds its transaction, given the
-    earlier transactions that an unresponsive client never got executed."""
+    revised: Callable[[Book], Decision] | None = None
+    """For the close or the allotment of an auction: decides it from the book on the ledger."""
     workload: int | None = None
     """The index of the workload that plans the submission; None if a fault does."""
     row: int | None = None

@@ -15,9 +15,9 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.results.coalitions import to_halt
 from chainsim.results.run_result import RunResult
-from chainsim.results.service.quorum import taking_part
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
+from chainsim.trace.quorums import taking_part
 from consensus.types import max_faulty, quorum_size, weak_quorum_size
 from scenarios.loader import ScenarioErrors, load, load_text
 from scenarios.schema import Scenario, seats

@@ -2,7 +2,9 @@
 
 import pytest
 
+from chainsim.results.measurement import Measurement
 from chainsim.results.outcome import outcome_of
+from chainsim.runs.build import build
 from chainsim.simulation.dispatch.steps import Queue
 from tests.simulation.market_day import (
     HOUR,
@@ -14,6 +16,7 @@ from tests.simulation.market_day import (
     pay,
     rows,
     run,
+    scenario,
     script,
     step,
     trade,
@@ -98,6 +101,27 @@ def test_payment_refused_while_its_funder_was_down_is_sent_again():
     assert (result.value_date.on_time, result.value_date.refused) == (2, 0)
 
 
+@pytest.mark.parametrize(
+    ("other", "fault"),
+    [
+        (pay("570m", "a", "b", "500.00 EUR"), down("vault", "8h", "9h")),
+        (pay("570m", "c", "b", "1.00 EUR"), down("c", "8h")),
+        (pay("570m", "c", "b", "1.00 EUR"), down("a", "54000020ms")),
+    ],
+    ids=["a later funder is refused", "a later funder never returns", "the funder gets no reply"],
+)
+def test_refused_payment_is_sent_again_once_any_funder_succeeds(other, fault):
+    steps = script(pay("9h", "a", "b"), other, pay("10h", "b", "c"))
+    found = executed(run(steps, down("a", "8h", "15h"), fault), "TRANSFER")
+    assert [code for party, code in found if party == "b"] == ["E_FREE_BAL", "OK"]
+
+
+def test_refused_payment_is_not_sent_again_for_money_that_it_had_already():
+    steps = script(pay("9h", "a", "b"), pay("10h", "b", "c", "150.00 EUR"), pay("11h", "c", "b"))
+    result = run(steps, down("a", "32400020ms", "15h"))
+    assert executed(result, "TRANSFER") == [("a", "OK"), ("b", "E_FREE_BAL"), ("c", "OK")]
+
+
 def test_refused_payment_is_not_sent_again_if_it_did_not_depend_on_the_absent_party():
     steps = script(pay("9h", "a", "a"), pay("10h", "b", "c"))
     assert [it for it, _ in executed(run(steps, down("a", "8h", "15h")), "TRANSFER")] == ["b", "a"]
@@ -136,6 +160,22 @@ def test_trade_match_waits_for_an_absent_seller_while_other_payments_proceed():
 def test_no_business_is_done_before_an_absent_central_bank_opens_the_day():
     result = run(script(pay("25h", "a", "b")), down("cb", "23h", "30h"), duration="40h")
     assert executed(result, "DAY_OPEN", "TRANSFER") == [("cb", "OK"), ("cb", "OK"), ("a", "OK")]
+    requests, waiting = result.measures.tables.requests, rows(result, "TRANSFER")[0]
+    while waiting.waited_for is not None:
+        waiting = requests.planned[waiting.waited_for]
+    assert (waiting.type, requests.absent[waiting.step]) == ("DAY_OPEN", "cb")
+    assert waiting.step not in requests.deferred
+
+
+def test_digest_is_the_same_if_nothing_measures_the_run(monkeypatch):
+    def digest():
+        simulation = build(scenario(CHAIN, outage("8h", "12h"), down("a", "8h", "15h")))
+        simulation.world.run(16 * HOUR)
+        return simulation.recorder.digest()
+
+    measured = digest()
+    monkeypatch.setattr(Measurement, "listen", lambda *_: None)
+    assert digest() == measured
 
 
 @pytest.mark.slow

@@ -10,13 +10,13 @@ from typing import Final
 
 from chainsim.checks.base import Check
 from chainsim.checks.context import CheckContext
-from chainsim.checks.epochs import Epochs
 from chainsim.checks.liveness.bounds import Bounds
 from chainsim.checks.liveness.catching_up import PIECES_FETCHED, CatchingUp
 from chainsim.checks.liveness.connectivity import Connectivity, Quorum
 from chainsim.checks.liveness.requests import OpenRequests
 from chainsim.checks.liveness.timeouts import BlockTime, RoundTimeoutRange, TimeoutRange
 from chainsim.trace import records
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Reached, Refused
 from consensus.messages import Batch

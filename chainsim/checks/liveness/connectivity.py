@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable
 from itertools import starmap
 from typing import Final, NamedTuple
 
+from chainsim.trace.quorums import unbridged
 from chainsim.trace.records import Hindered, NodeChanged
 from consensus.types import Committee, NodeId
 from nodes.chain_spec import Clients
@@ -201,19 +202,6 @@ class Connectivity:
             run = 0 if node in members else run + 1
             longest = max(longest, run)
         return min(longest, self.committee.n)
-
-
-def unbridged(cut: frozenset[_Link], relays: Collection[NodeId]) -> frozenset[_Link]:
-    """Return the cut (sender, receiver) links that gossip among ``relays`` can't bypass."""
-    bridged: set[_Link] = set()
-    for source in {sender for sender, _ in cut if sender in relays}:
-        reached, left = [source], set(relays) - {source}
-        for node in reached:
-            found = {to for to in left if (node, to) not in cut}
-            left -= found
-            reached.extend(found)
-        bridged.update((source, to) for to in reached)
-    return cut - bridged
 
 
 def _link(one: NodeId, other: NodeId) -> _Link:

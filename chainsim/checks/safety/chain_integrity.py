@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.base import Check, CheckResult, moment, short
 from chainsim.checks.context import CheckContext
-from chainsim.checks.epochs import Epochs
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Executed, Installed, NodeChanged, Record
 from consensus.messages import Certificate, Vote
 from consensus.types import Digest, NodeId, Sequence

@@ -12,8 +12,8 @@ from collections.abc import Collection
 
 from chainsim.checks.base import Check
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.checks.epochs import Epochs
 from chainsim.checks.results import outcome_of
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Executed, FaultChanged, Final, Installed, Record
 from consensus.types import NodeId, Sequence
 from scenarios.faults import traits_of

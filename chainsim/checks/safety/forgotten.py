@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.checks.context import CheckContext
-from chainsim.checks.epochs import Epochs
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, NodeChanged, Signed
 from consensus.types import NodeId, Sequence

@@ -12,8 +12,8 @@ from collections import Counter
 
 from chainsim.checks.base import Check, short
 from chainsim.checks.context import BalanceKey, CheckContext, RunEnd
-from chainsim.checks.epochs import Epochs
 from chainsim.checks.results import all_receipts
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Executed, NodeChanged, Proven, Reached, Record
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block

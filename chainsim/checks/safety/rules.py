@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.checks.base import Check
-from chainsim.checks.epochs import Epochs
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
 from consensus.types import Sequence

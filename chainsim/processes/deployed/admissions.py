@@ -10,9 +10,9 @@ from collections.abc import Sequence
 from itertools import permutations
 from typing import Final
 
-from chainsim.checks.epochs import Epochs
 from chainsim.processes.deployed.history import History
 from chainsim.processes.journal import Access
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Executed, Hindered, NodeChanged, Record
 from consensus.types import Committee, NodeId
 

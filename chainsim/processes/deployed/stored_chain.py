@@ -8,12 +8,12 @@ from contextlib import suppress
 from functools import partial
 from typing import Final
 
-from chainsim.checks.epochs import Epochs
 from chainsim.processes.deployed.archive import Archive
 from chainsim.processes.deployed.diagnosis import check_archive, checked_records
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.frames import InvalidFrame
 from chainsim.processes.journal import Reader
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Executed
 from consensus.certificates import commit_certificate_is_valid, signed_by_member
 from consensus.checkpoint_state import CheckpointState

@@ -10,11 +10,11 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from chainsim.checks.epochs import Epochs
 from chainsim.checks.results import outcome_of
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.history import History
 from chainsim.trace import records
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Executed, Installed, Record, Signed, Submitted
 from consensus.types import NodeId
 from nodes.block import Block

@@ -114,10 +114,6 @@ class Machine(Host):
 
     # Client transactions, tracked across restarts
 
-    @property
-    def next_ticket(self) -> int:
-        return self._offered + 1
-
     def submit(self, now_us: int, event_id: int, order: user.Order) -> None:
         """Sends a transaction to the child process, unless it was already sent at launch."""
         ticket = self._offered = self._offered + 1

@@ -35,6 +35,7 @@ from scenarios.schema import Scenario
 LEAD_NS: Final = 100_000_000
 """Delay from the start command to time 0."""
 _PARENT_RECORDS: Final = (
+    records.Awaited,
     records.Deferred,
     records.FaultChanged,
     records.FaultTouched,
@@ -211,6 +212,7 @@ class RealWorld(World):
                 director.happened(now_us, record.event, host, record.view, record.sequence)
             case records.Executed(block=block, replayed=False) if block is not None:
                 director.orders.executed(block)
+                self.dispatch.on_executed(record)  # the merged trace has it only later
                 for event in ("executed", "height"):
                     director.happened(now_us, event, host, block.certificate.view, record.sequence)
             case records.Submitted() | records.Final() | records.Refused():

@@ -3,47 +3,20 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from itertools import chain
 from typing import Final
 
-from chainsim.checks.liveness.connectivity import unbridged
 from chainsim.results.service.periods import Period, extend
 from chainsim.text.names import names
+from chainsim.trace.availability import Availability
+from chainsim.trace.quorums import Link, voters
 from chainsim.trace.records import FlappingLinks
-from consensus.types import Committee, NodeId, Tolerance
-
-Link = tuple[NodeId, NodeId]
+from consensus.types import Committee, NodeId
 
 MAX_FLAPS: Final = 20_000
 """The most changes of flapping links that are tracked while the faults stay the same. Beyond that
 the links count as lossy, and an outage shows only if requests wait."""
-
-
-def taking_part(
-    alive: Iterable[NodeId],
-    cut: Collection[Link],
-    quorum: int,
-    fault_model: Tolerance = "byzantine",
-) -> list[NodeId]:
-    """The running validators that can exchange votes with a quorum despite the ``cut`` links. For
-    crash-tolerant protocols, two-way links between a possible leader and a quorum suffice."""
-    left = list(alive)
-    if cut and fault_model == "crash":
-        peers = ([b for b in left if (a, b) not in cut and (b, a) not in cut] for a in left)
-        linked = {node for group in peers if len(group) >= quorum for node in group}
-        return [node for node in left if node in linked]
-    while cut:
-        kept = [
-            one
-            for one in left
-            if sum((other, one) not in cut for other in left) >= quorum
-            and sum((one, other) not in cut for other in left) >= quorum
-        ]
-        if len(kept) == len(left):
-            break
-        left = kept
-    return left if len(left) >= quorum else []
 
 
 class QuorumLoss:
@@ -52,7 +25,7 @@ class QuorumLoss:
     def __init__(self, committee: Committee, *, gossip: bool = False) -> None:
         self._gossip: Final = gossip
         self._committee = committee
-        self._out: Mapping[NodeId, str] = dict.fromkeys(committee.ids, "down")
+        self.out: Mapping[NodeId, str] = dict.fromkeys(committee.ids, "down")
         self._cut: frozenset[Link] = frozenset()
         self._flapping: tuple[FlappingLinks, ...] = ()
         self._since_us = 0
@@ -62,20 +35,13 @@ class QuorumLoss:
         self.working: frozenset[NodeId] = frozenset()
         """The members that take part while all flapping links are up; empty without a quorum."""
 
-    def change(
-        self,
-        at_us: int,
-        committee: Committee,
-        out: Mapping[NodeId, str],
-        cut: frozenset[Link],
-        flapping: tuple[FlappingLinks, ...],
-    ) -> None:
-        """Record which validators can vote from now on; ``out`` describes each that can't."""
+    def change(self, at_us: int, now: Availability) -> None:
+        """Record which validators can vote from now on."""
         for period in self._pending(at_us):
             extend(self._periods, period)
-        self._committee, self._out, self._cut, self._flapping = committee, out, cut, flapping
+        self._committee, self.out, self.working = now.committee, now.out, now.working
+        self._cut, self._flapping = frozenset(now.links.cut), now.links.flapping
         self._since_us, self._causes = at_us, {}
-        self.working = frozenset(self._taking_part(cut))
 
     def periods(self, until_us: int) -> list[Period]:
         """All periods without a quorum up to ``until_us``, at or after the last change."""
@@ -102,14 +68,6 @@ class QuorumLoss:
                 yield Period("no-quorum", at_us, next_us, cause)
             at_us = next_us
 
-    def _alive(self) -> list[NodeId]:
-        return [node for node in self._committee.ids if node not in self._out]
-
-    def _taking_part(self, cut: frozenset[Link]) -> list[NodeId]:
-        alive, committee = self._alive(), self._committee
-        cut = unbridged(cut, alive) if self._gossip else cut
-        return taking_part(alive, cut, committee.quorum, committee.fault_model)
-
     def _cause(self, down: tuple[bool, ...]) -> str:
         if down not in self._causes:
             flapped = (it.links for it, off in zip(self._flapping, down, strict=False) if off)
@@ -117,15 +75,14 @@ class QuorumLoss:
         return self._causes[down]
 
     def _explain(self, cut: frozenset[Link]) -> str:
-        alive, quorum = self._alive(), self._committee.quorum
-        if self._taking_part(cut):
+        if voters(self._committee, self.out, cut, gossip=self._gossip):
             return ""
         groups: dict[str, list[NodeId]] = {}
-        for node, why in self._out.items():
+        for node, why in self.out.items():
             groups.setdefault(why, []).append(node)
         parts = [
             f"{names(nodes)} {'are' if nodes[1:] else 'is'} {why}" for why, nodes in groups.items()
         ]
-        if len(alive) >= quorum:
+        if self._committee.n - len(self.out) >= self._committee.quorum:
             parts.append("links between validators are cut")
         return "; ".join(parts)

@@ -13,7 +13,7 @@ the gap must be longer than any that the slowest link could explain.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from typing import Final
 
 from msgspec import UNSET
@@ -29,14 +29,13 @@ from chainsim.results.service.periods import (
     overlay,
     uncovered,
 )
-from chainsim.results.service.quorum import Link, QuorumLoss
+from chainsim.results.service.quorum import QuorumLoss
 from chainsim.results.service.saturation import Saturation
 from chainsim.results.summary import MAX_CLIENTS
 from chainsim.text.names import names
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, FaultChanged, Hindered, NodeChanged, Reached
-from consensus.causes import Cause, cause_of
+from chainsim.trace.records import Executed, Reached
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import NodeId
 from scenarios.faults import Fault
@@ -68,26 +67,23 @@ class ServiceTracker:
         self._context: Final = cluster.context
         self._log: Final = log
         self._history: Final = log.history
-        self._committee = cluster.context.committee
-        self._fault: Final = fault
+        self._availability: Final = cluster.context.availability(fault)
+        self._revision = 0
+        """The revision of ``_availability`` that the periods have taken account of."""
         bounds, parameters = cluster.bounds, cluster.context.parameters
         self._needed_us: Final = bounds.needed_timeout_us(bounds.conditions((), 0))
         """The longest time between results in a healthy network without load or loss."""
         late_us = max(self._needed_us, parameters.block_interval_us + parameters.request_timeout_us)
         self.late_us: Final = late_us
         """The waiting time after which a request counts as late."""
-        self._quorum: Final = QuorumLoss(self._committee, gossip=self._context.conduct.relays)
+        self._quorum: Final = QuorumLoss(
+            self._context.committee, gossip=self._context.conduct.relays
+        )
         self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
-        self._halted: Final[set[NodeId]] = set()
-        self._unable: Final[dict[int, tuple[str, tuple[NodeId, ...]]]] = {}
-        """By fault: a description, and the running validators that it keeps from voting."""
-        self._links = Hindered(0, "", (), (), 0, 0)
-        self._out: Mapping[NodeId, str] = {}
-        self._cut_off: set[NodeId] = set()
+        self._cut_off: frozenset[NodeId] = frozenset()
         self._absent: Final[dict[NodeId, tuple[int, bool]]] = {}
         """For clients that are down or cut off: since when, and whether they are down."""
         self._downtime: Final[Counter[tuple[NodeId, bool]]] = Counter()
-        self._changing: Final[set[NodeId]] = set()
         self._gap_us: int | None = None
         self._due_us = 0
         """When the next block was due, during the current gap between results."""
@@ -102,17 +98,12 @@ class ServiceTracker:
         self._gaps: Final[list[Period]] = []
         self._returned_in_one_round = False
         """Whether a quorum shared a round when it was last restored."""
-        self.untraced: Final[set[NodeId]] = set()
+        self.untraced: Final = self._availability.untraced
         """Validators that may be running, though no trace shows it, until they next boot."""
         self._unknown: Final[list[Period]] = []
         """The periods in which a quorum depended on untraced validators."""
         self._unknown_since = (0, "")
         """The start and cause of the current period in ``_unknown``; no cause if there is none."""
-        self._impaired: Final[dict[int, tuple[str, ...]]] = {}
-        """The nodes that each active fault affects."""
-        self.on_service: Callable[[int, bool, bool], None] | None = None
-        """Called with the time, whether the network is ready and has no request waiting, and
-        whether it has just given a result. A client that a fault impairs waits for its own sake."""
 
     def listen(self, recorder: Recorder) -> None:
         subscribe = recorder.subscribe
@@ -120,15 +111,12 @@ class ServiceTracker:
         subscribe(records.Refused, self._on_request)
         subscribe(records.Final, self._on_final)
         subscribe(records.Delayed, self._saturation.delayed)
-        subscribe(NodeChanged, self._on_process)
-        subscribe(Hindered, self._on_links)
-        subscribe(FaultChanged, self._on_fault)
-        subscribe(Reached, self._on_halt, ("halted",))
-        subscribe(Reached, self._on_view_left, ("view-change-started",))
         subscribe(Reached, self._on_view_entered, ("new-view-entered", "epoch-entered"))
-        subscribe(Reached, self._on_election, (LEADER_ELECTED,))
+        self._availability.subscribe(recorder, self._follow)  # the view that ends is judged first
         subscribe(Executed, self._on_height)
         subscribe(records.Installed, self._on_height)
+        subscribe(Reached, self._on_view_left, ("view-change-started",))
+        subscribe(Reached, self._on_election, (LEADER_ELECTED,))
 
     def read(self, now_us: int, end_us: int = 0, traffic_us: int = 0) -> Service:
         """The service periods up to ``now_us``. After a run that ended early, the last state is
@@ -174,25 +162,12 @@ class ServiceTracker:
 
     # Gaps
 
-    def _is_changing(self) -> bool:
-        return len(self._changing) > self._committee.f
-
     def _request_waits(self) -> bool:
         sent = self._cluster.requests.sent
         return len(sent) > len(self._absent) or any(node not in self._absent for node in sent)
 
-    def _is_ready(self) -> bool:
-        if not self._quorum.working or self._is_changing():
-            return False
-        for node in self._cluster.requests.sent:
-            if node not in self._absent and all(node not in it for it in self._impaired.values()):
-                return False
-        return True
-
-    def _update_gap(self, at_us: int, *, has_result: bool = False) -> None:
-        if self.on_service is not None:
-            self.on_service(at_us, self._is_ready(), has_result)
-        if not (self._request_waits() or self._is_changing()):
+    def _update_gap(self, at_us: int) -> None:
+        if not (self._request_waits() or self._availability.is_changing):
             self._end_gap(at_us)
         elif self._gap_us is None:
             self._gap_us, self._due_us = at_us, self._next_block_us(at_us)
@@ -298,8 +273,8 @@ class ServiceTracker:
         if self._gap_us is None or not self._quorum.working or not leader:
             return False
         if leader not in self._quorum.working:
-            cause = f"{leader} is {self._out.get(leader, 'cut off')}"
-        elif self._is_changing():
+            cause = f"{leader} is {self._quorum.out.get(leader, 'cut off')}"
+        elif self._availability.is_changing:
             cause = f"validators give up on {leader}"
         else:
             return False
@@ -317,7 +292,7 @@ class ServiceTracker:
         if record.node not in self._context.clients:
             return
         self._end_gap(record.at_us)
-        self._update_gap(record.at_us, has_result=True)
+        self._update_gap(record.at_us)
         row = self._log.sent(record.node, record.number)
         if row is not None and record.at_us - row.due_us > self.late_us:
             waited_us = self._waited_us(row, record.at_us)
@@ -339,23 +314,14 @@ class ServiceTracker:
         self._led_us = None if self._gap_us is None else record.at_us
 
     def _on_view_left(self, record: Reached) -> None:
-        if record.node in self._context.honest:
-            self._changing.add(record.node)
-            self._update_gap(record.at_us)
-            if self._blame_leader():
-                self._note_blocked(record.at_us)
+        if record.node in self._context.honest and self._blame_leader():
+            self._note_blocked(record.at_us)
 
     def _on_view_entered(self, record: Reached) -> None:
         if self._blame_leader(self._history.leader_before(record.at_us)):
             self._note_blocked(record.at_us)
-        self._changing.discard(record.node)
-        self._update_gap(record.at_us)
 
     def _on_height(self, record: Executed | records.Installed) -> None:
-        rounds = self._context.protocol.rounds
-        if rounds and record.node in self._changing and not record.replayed:
-            self._changing.remove(record.node)
-            self._update_gap(record.at_us)
         if record.sequence <= self._saturation.height or record.sequence != self._cluster.top:
             return
         block = record.block if isinstance(record, Executed) else None
@@ -363,71 +329,36 @@ class ServiceTracker:
             self._on_block(record)
         limit = self._context.block_limit(block.batch) if block else ""
         self._saturation.block(record.at_us, record.sequence, limit)
-        if self._history.committee is not self._committee:
-            self._committee = self._history.committee
-            self._changing.clear()
-            self._members_changed(record.at_us)
 
     # Processes and links
 
-    def _on_process(self, record: NodeChanged) -> None:
-        node = record.node
-        if node in self._context.clients:
-            self._client_changed(record.at_us, node)
-            self._update_gap(record.at_us)
+    def _follow(self, record: records.Record) -> None:
+        if not self._availability.follow(record):
             return
-        if record.state == "down":
-            self._changing.discard(node)
-        else:
-            self.untraced.discard(node)
-        self._members_changed(record.at_us)
-
-    def _on_halt(self, record: Reached) -> None:
-        if cause_of(record.cause) is not Cause.AMNESIA:  # that process ends, and may get a new key
-            self._halted.add(record.node)
+        if self._revision != self._availability.revision:
+            self._revision = self._availability.revision
             self._members_changed(record.at_us)
-
-    def _on_links(self, record: Hindered) -> None:
-        before, self._links = self._links, record
-        if (before.cut, before.flapping) != (record.cut, record.flapping):
-            self._members_changed(record.at_us)
-
-    def _on_fault(self, record: FaultChanged) -> None:
-        fault = self._fault(record.index)
-        if record.active:
-            self._impaired[record.index] = fault.selectors()
-        else:
-            self._impaired.pop(record.index, None)
+        elif record.node in self._context.clients:
+            self._client_changed(record.at_us, record.node)
         self._update_gap(record.at_us)
-        if why := fault.inability():
-            self._unable[record.index] = why, record.nodes if record.active else ()
-            self._members_changed(record.at_us)
 
     def _members_changed(self, at_us: int) -> None:
         if self._blame_leader() or not self._quorum.working:
             self._note_blocked(at_us)
-        unable = {node: why for why, nodes in self._unable.values() for node in nodes}
-        unable |= dict.fromkeys(self._halted, "halted")
-        self._out = {
-            node: why
-            for node in self._committee.ids
-            if (why := unable.get(node) or self._history.stopped(node))
-            and node not in self.untraced
-        }
-        cut = frozenset(self._links.cut)
         was_lost = not self._quorum.working
-        self._quorum.change(at_us, self._committee, self._out, cut, self._links.flapping)
+        self._quorum.change(at_us, self._availability)
         working = self._quorum.working
         self._note_unknown(at_us)
         if was_lost and working:
             rounds = Counter(self._cluster.validators[node].view for node in working)
-            self._returned_in_one_round = max(rounds.values()) >= self._committee.quorum
+            self._returned_in_one_round = (
+                max(rounds.values()) >= self._availability.committee.quorum
+            )
         if self._history.elected and working and self._history.elected not in working:
             self._end_term(at_us)
-        before, self._cut_off = self._cut_off, self._find_cut_off(cut)
+        before, self._cut_off = self._cut_off, self._availability.cut_off
         for node in before ^ self._cut_off:
             self._client_changed(at_us, node)
-        self._update_gap(at_us)
 
     def _note_unknown(self, at_us: int) -> None:
         since_us, cause = self._unknown_since
@@ -435,20 +366,13 @@ class ServiceTracker:
             extend(self._unknown, Period("unknown", since_us, at_us, cause))
         working = self._quorum.working
         untraced = sorted(working & self.untraced)
-        is_unknown = untraced and len(working) - len(untraced) < self._committee.quorum
+        is_unknown = untraced and len(working) - len(untraced) < self._availability.committee.quorum
         self._unknown_since = at_us, f"no trace of {names(untraced)}" if is_unknown else ""
-
-    def _find_cut_off(self, cut: frozenset[Link]) -> set[NodeId]:
-        working, clients = self._quorum.working, self._context.clients
-        lost = {link if link[0] in clients else link[::-1] for link in cut}
-        counts = Counter(node for node, peer in lost if node in clients and peer in working)
-        needed = self._context.client_settings.replies_needed(self._committee)
-        return {node for node, count in counts.items() if len(working) - count < needed}
 
     def _client_changed(self, at_us: int, node: NodeId) -> None:
         if node in self._absent:
             since_us, was_down = self._absent.pop(node)
             self._downtime[node, was_down] += at_us - since_us
-        is_down = node in self._history.stops and bool(self._history.stopped(node))
+        is_down = node in self._availability.down
         if is_down or node in self._cut_off:
             self._absent[node] = at_us, is_down

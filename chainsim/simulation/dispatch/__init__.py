@@ -13,5 +13,7 @@ A client that gets no result while the network serves is *absent* (``patience``)
 that the later steps of a deal are deferred with them. With its next result the client is back. Its
 steps then count again, and so go out in their order, ahead of all that are still held.
 
-``steps`` has the queues that keep the order, and ``dispatcher`` moves steps through their states.
+Like a node, ``dispatcher`` is a state machine: ``handle(event)`` returns effects (``interface``),
+and ``driver`` connects it to a world. ``steps`` has the queues that keep the order, ``resending``
+finds the refused steps that get another attempt, and ``auctions`` decides closes and allotments.
 """

@@ -2,191 +2,290 @@
 
 from __future__ import annotations
 
-from collections import deque
+from collections import Counter, deque
+from collections.abc import Collection, Iterable
 from typing import Final
 
 from msgspec import UNSET
 
-from chainsim.simulation.cluster import Cluster
+from chainsim.simulation.dispatch.auctions import Auctions, Closing
+from chainsim.simulation.dispatch.interface import (
+    Alarm,
+    Answer,
+    Appended,
+    Conditions,
+    Due,
+    Effect,
+    Event,
+    Submit,
+)
 from chainsim.simulation.dispatch.patience import Patience
-from chainsim.simulation.dispatch.steps import DeferredSteps, Queues, Sender, Step
+from chainsim.simulation.dispatch.resending import Resending
+from chainsim.simulation.dispatch.steps import Probe, Queues, Sender, Step
+from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
-from chainsim.trace.records import Deferred, Held, Offered, Record, Refused, Submitted
-from consensus.types import NodeId
+from chainsim.trace.records import Awaited, Deferred, Held, Offered, Submitted
+from consensus.types import Digest, NodeId
+from nodes.block import Block
 from nodes.ledger.codes import OK
+from nodes.ledger.genesis import Genesis
+from scenarios.plan.remedies import may_be_repeated
 
 
 class Dispatcher:
     """Hands each planned transaction to its client once the steps that it waits for are done."""
 
-    def __init__(self, world: Cluster) -> None:
-        self._world: Final = world
-        self._patience: Final = Patience(world.settings.patience_us, world.settings.answer_us)
-        self._senders: Final[dict[NodeId, Sender]] = {}
-        """The clients that send steps which take part in the plan's dependency order."""
+    def __init__(
+        self,
+        settings: WorldSettings,
+        genesis: Genesis | None = None,
+        senders: Iterable[NodeId] = (),
+        honest: Collection[NodeId] = (),
+        link_us: int = 0,
+    ) -> None:
+        """``senders`` are the clients that have ordered steps, and ``honest`` all honest clients.
+        ``link_us`` is the delay of the slowest link without faults. A plan without ordered steps
+        needs only ``settings``."""
+        self._settings: Final = settings
+        self._link_us: Final = link_us
+        self._patience: Final = Patience(settings.patience_us, settings.answer_us, honest)
+        self._senders: Final = {client: Sender(settings.client_queue) for client in senders}
+        self._tickets: Final[Counter[NodeId]] = Counter()
         self._queues: Final = Queues()
-        self._deferred: Final = DeferredSteps()
+        self._resending: Final = Resending()
+        self._auctions: Final = Auctions(genesis, settings.answer_us) if genesis else None
+        self._closings: Final[dict[Step, Closing]] = {}
+        """The closes of auctions that are held."""
+        self._unexecuted: Final[dict[Digest, Step]] = {}
+        """The requests that ``senders`` have signed, and that no block contains yet."""
         self._unexamined: Final[deque[Step]] = deque()
         """The waiting steps whose prerequisites have changed, and that may now be sendable."""
-        self._held = 0
+        self.held = 0
+        """The number of steps that are due, and wait to be sent."""
         self._will_examine = self._will_look = False
-        """Whether an event is already scheduled for ``_examine_next`` and for ``_look``."""
+        """Whether an alarm is already set for ``_examine_next`` and for ``_look``."""
+        self._effects: list[Effect] = []
 
-    @property
-    def keeps_order(self) -> bool:
-        """Whether any planned step may wait for another; if so, ``on_service`` must be called."""
-        return bool(self._senders)
+    def handle(self, event: Event) -> list[Effect]:
+        """Apply an event, and return the effects in the order in which to carry them out."""
+        now_us = event.at_us
+        if isinstance(event, Due):
+            self._on_due(now_us, event.step)
+        elif not self._senders:
+            return []
+        elif isinstance(event, Alarm):
+            self._on_alarm(now_us, event)
+        elif isinstance(event, Appended):
+            self._on_block(now_us, event.block)
+        elif isinstance(event, Conditions):
+            self._patience.on_conditions(event)
+        else:
+            self._on_answer(now_us, event)
+        if self.held:
+            self._set_alarms(now_us)
+        effects, self._effects = self._effects, []
+        return effects
 
-    def add(self, step: Step) -> None:
-        """Schedule a planned transaction. Steps that may wait must be added in the plan's order."""
-        world = self._world
-        if step.place is not None and step.host.id not in self._senders:
-            self._senders[step.host.id] = Sender(world.settings.client_queue)
-        world.submissions_ahead += 1
-        world.scheduler.push_far(step.plan.at_us, self._on_due, step)
-
-    # Sending
-
-    def _on_due(self, now_us: int, event_id: int, step: Step) -> None:
-        self._world.scheduler.bring_near(event_id)
-        if self._world.closed:
-            return
-        if step.place is None:
-            self._send(now_us, event_id, step)
-            return
-        self._queues.enter(step)
-        self._senders[step.host.id].steps[step] = None
-        self._hold(step)
-        self._examine_next(now_us, event_id)
-        if step.state == "held":
-            self._world.recorder.note(Held(now_us, step.host.id, step.index))
-
-    def _hold(self, step: Step) -> None:
-        step.state = "held"
-        self._held += 1
-        self._unexamined.append(step)
-
-    def _on_change(self, now_us: int, event_id: int, _payload: None) -> None:
-        self._world.scheduler.bring_near(event_id)
-        self._will_examine = False
-        if not self._world.closed:
-            self._examine_next(now_us, event_id)
-
-    def _examine_next(self, now_us: int, event_id: int) -> None:
-        """Send the first step that no longer has to wait; a client takes one step per event."""
-        while self._unexamined:
-            step = self._unexamined.popleft()
-            sender = self._senders[step.host.id]
-            is_free = step.state == "held" and self._is_free(now_us, step, sender)
-            if is_free:
-                self._held -= 1
-                self._send(now_us, event_id, step)
-            if sender.backlog:
-                self._unexamined.extend(sender.next_of_backlog())
-            if is_free:
-                break
-        self._go_on(now_us)
-
-    def _is_free(self, now_us: int, step: Step, sender: Sender) -> bool:
-        """Whether a waiting step may be sent now. If not, queue it behind whatever blocks it."""
-        absent = step.host.id if sender.is_absent else ""
-        earlier = step.wait_in_deal()
-        self._defer(now_us, step, (earlier and earlier.absent) or absent)
-        return not (earlier or absent or step.wait_in_queues() or sender.wait_for_room(step))
-
-    def _send(self, now_us: int, event_id: int, step: Step) -> None:
-        host, plan = step.host, step.plan
-        ticket = host.next_ticket
-        self._world.submissions_ahead -= 1
-        step.state, step.sent_us = "sent", now_us
-        if sender := self._senders.get(host.id):
-            sender.offered(ticket, step)
-            if not sender.is_absent:
-                self._patience.expect(now_us, host.id)
-        planned_us = plan.at_us if plan.at_us < now_us else UNSET
-        index = UNSET if step.index < 0 else step.index
-        self._world.recorder.note(Offered(now_us, host.id, ticket, index, planned_us))
-        operation = plan.revised(self._deferred.missing()) if plan.revised else plan.operation
-        host.submit(now_us, event_id, (operation, plan.cosigners))
-
-    def _go_on(self, now_us: int) -> None:
-        """Schedule the events that re-examine waiting steps and detect unresponsive clients."""
-        scheduler = self._world.scheduler
-        if self._world.closed:
-            return
+    def _set_alarms(self, now_us: int) -> None:
         if self._unexamined and not self._will_examine:
             self._will_examine = True
-            scheduler.push_far(now_us, self._on_change, None)
-        if self._held and not self._will_look and (first := self._patience.first(now_us)):
+            self._effects.append(Alarm(now_us, "examine"))
+        if not self._will_look and (first := self._patience.first(now_us)):
             _, left_us = first
             if left_us <= 0 or self._patience.is_running:
                 self._will_look = True
-                scheduler.push_far(now_us + max(0, left_us), self._look, None)
+                self._effects.append(Alarm(now_us + max(0, left_us), "patience"))
+
+    def _on_alarm(self, now_us: int, alarm: Alarm) -> None:
+        if alarm.timer == "examine":
+            self._will_examine = False
+            self._examine_next(now_us)
+        elif alarm.timer == "patience":
+            self._look(now_us)
+        elif alarm.timer == "extension":
+            self._unexamined.extend(self._closings)
+        elif alarm.step is not None:
+            self._on_result(now_us, alarm.step, OK)
+
+    # Sending
+
+    def _on_due(self, now_us: int, step: Step) -> None:
+        if step.place is None:
+            self._send(now_us, step)
+            return
+        self._queues.enter(step)
+        self._senders[step.client].steps[step] = None
+        if self._auctions:
+            self._auctions.on_due(step)
+        self._hold(step)
+        self._examine_next(now_us)
+        if step.state == "held":
+            self._effects.append(Held(now_us, step.client, step.index, step.waited_for))
+
+    def _hold(self, step: Step) -> None:
+        step.state = "held"
+        self.held += 1
+        self._unexamined.append(step)
+        if step.plan.type == "AUCTION_CLOSE" and self._auctions:
+            self._closings[step] = self._auctions.closing(step)
+
+    def _examine_next(self, now_us: int) -> None:
+        """Send the first step that no longer has to wait; a client takes one step per event."""
+        sendable = None
+        while self._unexamined and sendable is None:
+            step = self._unexamined.popleft()
+            sender = self._senders[step.client]
+            if step.state == "held" and (sendable := self._sendable(now_us, step, sender)):
+                self.held -= sendable is step
+                self._closings.pop(sendable, None)
+                self._send(now_us, sendable)
+                self._unexamined.extend(self._closings)
+            if sender.backlog:
+                self._unexamined.extend(sender.next_of_backlog())
+
+    def _sendable(self, now_us: int, step: Step, sender: Sender) -> Step | None:
+        """Return a held step if it may be sent now, or the probe that must precede it. A step that
+        must wait is queued behind whatever blocks it."""
+        absent = step.client if sender.is_absent else ""
+        earlier = step.wait_in_deal()
+        self._defer(now_us, step, (earlier and earlier.absent) or absent)
+        if earlier or absent:
+            return None
+        is_free = not step.wait_in_queues()
+        if closing := self._closings.get(step):
+            is_in_doubt = bool(step.plan.revised and self._waiting_dealers(closing))
+            move = closing.next_move(now_us, is_free=is_free, is_in_doubt=is_in_doubt)
+            if move == "probe" and not sender.wait_for_room(step):
+                closing.probe = Probe(now_us, step)
+                return closing.probe
+            is_free = move == "close"
+        return step if is_free and not sender.wait_for_room(step) else None
+
+    def _send(self, now_us: int, step: Step) -> None:
+        client, plan = step.client, step.plan
+        ticket = self._tickets[client] = self._tickets[client] + 1
+        step.state, step.sent_us, step.operation = "sent", now_us, self._operation(step)
+        if sender := self._senders.get(client):
+            sender.offered(ticket, step)
+            if not sender.is_absent:
+                self._patience.expect(now_us, client)
+        planned_us = plan.at_us if plan.at_us < now_us else UNSET
+        index, is_probe = UNSET if step.index < 0 else step.index, isinstance(step, Probe) or UNSET
+        self._effects += (
+            Offered(now_us, client, ticket, index, planned_us, step.waited_for, is_probe),
+            Submit(client, step.operation, plan.cosigners),
+        )
+
+    def _operation(self, step: Step) -> bytes:
+        return self._auctions.operation(step) if self._auctions else step.plan.operation
 
     # Results
 
-    def on_answer(self, record: Record) -> None:
-        """Note that a client has signed a submission, has its result, or has given it up."""
-        sender, now_us = self._senders.get(record.node), record.at_us
-        if sender is None:
+    def _on_block(self, now_us: int, block: Block) -> None:
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            if receipt.code == OK and self._auctions:
+                self._auctions.books.enter(receipt.client, receipt.type, request.operation)
+            if step := self._unexecuted.pop(request.digest, None):
+                step.executed_us = self._senders[step.client].served_us = now_us
+                if step.absent and receipt.code == OK:  # its client may never learn that
+                    self._effects.append(Alarm(now_us + self._settings.answer_us, "reply", step))
+
+    def _on_answer(self, now_us: int, answer: Answer) -> None:
+        client = answer.node
+        self._patience.on_answer(answer)
+        if (sender := self._senders.get(client)) is None:
             return
-        if isinstance(record, Submitted):
-            sender.on_signed(record.number)
-        elif isinstance(record, records.Final | Refused):
-            step = sender.on_result(record)
-            self._patience.forget(record.node)
+        if isinstance(answer, Submitted):
+            if step := sender.on_signed(answer.number):
+                self._unexecuted[answer.digest] = step
+        else:
+            step = sender.on_result(answer)
+            code = answer.code if isinstance(answer, records.Final) else ""
+            self._patience.forget(client)
             if sender.is_waiting:
-                self._patience.expect(now_us, record.node)
-            if step is not None and step.place is not None:
-                step.code = record.code if isinstance(record, records.Final) else ""
-                self._conclude(now_us, step)
+                self._patience.expect(now_us, client)
+            if isinstance(step, Probe):
+                self._on_probed(now_us, step, code)
+            elif step is not None and step.place is not None:
+                self._on_result(now_us, step, code)
             if sender.is_absent:
-                self._set_absent(now_us, record.node, is_absent=False)
+                self._set_absent(now_us, client, is_absent=False)
         if sender.backlog:
             self._unexamined.extend(sender.next_of_backlog())
-        self._go_on(now_us)
 
-    def _conclude(self, now_us: int, answered: Step) -> None:
-        """Mark an answered step as done, unless a deferred step may explain its refusal; then keep
-        it for resending. Repeat this for the refused steps that waited for it."""
+    def _on_result(self, now_us: int, answered: Step, code: str) -> None:
+        """Mark a step as done, or keep it for resending if its refusal may not last. Repeat this
+        for the refused steps that waited for it."""
+        if answered.state != "sent":  # the ledger showed its result before its client got it
+            return
+        answered.code, plan = code, answered.plan
+        if code == OK and self._auctions:  # of real processes, a client may report first
+            self._auctions.books.enter(plan.party, plan.type, answered.operation)
         undecided = [answered]
         for step in undecided:
-            missing = None if step.code == OK else self._deferred.missed_by(step)
-            if missing is None:
-                step.state, step.ended_us = "done", now_us
-                del self._senders[step.host.id].steps[step]
-                self._unexamined.extend(step.leave_queues())
-                undecided += step.parked or ()
-            elif missing.state == "done":
-                self._world.submissions_ahead += 1
-                self._hold(step)
-                self._defer(now_us, step, "")
-            else:
+            if step.code != OK and self._keep_refused(now_us, step):
+                continue
+            step.state, step.ended_us = "done", now_us
+            del self._senders[step.client].steps[step]
+            self._unexamined.extend(step.leave_queues())
+            undecided += self._resending.on_done(step)
+        self._unexamined.extend(self._closings)
+
+    def _keep_refused(self, now_us: int, step: Step) -> bool:
+        """Hold or park a refused step for another attempt; return False if it gets none."""
+        is_stale = step.operation != self._operation(step) and may_be_repeated(step.plan, step.code)
+        if not is_stale:
+            if (remedy := self._resending.remedy(step)) is None:
+                return False
+            step.waited_for = remedy.index
+            if remedy.state != "done":
                 step.state = "parked"
-                missing.park(step)
-                self._defer(now_us, step, missing.absent or missing.host.id)
+                self._defer(now_us, step, remedy.absent or remedy.client)
                 self._unexamined.extend(step.leave_queues())
+                return True
+        self._hold(step)
+        self._defer(now_us, step, "")
+        return True
+
+    # Probes
+
+    def _waiting_dealers(self, closing: Closing) -> list[NodeId]:
+        """The clients whose bids hold up a close, and that wait for the result of a step."""
+        clients = dict.fromkeys(bid.client for bid in closing.outstanding() if not bid.absent)
+        return [it for it in clients if any(s.state == "sent" for s in self._senders[it].steps)]
+
+    def _on_probed(self, now_us: int, probe: Step, code: str) -> None:
+        """If the network serves, go on without the dealers that it has passed over. If not, extend
+        the auction by the time in which clients send their requests again."""
+        closing = next((it for it in self._closings.values() if it.probe is probe), None)
+        if closing is None:  # all bids arrived first
+            return
+        closing.probe, closing.is_probed = None, True
+        if code and self._patience.has_served(probe.sent_us, now_us):
+            # A request that is younger may just have a longer way than the probe.
+            overdue_us = probe.sent_us - (now_us - probe.sent_us) - 2 * self._link_us
+            for client in self._waiting_dealers(closing):
+                if self._senders[client].served_us < overdue_us:
+                    self._set_absent(now_us, client, is_absent=True)
+        elif not closing.extended_until_us:
+            closing.is_probed = False
+            closing.extended_until_us = now_us + self._settings.patience_us
+            self._effects.append(Alarm(closing.extended_until_us, "extension"))
+        self._unexamined.extend(self._closings)
 
     # Absence
 
-    def on_service(self, at_us: int, is_ready: bool, has_result: bool) -> None:
-        """Note whether the network is serving, so that no client is blamed for an outage."""
-        self._patience.on_service(at_us, is_ready, has_result)
-        if self._held:
-            self._go_on(at_us)
-
-    def _look(self, now_us: int, event_id: int, _payload: None) -> None:
+    def _look(self, now_us: int) -> None:
         """Mark as absent the clients that have waited too long while the network served others."""
-        self._world.scheduler.bring_near(event_id)
         self._will_look = False
-        while not self._world.closed and (first := self._patience.first(now_us)) and first[1] <= 0:
-            self._patience.forget(first[0])
+        while (first := self._patience.first(now_us)) and first[1] <= 0:
             self._set_absent(now_us, first[0], is_absent=True)
-        self._go_on(now_us)
 
     def _set_absent(self, now_us: int, client: NodeId, *, is_absent: bool) -> None:
         sender = self._senders[client]
         sender.is_absent = is_absent
+        if is_absent:
+            self._patience.forget(client)
         for step in sender.steps:
             if step.state != "parked":
                 self._defer(now_us, step, client if is_absent else "")
@@ -196,9 +295,12 @@ class Dispatcher:
     def _defer(self, now_us: int, step: Step, absent: NodeId) -> None:
         """Let later steps proceed without ``step``, because the client ``absent`` is unresponsive.
         If ``absent`` is empty, make them wait for ``step`` again."""
-        if bool(absent) == bool(step.absent) or step.plan.type == "DAY_OPEN":
+        if bool(absent) == bool(step.absent):
+            return
+        if step.plan.type == "DAY_OPEN":
+            self._effects.append(Awaited(now_us, absent, step.index))
             return
         step.absent = absent
         self._unexamined.extend(step.leave_queues() if absent else step.rejoin_queues())
-        if absent and self._deferred.add(step):
-            self._world.recorder.note(Deferred(now_us, absent, step.index))
+        if absent and self._resending.on_deferred(step):
+            self._effects.append(Deferred(now_us, absent, step.index))

@@ -3,19 +3,29 @@
 from __future__ import annotations
 
 from collections import OrderedDict
+from collections.abc import Collection
 from typing import Final
 
+from chainsim.simulation.dispatch.interface import Answer, Conditions
+from chainsim.trace import records
 from consensus.types import NodeId
 
 
 class Patience:
     """Declares a client absent after it has waited too long, counting only time with service.
 
-    The network serves while it is ready and nobody waits for it, and between results that follow
-    each other in the usual time. So no client becomes absent in an outage, whatever its cause.
+    The network serves while a quorum works and only impaired clients wait, and between results that
+    follow each other in the usual time. So no outage makes a client absent, whatever its cause.
     """
 
-    def __init__(self, patience_us: int, answer_us: int) -> None:
+    def __init__(self, patience_us: int, answer_us: int, honest: Collection[NodeId]) -> None:
+        """Only the waits and results of ``honest`` clients show whether the network serves."""
+        self._honest: Final = honest
+        self._conditions = Conditions(0, quorum_works=True)
+        self._recovered_us = 0
+        """The time by which clients have sent again what the last outage left open."""
+        self._open: Final[dict[NodeId, set[int]]] = {}
+        """The numbers of the signed requests without a result, for each client that has any."""
         self._patience_us: Final = patience_us
         self._answer_us: Final = answer_us
         self.is_running = True
@@ -24,9 +34,29 @@ class Patience:
         self._heard: Final[OrderedDict[NodeId, int]] = OrderedDict()
         """For each waiting client, the total service time when its wait began; oldest first."""
 
-    def on_service(self, at_us: int, is_ready: bool, has_result: bool) -> None:
-        """Update the total service time. ``is_ready`` means that the network is up and no request
-        waits; ``has_result`` that it has just answered one."""
+    def on_conditions(self, conditions: Conditions) -> None:
+        if conditions.at_us and conditions.quorum_works and not self._conditions.quorum_works:
+            self._recovered_us = conditions.at_us + self._patience_us
+        self._conditions = conditions
+        self._update(conditions.at_us, has_result=False)
+
+    def on_answer(self, answer: Answer) -> None:
+        if answer.node in self._honest:
+            numbers = self._open.setdefault(answer.node, set())
+            is_signed = isinstance(answer, records.Submitted)
+            (numbers.add if is_signed else numbers.discard)(answer.number)
+            if not numbers:
+                del self._open[answer.node]
+            self._update(answer.at_us, has_result=isinstance(answer, records.Final))
+
+    def has_served(self, sent_us: int, answered_us: int) -> bool:
+        """Whether a request was answered in the usual time, and not in the wake of an outage."""
+        return sent_us >= self._recovered_us and answered_us - sent_us <= self._answer_us
+
+    def _update(self, at_us: int, *, has_result: bool) -> None:
+        """Update the total service time; ``has_result`` says that a request was just answered."""
+        at_us = max(at_us, self._since_us)  # real processes report out of order
+        is_ready = self._conditions.quorum_works and self._open.keys() <= self._conditions.impaired
         if has_result or is_ready != self.is_running:
             if self.is_running or (has_result and at_us - self._since_us <= self._answer_us):
                 self._served_us += at_us - self._since_us

@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections import OrderedDict, defaultdict
 from heapq import heappop, heappush
-from operator import attrgetter
 from typing import Final, Literal
 
-from chainsim.simulation.host import Host
+from msgspec import UNSET, UnsetType
+
 from chainsim.trace import records
 from consensus.types import NodeId
-from nodes.ledger.codes import OK
-from scenarios.plan import remedies
 from scenarios.plan.order import Place
+from scenarios.plan.probe import PROBE
 from scenarios.workload.base import Submission
-
-_INDEX: Final = attrgetter("index")
 
 
 class Step:
@@ -24,25 +20,27 @@ class Step:
 
     __slots__ = (
         "absent",
+        "client",
         "code",
         "deal",
         "ended_us",
-        "host",
+        "executed_us",
         "index",
-        "parked",
+        "operation",
         "place",
         "plan",
         "queues",
         "sent_us",
         "state",
+        "waited_for",
         "waits_in",
     )
 
     def __init__(
-        self, host: Host, plan: Submission, index: int = -1, place: Place | None = None
+        self, client: NodeId, plan: Submission, index: int = -1, place: Place | None = None
     ) -> None:
         """``index`` is the step's position in the plan, if any; no ``place`` means no waiting."""
-        self.host: Final = host
+        self.client: Final = client
         self.plan: Final = plan
         self.index: Final = index
         self.place: Final = place
@@ -54,12 +52,14 @@ class Step:
         self.queues: tuple[tuple[Queue, int, int], ...] = ()
         """The step's round and account queues, each as (queue, own rank, rank to wait below)."""
         self.waits_in: Queue | None = None
-        self.sent_us = self.ended_us = 0
-        """When the step was last handed to its client, and when it was done."""
+        self.sent_us = self.executed_us = self.ended_us = 0
+        """When the step was last handed to its client, executed, and done; 0 if it wasn't."""
         self.code = ""
         """The receipt code of the step's latest result; empty if it has none."""
-        self.parked: list[Step] | None = None
-        """The refused steps that will be sent again once this step is done."""
+        self.operation = b""
+        """The transaction as it was last sent."""
+        self.waited_for: int | UnsetType = UNSET
+        """The position of the step that last blocked or released this one."""
 
     def wait_in_deal(self) -> Step | None:
         """Wait for an earlier step of the same trade, payment or bid; return that step, if any."""
@@ -78,6 +78,9 @@ class Step:
         for queue, _, _ in self.queues:
             if queue.waiting:
                 found += queue.released()
+        for step in found:
+            if step.index > self.index:
+                step.waited_for = self.index
         return found
 
     def rejoin_queues(self) -> list[Step]:
@@ -89,10 +92,14 @@ class Step:
         self.deal[0].join(self, self.deal[1])
         return self.deal[0].released()
 
-    def park(self, refused: Step) -> None:
-        """Keep the step ``refused``, to be sent again when this step is done."""
-        self.parked = self.parked or []
-        self.parked.append(refused)
+
+class Probe(Step):
+    """A NOOP with which a central bank tests the network before it closes an auction."""
+
+    __slots__ = ()
+
+    def __init__(self, now_us: int, close: Step) -> None:
+        super().__init__(close.client, Submission(now_us, close.plan.party, "NOOP", PROBE))
 
 
 class Queue:
@@ -116,7 +123,7 @@ class Queue:
         """If a step ranks below ``limit``, make ``step`` wait here and return the blocking step."""
         earlier = self._first_below(limit)
         if earlier is not None and step.waits_in is not self:
-            step.waits_in = self
+            step.waits_in, step.waited_for = self, earlier.index
             heappush(self.waiting, (limit, step.index, step))
         return earlier
 
@@ -168,12 +175,23 @@ class Queues:
 class Sender:
     """The submissions of one client, which signs them in the order in which it got them."""
 
-    __slots__ = ("_limit", "_ordered", "_signed", "_unsigned", "backlog", "is_absent", "steps")
+    __slots__ = (
+        "_limit",
+        "_ordered",
+        "_signed",
+        "_unsigned",
+        "backlog",
+        "is_absent",
+        "served_us",
+        "steps",
+    )
 
     def __init__(self, client_queue: int) -> None:
         """``client_queue`` is the number of unsigned submissions that the client can keep."""
         self._limit: Final = client_queue
         self.is_absent = False
+        self.served_us = 0
+        """When a request of the client was last executed or answered, or it began to wait."""
         self.steps: Final[dict[Step, None]] = {}
         """The client's steps that are due and unfinished, except those that never wait."""
         self.backlog: Final[list[tuple[int, Step]]] = []
@@ -206,54 +224,24 @@ class Sender:
         return [heappop(self.backlog)[1]] if self._has_room() else []
 
     def offered(self, ticket: int, step: Step) -> None:
+        if not self.is_waiting:
+            self.served_us = step.sent_us
         self._unsigned[ticket] = step
         self._ordered += step.place is not None
 
-    def on_signed(self, number: int) -> None:
-        if self._unsigned:
-            step = self._signed[number] = self._unsigned.popitem(last=False)[1]
-            self._ordered -= step.place is not None
+    def on_signed(self, number: int) -> Step | None:
+        """Return the submission that the client has signed under this request number."""
+        if not self._unsigned:
+            return None
+        step = self._signed[number] = self._unsigned.popitem(last=False)[1]
+        self._ordered -= step.place is not None
+        return step
 
     def on_result(self, record: records.Final | records.Refused) -> Step | None:
         """Remove and return the submission that has a result, or will never get one."""
+        self.served_us = record.at_us
         if isinstance(record, records.Refused) and record.ticket in self._unsigned:
             step = self._unsigned.pop(record.ticket)
             self._ordered -= step.place is not None
             return step
         return self._signed.pop(record.number, None)
-
-
-class DeferredSteps:
-    """The steps that the plan skipped for an unresponsive client, by the ids that they affect."""
-
-    def __init__(self) -> None:
-        self._known: Final[dict[Step, None]] = {}
-        self._by_key: Final[dict[remedies.Key, list[Step]]] = defaultdict(list)
-
-    def add(self, step: Step) -> bool:
-        """Note a deferred step; return whether it is deferred for the first time."""
-        if step in self._known:
-            return False
-        self._known[step] = None
-        for key in remedies.provided(step.plan, step.place):
-            steps = self._by_key[key]
-            steps.insert(bisect_left(steps, step.index, key=_INDEX), step)
-        return True
-
-    def missing(self) -> list[bytes]:
-        """The encoded transactions of the skipped (deferred) steps that have not succeeded."""
-        return [step.plan.operation for step in self._known if step.code != OK]
-
-    def missed_by(self, refused: Step) -> Step | None:
-        """The latest deferred step that may explain why ``refused`` was refused: one that is not
-        done yet, or that succeeded only after ``refused`` was sent."""
-        if not self._known or not remedies.may_be_repeated(refused.plan, refused.code):
-            return None
-        keys = remedies.lacked(refused.plan, refused.place, refused.code)
-        found = []
-        for steps in filter(None, map(self._by_key.get, keys)):
-            if earlier := bisect_left(steps, refused.index, key=_INDEX):
-                step = steps[earlier - 1]
-                if step.state != "done" or (step.code == OK and step.ended_us > refused.sent_us):
-                    found.append(step)
-        return max(found, key=_INDEX, default=None)

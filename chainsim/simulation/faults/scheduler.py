@@ -112,7 +112,9 @@ class FaultScheduler:
             self._begin(now_us, planned)
 
     def _plan(self, fault: Fault) -> Planned:
-        fingerprint = sha256(encode([(type(p).__name__, p) for p in fault.primitives()])).digest()
+        # The name seeds the fault's random numbers, which a selector must share with its nodes.
+        actions = map(Selection(self._world, "").spelled_out, fault.primitives())
+        fingerprint = sha256(encode([(type(it).__name__, it) for it in actions])).digest()
         duplicate = self._duplicates.get(fingerprint, 0)
         self._duplicates[fingerprint] = duplicate + 1
         planned = Planned(len(self._planned), fault, f"fault/{fingerprint.hex()}/{duplicate}")

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from msgspec.structs import asdict, replace
+
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.host import Host
 from chainsim.simulation.settings import SimulationError
 from consensus.types import max_faulty
-from scenarios.faults.primitives import EVERYBODY
+from scenarios.faults.primitives import EVERYBODY, Primitive
 from scenarios.rng import Stream
 
 
@@ -36,6 +38,20 @@ class Selection:
         if selector not in self._known:
             self._known[selector] = self._resolve(selector)
         return self._known[selector]
+
+    def spelled_out(self, value: object) -> object:
+        """A fault's action, or a field of one, with the ids of the nodes of each city and role."""
+        if isinstance(value, Primitive):
+            return replace(value, **{k: self.spelled_out(it) for k, it in asdict(value).items()})
+        if not isinstance(value, tuple):
+            return value
+        items: list[object] = []
+        for item in value:
+            if isinstance(item, str) and item.startswith(("city:", "role:")):
+                items += (host.id for host in self.one(item))
+            else:
+                items.append(self.spelled_out(item))
+        return tuple(items)
 
     def _resolve(self, selector: str) -> tuple[Host, ...]:
         world = self._world

@@ -1,0 +1,62 @@
+"""Finds the auctions that were extended, and the bids that came too late to count."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.request_log import RequestRow
+from chainsim.results.requests import Requests
+from chainsim.results.settlement_values import Auction, LateBid
+from nodes.ledger import transactions as tx
+from scenarios.plan.order import body_of
+from scenarios.plan.remedies import TOO_LATE
+
+_TYPES: Final = ("AUCTION_CLOSE", "BID", "BID_COMMIT", "BID_REVEAL")
+
+
+class AuctionDelays:
+    """The requests of each auction's close and bids."""
+
+    def __init__(self, requests: Requests | None, late_us: int) -> None:
+        """A request is late if it waits longer than ``late_us``."""
+        self._absent: Final = requests.absent if requests else {}
+        self._late_us: Final = late_us
+        self._closes: Final[dict[str, RequestRow]] = {}
+        self._bids: Final[dict[str, list[tuple[RequestRow, str, str]]]] = defaultdict(list)
+        """By auction: (request, bidder, reference) of each bid that was delayed."""
+        for row in requests.planned if requests else ():
+            if row.plan is None or row.plan.type not in _TYPES:
+                continue
+            body = body_of(row.plan)
+            if isinstance(body, tx.AuctionClose) and row.succeeded:
+                self._closes[body.auction] = row
+            elif isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal) and self._is_delayed(row):
+                self._bids[body.auction].append((row, row.plan.party, str(body.reference)))
+
+    def added_to(self, auction: Auction, id_: str) -> Auction:
+        """The result of the auction ``id_``, with its extension and its late bids."""
+        close = self._closes.get(id_)
+        if close is None or close.executed_us is None or close.offered_us is None:
+            return auction
+        rejected = {(row.bidder, row.bid) for row in auction.rows if row.outcome == "rejected"}
+        is_extended, late = self._is_delayed(close), {}
+        for row, bidder, bid in self._bids[id_]:
+            if row.due_us >= close.due_us:
+                continue
+            if row.executed_us is None or row.code in TOO_LATE:
+                late[bidder, bid] = LateBid(bid=bid, bidder=bidder, accepted=False)
+            elif row.succeeded and row.executed_us > close.offered_us and (bidder, bid) in rejected:
+                late[bidder, bid] = LateBid(bid=bid, bidder=bidder, accepted=True)
+            elif row.succeeded and row.executed_us > close.due_us:
+                is_extended = True  # however briefly, since it let this bid in
+        extended_us = close.executed_us - close.due_us if is_extended else UNSET
+        return replace(auction, extended_us=extended_us, late_bids=tuple(late.values()) or UNSET)
+
+    def _is_delayed(self, row: RequestRow) -> bool:
+        if row.executed_us is None or row.executed_us - row.due_us > self._late_us:
+            return True
+        return row.type != "AUCTION_CLOSE" and row.step in self._absent

@@ -1,0 +1,64 @@
+"""The events and effects of the dispatcher. Trace records serve as both."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+import msgspec
+
+from chainsim.simulation.dispatch.steps import Step
+from chainsim.trace import records
+from consensus.types import NodeId
+from nodes.block import Block
+
+Timer = Literal["examine", "patience", "extension", "reply"]
+"""``examine`` sends the next free step, and ``patience`` looks for absent clients. ``extension``
+ends that of an auction, and ``reply`` the wait for the reply to a step that has succeeded."""
+
+
+class Due(msgspec.Struct, frozen=True, gc=False):
+    """The planned time of a step has come. Steps must become due in the order of the plan."""
+
+    at_us: int
+    step: Step
+
+
+class Conditions(msgspec.Struct, frozen=True):
+    """The state of the network from now on (``chainsim.trace.availability``)."""
+
+    at_us: int
+    quorum_works: bool
+    impaired: frozenset[NodeId] = frozenset()
+    """The clients that may wait for a reason of their own."""
+
+
+class Appended(msgspec.Struct, frozen=True):
+    """The ledger has a new block, which every participant can read."""
+
+    at_us: int
+    block: Block
+
+
+class Alarm(msgspec.Struct, frozen=True):
+    """As an effect, it asks to be handed back as an event at ``at_us``."""
+
+    at_us: int
+    timer: Timer
+    step: Step | None = None
+
+
+class Submit(msgspec.Struct, frozen=True, gc=False):
+    """Hand a transaction to a client. One event causes at most one such effect."""
+
+    client: NodeId
+    operation: bytes
+    cosigners: tuple[str, ...]
+
+
+Answer = records.Submitted | records.Final | records.Refused
+"""A client has signed a submission, has its result, or has given it up."""
+Note = records.Offered | records.Held | records.Deferred | records.Awaited
+"""A record to add to the trace."""
+
+Event = Due | Answer | Conditions | Appended | Alarm
+Effect = Submit | Alarm | Note

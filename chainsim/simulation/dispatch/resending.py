@@ -1,0 +1,95 @@
+"""Decides which refused steps are sent again, because a deferred step has succeeded after all.
+
+A deferred step is *related* to a refusal if it is planned earlier and provides a key that the
+refusal lacks (``scenarios.plan.remedies``).
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right, insort
+from collections import defaultdict
+from itertools import takewhile
+from operator import attrgetter
+from typing import Final
+
+from chainsim.simulation.dispatch.steps import Step
+from nodes.ledger.codes import OK
+from scenarios.plan import remedies
+from scenarios.plan.remedies import Key
+
+_INDEX: Final = attrgetter("index")
+
+
+class _Index:
+    """A set of steps that can be looked up by key, in the order of the plan."""
+
+    def __init__(self) -> None:
+        self.keys: Final[dict[Step, list[Key]]] = {}
+        self.steps: Final[dict[Key, list[Step]]] = defaultdict(list)
+
+    def add(self, step: Step, keys: list[Key]) -> None:
+        self.keys[step] = keys
+        for key in keys:
+            insort(self.steps[key], step, key=_INDEX)
+
+    def remove(self, step: Step) -> list[Key]:
+        """Remove a step if it is a member, and return its keys."""
+        keys = self.keys.pop(step, [])
+        for key in keys:
+            steps = self.steps[key]
+            del steps[bisect_left(steps, step.index, key=_INDEX)]
+        return keys
+
+
+class Resending:
+    """The deferred steps, and the refused steps that are parked until a related one succeeds."""
+
+    def __init__(self) -> None:
+        self._open: Final = _Index()
+        """The steps that have been deferred and are not done, by the keys that they provide."""
+        self._parked: Final = _Index()
+        """The parked steps, by the keys that they lack."""
+        self._succeeded: Final[dict[Key, list[Step]]] = defaultdict(list)
+        """The deferred steps that have succeeded, in order of time."""
+
+    def on_deferred(self, step: Step) -> bool:
+        """Note a deferred step; return whether it is deferred for the first time."""
+        is_first = step not in self._open.keys
+        if is_first:
+            self._open.add(step, remedies.provided(step.plan, step.place))
+        return is_first
+
+    def remedy(self, refused: Step) -> Step | None:
+        """Return a related step that has succeeded since ``refused`` was sent. Failing that, return
+        one that may still succeed, and park ``refused``. None means that the refusal is final."""
+        has_deferred = self._open.keys or self._succeeded
+        if not has_deferred or not remedies.may_be_repeated(refused.plan, refused.code):
+            return None
+        keys = remedies.lacked(refused.plan, refused.place, refused.code)
+        for key in keys:
+            latest_first = reversed(self._succeeded.get(key, ()))
+            for step in takewhile(lambda it: it.ended_us > refused.sent_us, latest_first):
+                was_in_time = step.sent_us < step.executed_us <= refused.sent_us
+                if step.index < refused.index and not was_in_time:
+                    return step
+        for steps in map(self._open.steps.get, keys):
+            if steps and steps[0].index < refused.index:
+                self._parked.add(refused, keys)
+                return steps[0]
+        return None
+
+    def on_done(self, step: Step) -> list[Step]:
+        """Release and return the parked steps whose ``remedy`` must be looked up again."""
+        found: set[Step] = set()
+        for key in self._open.remove(step):
+            parked, others = self._parked.steps[key], self._open.steps[key]
+            end = len(parked)
+            if step.code == OK:
+                self._succeeded[key].append(step)
+            elif others:  # the steps behind it can still hope for it
+                end = bisect_right(parked, others[0].index, key=_INDEX)
+            found.update(parked[bisect_right(parked, step.index, key=_INDEX) : end])
+        released = sorted(found, key=_INDEX)
+        for each in reversed(released):
+            self._parked.remove(each)
+        return released

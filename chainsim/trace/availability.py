@@ -1,0 +1,178 @@
+"""Follows the trace to tell whether a quorum works, and which clients a fault impairs.
+
+The dispatcher and the service periods both use this model. Each has an instance of its own, so that
+measuring a run can't steer it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Mapping
+from typing import Final
+
+from chainsim.trace.epochs import Epochs
+from chainsim.trace.quorums import voters
+from chainsim.trace.recorder import Recorder, Subscriber
+from chainsim.trace.records import (
+    Executed,
+    FaultChanged,
+    Hindered,
+    Installed,
+    NodeChanged,
+    Reached,
+    Record,
+)
+from consensus.causes import Cause, cause_of
+from consensus.types import Committee, NodeId
+from nodes.chain_spec import Clients
+from scenarios.faults import Fault
+
+_EVENTS: Final = ("halted", "view-change-started", "new-view-entered", "epoch-entered")
+
+
+class Availability:
+    """The validators that can vote, and the clients that can be served, according to the trace."""
+
+    def __init__(
+        self,
+        committee: Committee,
+        honest: Collection[NodeId],
+        clients: Collection[NodeId],
+        client_settings: Clients,
+        fault: Callable[[int], Fault],
+        *,
+        gossip: bool,
+        rounds: bool,
+    ) -> None:
+        """``fault`` looks up a fault by its index. ``gossip`` says that validators relay messages,
+        and ``rounds`` that views restart at each height."""
+        self.committee = committee
+        """The validators that decide the next block."""
+        self.honest: Final = honest
+        self.clients: Final = clients
+        """The honest clients."""
+        self._client_settings: Final = client_settings
+        self._fault: Final = fault
+        self._gossip: Final = gossip
+        self._rounds: Final = rounds
+        self._epochs: Final = Epochs(committee)
+        self._height = 0
+        self._stopped: Final[dict[NodeId, str]] = {}
+        """For each validator that has booted: "down", "paused", or nothing while it runs."""
+        self._halted: Final[set[NodeId]] = set()
+        self._hit: Final[dict[int, tuple[NodeId, ...]]] = {}
+        """The nodes that the selectors of each active fault resolved to."""
+        self._changing: Final[set[NodeId]] = set()
+        self.untraced: Final[set[NodeId]] = set()
+        """Validators that may be running, though no trace shows it, until they next boot."""
+        self.links = Hindered(0, "", (), (), 0, 0)
+        self.out: Mapping[NodeId, str] = {}
+        """The members that can't vote, each with the reason."""
+        self.working: frozenset[NodeId] = frozenset()
+        """The members that take part while all flapping links are up; empty without a quorum."""
+        self.down: Final[set[NodeId]] = set()
+        """The clients that are down or paused."""
+        self.cut_off: frozenset[NodeId] = frozenset()
+        """The clients that can't reach enough of the working members."""
+        self.revision = 0
+        """Grows whenever the members, their processes or their links change."""
+
+    @staticmethod
+    def subscribe(recorder: Recorder, subscriber: Subscriber) -> None:
+        """Subscribe ``subscriber`` to all records that it must pass to ``follow``."""
+        for kind in (NodeChanged, Hindered, FaultChanged, Executed, Installed):
+            recorder.subscribe(kind, subscriber)
+        recorder.subscribe(Reached, subscriber, _EVENTS)
+
+    @property
+    def is_changing(self) -> bool:
+        """Whether more than f honest validators are between views."""
+        return len(self._changing) > self.committee.f
+
+    @property
+    def quorum_works(self) -> bool:
+        """Whether a quorum can exchange votes, and is not replacing its leader."""
+        return bool(self.working) and not self.is_changing
+
+    def impaired(self) -> frozenset[NodeId]:
+        """The clients whose wait says nothing of the network: down, cut off or hit by a fault."""
+        hit = (node for nodes in self._hit.values() for node in nodes if node in self.clients)
+        return self.cut_off.union(self.down, hit)
+
+    def follow(self, record: Record) -> bool:
+        """Apply a record; return False if it has certainly changed nothing."""
+        match record:
+            case Executed() | Installed():
+                return self._on_height(record)
+            case Reached():
+                self._on_milestone(record)
+            case NodeChanged():
+                return self._on_process(record)
+            case Hindered():
+                before, self.links = self.links, record
+                if (before.cut, before.flapping) == (record.cut, record.flapping):
+                    return False
+                self._members_changed()
+            case FaultChanged():
+                self._hit[record.index] = record.nodes
+                if not record.active:
+                    del self._hit[record.index]
+                if self._fault(record.index).inability():
+                    self._members_changed()
+        return True
+
+    def _on_height(self, record: Executed | Installed) -> bool:
+        ends_round = self._rounds and record.node in self._changing and not record.replayed
+        if ends_round:
+            self._changing.remove(record.node)
+        is_new = record.sequence > self._height and record.node in self.honest
+        if is_new and isinstance(record, Executed):
+            self._height = record.sequence
+            if record.block is not None and record.block.system_receipts:
+                self._epochs.learn(record.block)
+            if (committee := self._epochs.at(record.sequence + 1)) is not self.committee:
+                self.committee = committee
+                self._changing.clear()
+                self._members_changed()
+                return True
+        return ends_round
+
+    def _on_milestone(self, record: Reached) -> None:
+        if record.event == "halted":
+            if cause_of(record.cause) is not Cause.AMNESIA:  # that one ends, and may get a new key
+                self._halted.add(record.node)
+                self._members_changed()
+        elif record.event != "view-change-started":
+            self._changing.discard(record.node)
+        elif record.node in self.honest:
+            self._changing.add(record.node)
+
+    def _on_process(self, record: NodeChanged) -> bool:
+        node, is_stopped = record.node, record.state in ("down", "paused")
+        if node in self.clients:
+            was_stopped = node in self.down
+            (self.down.add if is_stopped else self.down.discard)(node)
+            return is_stopped != was_stopped
+        self._stopped[node] = record.state if is_stopped else ""
+        (self._changing if record.state == "down" else self.untraced).discard(node)
+        self._members_changed()
+        return True
+
+    def _members_changed(self) -> None:
+        committee, clients = self.committee, self.clients
+        reasons = ((self._fault(index).inability(), nodes) for index, nodes in self._hit.items())
+        unable = {node: why for why, nodes in reasons if why for node in nodes}
+        unable |= dict.fromkeys(self._halted, "halted")
+        self.out = {
+            node: why
+            for node in committee.ids
+            if (why := unable.get(node) or self._stopped.get(node, "down"))
+            and node not in self.untraced
+        }
+        cut = frozenset(self.links.cut)
+        working = self.working = frozenset(voters(committee, self.out, cut, gossip=self._gossip))
+        lost = {link if link[0] in clients else link[::-1] for link in cut}
+        counts = Counter(node for node, peer in lost if node in clients and peer in working)
+        spare = len(working) - self._client_settings.replies_needed(committee)
+        self.cut_off = frozenset(node for node, count in counts.items() if count > spare)
+        self.revision += 1

@@ -1,0 +1,20 @@
+"""The transaction with which a central bank tests the network before it closes an auction."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.block import Block
+from nodes.ledger.receipts import Receipt
+from nodes.ledger.transactions import Noop, Transaction
+
+PROBE_EXPIRY: Final = 2**53 - 1
+"""An expiry height that no chain reaches. It tells a probe from a user's NOOP in a stored chain."""
+PROBE: Final = Transaction(Noop(), expiry_height=PROBE_EXPIRY).encode()
+"""Rules versions 1 and 2 answer it with E_SCHEMA, which shows just as well that they serve."""
+
+
+def user_receipts(block: Block) -> list[Receipt]:
+    """The receipts of a block's requests, except those of probes."""
+    executed = zip(block.batch.requests, block.receipts, strict=False)
+    return [receipt for request, receipt in executed if request.operation != PROBE]

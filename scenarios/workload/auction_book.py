@@ -1,0 +1,142 @@
+"""An auction's book as the central bank reads it, and the close and allotment that follow."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+import msgspec
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments.registry import auction_rules
+from nodes.ledger.issuance.allotment import Offer, allot, clearing, fine_step, pro_rata_step
+from nodes.ledger.issuance.auction_book import BidTerms, is_competitive
+from nodes.ledger.issuance.series import from_body
+from nodes.ledger.records import Series
+from nodes.ledger.rules import RuleSet
+
+Decision = tx.AuctionClose | tx.AuctionAllot
+"""The transactions whose content depends on the bids."""
+
+_READ: Final = frozenset(
+    {"AUCTION_OPEN", "AUCTION_CLOSE", "BID", "BID_REVEAL"}
+    | {"ACCOUNT_OPEN", "RULES_UPGRADE", "SERIES_DEFINE"}
+)
+
+
+def within_limits(
+    bids: Sequence[Offer], target: int, ceiling: int | None, limit_e4: int | None
+) -> tuple[int, int]:
+    """The cut-off (a price or negated rate, in 10^-4) and the face value that is accepted: the best
+    bids down to ``limit_e4``, up to ``target`` and ``ceiling``."""
+    cut_off_e4 = clearing(bids, target)[0] if limit_e4 is None else limit_e4
+    amount = min(target, sum(bid.amount for bid in bids if bid.price_e4 >= cut_off_e4))
+    return cut_off_e4, amount if ceiling is None else min(amount, ceiling)
+
+
+def is_same(one: Decision, other: Decision) -> bool:
+    """Whether two decisions differ at most in the order of their allotments."""
+    if isinstance(one, tx.AuctionAllot) and isinstance(other, tx.AuctionAllot):
+        return Counter(one.allotments) == Counter(other.allotments)
+    return one == other
+
+
+class Book(msgspec.Struct):
+    """The terms and the bids of one auction."""
+
+    opening: tx.AuctionOpen
+    series: Series
+    genesis: Genesis
+    rules: RuleSet
+    owners: Mapping[str, str] = {}
+    """The owner of each account; one that is missing stands for an investor of its own."""
+    bids: dict[tuple[str, int], BidTerms] = {}
+    """The accepted bids by dealer and reference, in order of arrival."""
+    close: tx.AuctionClose | None = None
+
+    def closing(self, ceiling: int | None, limit_e4: int | None) -> tx.AuctionClose:
+        """The close that sells as much as it may: at most ``ceiling``, and to no bid that is worse
+        than ``limit_e4``, a price or a rate."""
+        bids = self._offers()
+        limit_e4 = None if limit_e4 is None else self._worth(limit_e4)
+        cut_off_e4, amount = within_limits(bids, self.opening.target, ceiling, limit_e4)
+        better = sum(bid.amount for bid in bids if bid.price_e4 > cut_off_e4)
+        is_paid = auction_rules(self.series).uniform_price and self.rules.cutoff_is_accepted_bid
+        if amount and (amount < better or (amount == better and is_paid)):
+            cut_off_e4 = clearing(bids, amount)[0]
+        return tx.AuctionClose(auction=self.opening.id, cutoff_e4=abs(cut_off_e4), amount=amount)
+
+    def allotment(self) -> tx.AuctionAllot:
+        """The allotment that follows from the bids and the close; empty without a valid close."""
+        shares = self._shares(self.close) if self.close and self.close.amount else {}
+        clients = Counter(self._owner(bid) for bid in self.bids.values() if not is_competitive(bid))
+        allotments = []
+        for number, ((dealer, reference), bid) in enumerate(self.bids.items() if shares else ()):
+            is_filled = not is_competitive(bid) and clients[self._owner(bid)] == 1
+            if share := bid.amount if is_filled else shares.get(number, 0):
+                allotments.append(tx.Allotment(dealer, reference, share))
+        return tx.AuctionAllot(auction=self.opening.id, allotments=tuple(allotments))
+
+    def fitted(self, stated: Decision) -> Decision:
+        """The decision for this book, with a stated amount as ceiling and cut-off as limit."""
+        if isinstance(stated, tx.AuctionClose):
+            return self.closing(stated.amount, stated.cutoff_e4)
+        return self.allotment()
+
+    def _shares(self, close: tx.AuctionClose) -> dict[int, int]:
+        steps = pro_rata_step(self.genesis, self.series), fine_step(self.series, self.rules)
+        try:
+            return allot(self._offers(), self._worth(close.cutoff_e4), close.amount, *steps)
+        except ValueError:  # the ledger refuses such a close
+            return {}
+
+    def _offers(self) -> list[Offer]:
+        return [
+            Offer(number, bid.reference, bid.amount, bid.price_e4 or -(bid.rate_e4 or 0))
+            for number, bid in enumerate(self.bids.values())
+            if is_competitive(bid)
+        ]
+
+    def _worth(self, quote_e4: int) -> int:
+        """A price or a rate on the scale of ``Offer``, where higher is better."""
+        return -quote_e4 if any(it.rate_e4 is not None for it in self.bids.values()) else quote_e4
+
+    def _owner(self, bid: BidTerms) -> str:
+        return self.owners.get(bid.cash_account, bid.cash_account)
+
+
+class Books:
+    """The books of all auctions of a chain, read from its successful transactions."""
+
+    def __init__(self, genesis: Genesis) -> None:
+        self._genesis: Final = genesis
+        self._rules = genesis.rules
+        self._series: Final = {series.id: series for series in genesis.series}
+        self._owners: Final = {account.id: account.owner for account in genesis.accounts}
+        self._books: Final[dict[str, Book]] = {}
+
+    def get(self, auction: str) -> Book | None:
+        """The book of an auction, under the rules now in force; None if it was never opened."""
+        if book := self._books.get(auction):
+            book.rules = self._rules
+        return book
+
+    def enter(self, party: str, type_: str, operation: bytes) -> None:
+        """Read a transaction that has succeeded. Reading it twice does no harm."""
+        transaction = tx.decode(operation) if type_ in _READ else None
+        match body := transaction.body if transaction else None:
+            case tx.SeriesDefine():
+                self._series[body.id] = from_body(body)
+            case tx.AccountOpen():
+                self._owners[body.id] = body.owner
+            case tx.RulesUpgrade():
+                self._rules = RuleSet(max(body.version, self._rules.version))
+            case tx.AuctionOpen() if series := self._series.get(body.series):
+                opened = Book(body, series, self._genesis, self._rules, self._owners)
+                self._books.setdefault(body.id, opened)
+            case tx.Bid() | tx.BidReveal() if book := self._books.get(body.auction):
+                book.bids[party, body.reference] = body
+            case tx.AuctionClose() if book := self._books.get(body.auction):
+                book.close = body
