@@ -101,7 +101,7 @@ class RequestLog:
         self.deferred: Final[dict[int, NodeId]] = {}
         """The steps that the plan skipped because a client was absent, each with that client."""
         self.absent: Final[dict[int, NodeId]] = {}
-        """Like ``deferred``, but also with the steps that the plan could not skip."""
+        """Like ``deferred``, but also with the steps that the plan did not skip."""
         self.probes: Final[list[RequestRow]] = []
         """The central bank's tests of the network, which are not among ``rows``."""
         self.batches: Final[dict[Digest, Agreement]] = {}

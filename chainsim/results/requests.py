@@ -58,7 +58,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     deferred: Mapping[int, NodeId] = {}
     """The steps that the plan skipped because their client was absent, each with that client."""
     absent: Mapping[int, NodeId] = {}
-    """Like ``deferred``, but also with the steps that the plan could not skip."""
+    """Like ``deferred``, but also with the steps that the plan did not skip."""
     probes: frozenset[Digest] = frozenset()
     """The requests with which the central bank tested the network. They have no rows."""
     later: Mapping[Ticket, RequestRow] = {}

@@ -125,7 +125,8 @@ class Held(Record, frozen=True, tag="held"):
 
 
 class Awaited(Record, frozen=True, tag="awaited"):
-    """The client ``node`` is unresponsive, but later steps can't do without this one."""
+    """The client ``node`` is or was unresponsive, but its step is not skipped: later steps can't do
+    without it, or none waited for it."""
 
     step: int
     """The step's position in the plan."""

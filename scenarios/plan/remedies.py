@@ -14,7 +14,17 @@ import msgspec
 
 from nodes.ledger import codes
 from nodes.ledger.currencies import CURRENCIES
-from nodes.ledger.transactions import PaymentQueue, Transfer, decode, types_with
+from nodes.ledger.transactions import (
+    Bid,
+    BidReveal,
+    CashBurn,
+    PaymentQueue,
+    Subscribe,
+    Tender,
+    Transfer,
+    decode,
+    types_with,
+)
 from scenarios.plan.order import Place, body_of
 from scenarios.workload.base import Submission
 
@@ -48,6 +58,8 @@ def provided(step: Submission, place: Place | None) -> list[Key]:
         accounts, body = place.subjects.accounts, body_of(step)
         if isinstance(body, Transfer | PaymentQueue):
             accounts = (body.target,)
+        elif isinstance(body, Bid | BidReveal | CashBurn | Subscribe | Tender):
+            accounts = ()  # these bring no money
         return [*(("account", account) for account in accounts), *deal_of(place)]
     return [("type", step.type), *(("name", name) for name in _names(body_of(step)))]
 
@@ -56,7 +68,10 @@ def lacked(step: Submission, place: Place | None, code: str) -> list[Key]:
     """The keys, such as accounts and deals, whose change could remove a step's refusal ``code``."""
     names = names_of(step, place)
     keys = [*(("name", name) for name in names), *deal_of(place)]
-    keys += (("account", name) for name in names if code in _UNFUNDED)
+    if code in _UNFUNDED:
+        body = body_of(step)
+        payers = [body.source] if isinstance(body, Transfer | PaymentQueue) else names
+        keys += (("account", name) for name in payers)
     return keys + [("type", type_) for type_ in REMEDIES.get(code, ())]
 
 

@@ -94,6 +94,27 @@ def test_client_on_a_very_slow_link_does_not_hold_up_the_market():
     assert executed(result, "TRANSFER") == [("c", "OK"), ("a", "OK")]
 
 
+@pytest.mark.parametrize("effect", ['latency = "10m"', "loss = 0.8"])
+def test_city_selector_gives_the_same_run_as_its_nodes(effect):
+    steps = script(pay("9h", "a", "c"), pay("541m", "c", "b"))
+    cities = [
+        'cities=["karachi", "karachi", "karachi", "london"]',
+        "genesis.parties[3].city=london",
+    ]
+    fault = '{{ kind = "link", from = {}, {}, at = "539m", until = "550m" }}'
+    by_city, by_name = (
+        run(steps, fault.format(nodes, effect), settings=cities)
+        for nodes in (["city:london"], ["v3", "a"])
+    )
+    assert (by_city.digest, by_city.metrics) == (by_name.digest, by_name.metrics)
+
+
+def test_absence_is_recorded_even_if_no_step_waited_for_the_client():
+    result = run(script(pay("9h", "a", "c")), down("a", "8h", "15h"))
+    requests = result.measures.tables.requests
+    assert (list(requests.absent.values()), requests.deferred) == (["a"], {})
+
+
 def test_payment_refused_while_its_funder_was_down_is_sent_again():
     result = run(CHAIN, down("a", "8h", "15h"))
     assert executed(result, "TRANSFER") == [("b", "E_FREE_BAL"), ("a", "OK"), ("b", "OK")]
@@ -122,8 +143,9 @@ def test_refused_payment_is_not_sent_again_for_money_that_it_had_already():
     assert executed(result, "TRANSFER") == [("a", "OK"), ("b", "E_FREE_BAL"), ("c", "OK")]
 
 
-def test_refused_payment_is_not_sent_again_if_it_did_not_depend_on_the_absent_party():
-    steps = script(pay("9h", "a", "a"), pay("10h", "b", "c"))
+@pytest.mark.parametrize("payee", ["a", "c"])
+def test_refused_payment_is_not_sent_again_if_it_did_not_depend_on_the_absent_party(payee):
+    steps = script(pay("9h", "a", payee), pay("10h", "b", "c"))
     assert [it for it, _ in executed(run(steps, down("a", "8h", "15h")), "TRANSFER")] == ["b", "a"]
 
 

@@ -14,6 +14,7 @@ that the later steps of a deal are deferred with them. With its next result the 
 steps then count again, and so go out in their order, ahead of all that are still held.
 
 Like a node, ``dispatcher`` is a state machine: ``handle(event)`` returns effects (``interface``),
-and ``driver`` connects it to a world. ``steps`` has the queues that keep the order, ``resending``
-finds the refused steps that get another attempt, and ``auctions`` decides closes and allotments.
+and ``driver`` connects it to a world. ``steps`` has the queues that keep the order, and
+``resending`` finds the refused steps that get another attempt. ``closing`` decides when an auction
+closes, and ``auctions`` on what terms.
 """

@@ -1,15 +1,9 @@
-"""When the central bank closes an auction, and what its close and its allotment contain.
-
-The central bank reads the bids from the ledger, so it can't tell a bid that is censored from one
-that was never sent. It can only test the network. If bids are outstanding at the close, it sends a
-*probe*, a NOOP. If that is served in the usual time, the auction closes with the bids that have
-arrived. If not, the auction is extended, so that dealers can send their bids again.
-"""
+"""Decides what the close and the allotment of an auction contain, from the bids on the ledger."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Final, Literal
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -22,35 +16,6 @@ from scenarios.workload.auction_book import Book, Books, Decision, is_same
 
 _BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL")
 _DECISIONS: Final = ("AUCTION_CLOSE", "AUCTION_ALLOT")
-
-
-class Closing:
-    """A close that is due, and the probes that decide when it is sent."""
-
-    def __init__(self, bids: list[Step]) -> None:
-        self._bids = bids
-        self.probe: Step | None = None
-        """The probe that awaits its result."""
-        self.extended_until_us = 0
-        self.is_probed = False
-        """Whether a probe has its result at this moment, so that the book is up to date."""
-
-    def outstanding(self) -> list[Step]:
-        """The bids that were planned before the close, and have no final result."""
-        self._bids = [bid for bid in self._bids if bid.state != "done"]
-        return self._bids
-
-    def next_move(
-        self, now_us: int, *, is_free: bool, is_in_doubt: bool
-    ) -> Literal["close", "probe", "wait"]:
-        """``is_free`` says that no earlier step holds up the close, and ``is_in_doubt`` that a
-        dealer does whose request may be lost."""
-        is_probed, self.is_probed = self.is_probed, False
-        if is_free and (is_probed or not self.outstanding()):
-            return "close"
-        if self.probe is not None or now_us < self.extended_until_us:
-            return "wait"
-        return "probe" if is_free or is_in_doubt else "wait"
 
 
 class Auctions:
@@ -68,12 +33,12 @@ class Auctions:
             if isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal | tx.AuctionClose):
                 self._steps[body.auction].append((step, body))
 
-    def closing(self, close: Step) -> Closing:
-        """Begin the wait of an AUCTION_CLOSE for the bids that are planned before it."""
+    def bids_before(self, close: Step) -> list[Step]:
+        """The bids of an auction that are planned before its AUCTION_CLOSE."""
         body = _body(close)
         steps = self._steps[body.auction] if isinstance(body, tx.AuctionClose) else ()
         earlier = (step for step, _ in steps if step.plan.at_us < close.plan.at_us)
-        return Closing([step for step in earlier if step.plan.type in _BIDS])
+        return [step for step in earlier if step.plan.type in _BIDS]
 
     def operation(self, step: Step) -> bytes:
         """A step's transaction. That of a close or an allotment follows from the ledger."""

@@ -8,7 +8,8 @@ from typing import Final
 
 from msgspec import UNSET
 
-from chainsim.simulation.dispatch.auctions import Auctions, Closing
+from chainsim.simulation.dispatch.auctions import Auctions
+from chainsim.simulation.dispatch.closing import Closing
 from chainsim.simulation.dispatch.interface import (
     Alarm,
     Answer,
@@ -127,7 +128,7 @@ class Dispatcher:
         self.held += 1
         self._unexamined.append(step)
         if step.plan.type == "AUCTION_CLOSE" and self._auctions:
-            self._closings[step] = self._auctions.closing(step)
+            self._closings[step] = Closing(step, self._auctions.bids_before(step), self._senders)
 
     def _examine_next(self, now_us: int) -> None:
         """Send the first step that no longer has to wait; a client takes one step per event."""
@@ -153,8 +154,7 @@ class Dispatcher:
             return None
         is_free = not step.wait_in_queues()
         if closing := self._closings.get(step):
-            is_in_doubt = bool(step.plan.revised and self._waiting_dealers(closing))
-            move = closing.next_move(now_us, is_free=is_free, is_in_doubt=is_in_doubt)
+            move = closing.next_move(now_us, is_free=is_free)
             if move == "probe" and not sender.wait_for_room(step):
                 closing.probe = Probe(now_us, step)
                 return closing.probe
@@ -199,6 +199,8 @@ class Dispatcher:
             if step := sender.on_signed(answer.number):
                 self._unexecuted[answer.digest] = step
         else:
+            if self._patience.is_overdue(now_us, client):  # unnoticed, since no step was held
+                self._effects += (Awaited(now_us, client, it.index) for it in sender.steps)
             step = sender.on_result(answer)
             code = answer.code if isinstance(answer, records.Final) else ""
             self._patience.forget(client)
@@ -247,30 +249,17 @@ class Dispatcher:
         self._defer(now_us, step, "")
         return True
 
-    # Probes
-
-    def _waiting_dealers(self, closing: Closing) -> list[NodeId]:
-        """The clients whose bids hold up a close, and that wait for the result of a step."""
-        clients = dict.fromkeys(bid.client for bid in closing.outstanding() if not bid.absent)
-        return [it for it in clients if any(s.state == "sent" for s in self._senders[it].steps)]
-
     def _on_probed(self, now_us: int, probe: Step, code: str) -> None:
         """If the network serves, go on without the dealers that it has passed over. If not, extend
         the auction by the time in which clients send their requests again."""
         closing = next((it for it in self._closings.values() if it.probe is probe), None)
         if closing is None:  # all bids arrived first
             return
-        closing.probe, closing.is_probed = None, True
         if code and self._patience.has_served(probe.sent_us, now_us):
-            # A request that is younger may just have a longer way than the probe.
-            overdue_us = probe.sent_us - (now_us - probe.sent_us) - 2 * self._link_us
-            for client in self._waiting_dealers(closing):
-                if self._senders[client].served_us < overdue_us:
-                    self._set_absent(now_us, client, is_absent=True)
-        elif not closing.extended_until_us:
-            closing.is_probed = False
-            closing.extended_until_us = now_us + self._settings.patience_us
-            self._effects.append(Alarm(closing.extended_until_us, "extension"))
+            for client in closing.on_served(now_us, self._link_us):
+                self._set_absent(now_us, client, is_absent=True)
+        elif closing.extend(until_us := now_us + self._settings.patience_us):
+            self._effects.append(Alarm(until_us, "extension"))
         self._unexamined.extend(self._closings)
 
     # Absence

@@ -71,6 +71,11 @@ class Patience:
         """Stop timing a client's wait, because it got a result or was declared absent."""
         self._heard.pop(client, None)
 
+    def is_overdue(self, now_us: int, client: NodeId) -> bool:
+        """Whether a client has waited long enough to count as absent."""
+        heard_us = self._heard.get(client)
+        return heard_us is not None and self._reading_us(now_us) >= heard_us + self._patience_us
+
     def first(self, now_us: int) -> tuple[NodeId, int] | None:
         """The longest-waiting client, and the service time left until it counts as absent."""
         for client, heard_us in self._heard.items():

@@ -60,8 +60,8 @@ class Resending:
         return is_first
 
     def remedy(self, refused: Step) -> Step | None:
-        """Return a related step that has succeeded since ``refused`` was sent. Failing that, return
-        one that may still succeed, and park ``refused``. None means that the refusal is final."""
+        """Return a related step that succeeded in the block of the refusal or later. Failing that,
+        return one that may still succeed, and park ``refused``. None: the refusal is final."""
         has_deferred = self._open.keys or self._succeeded
         if not has_deferred or not remedies.may_be_repeated(refused.plan, refused.code):
             return None
@@ -69,7 +69,7 @@ class Resending:
         for key in keys:
             latest_first = reversed(self._succeeded.get(key, ()))
             for step in takewhile(lambda it: it.ended_us > refused.sent_us, latest_first):
-                was_in_time = step.sent_us < step.executed_us <= refused.sent_us
+                was_in_time = step.sent_us < step.executed_us < refused.executed_us
                 if step.index < refused.index and not was_in_time:
                     return step
         for steps in map(self._open.steps.get, keys):
