@@ -27,8 +27,6 @@ from scenarios.plan.remedies import TOO_LATE, Key
 from scenarios.workload import Submission
 
 _MISSED: Final = TOO_LATE | {"expired"}
-_OF_ALL: Final[list[Key]] = [("type", "DAY_OPEN"), ("type", "HOLIDAYS_ADD"), ("type", "PAUSE")]
-"""The keys of the steps that can change any later step's outcome without naming it."""
 
 
 class Causes:
@@ -52,7 +50,10 @@ class Causes:
             keys = [("account", it.account) for it in receipt.postings]
             keys += (*relations.provided(step, None), *relations.funds(receipt.postings))
             self._note(keys, Cause("fault", request.sender, receipt.type))
-        for pair in (it for it in self.pairs if it.differs):
+        for pair in self.pairs:
+            if not pair.differs:
+                self._note_if_uncounted(pair)
+                continue
             cause = self._own_cause(pair) or self._cause_elsewhere(pair)
             self.differences.append((pair, cause))
             moved = relations.funds(pair.disturbed.postings, pair.undisturbed.postings)
@@ -106,6 +107,14 @@ class Causes:
     def _note(self, keys: Iterable[Key], cause: Cause) -> None:
         self._changed.update(dict.fromkeys(keys, (len(self.differences), cause)))
 
+    def _note_if_uncounted(self, pair: Pair) -> None:
+        """Notes a bid that the ledger accepted after the central bank had decided the close."""
+        close = self._close_of(pair) if pair.step.type in ("BID", "BID_REVEAL") else None
+        decided_us = (close and close.row and close.row.offered_us) or NEVER
+        if pair.undisturbed.at_us <= decided_us < pair.disturbed.at_us:
+            cause = _cause("race", pair, self._delays.root(pair, decided_us))
+            self._note(relations.affected(pair), cause)
+
     def _inherited(self, keys: Iterable[Key]) -> Cause | None:
         """The cause of the latest earlier difference on one of ``keys``."""
         latest = max(filter(None, map(self._changed.get, keys)), key=lambda it: it[0], default=None)
@@ -120,17 +129,18 @@ class Causes:
             return found
         if code and code not in _MISSED:
             return None
-        close = self._close_before(pair) if code == E_LATE else None
+        close = self._close_of(pair) if code == E_LATE else None
+        if close and close.disturbed.position > pair.disturbed.position:
+            close = None  # it came after a stated time, and not after the close
         root = self._delays.root(pair, close.disturbed.at_us if close else self._deadline_us(pair))
         if pair.is_deal and not root:
             found = self._lack_of_funds(pair) or self._through(pair, relations.named(pair))
         kind: Kind = "race" if close else "deadline" if code else "unfinished"
         return found or _cause(kind, pair, root)
 
-    def _close_before(self, pair: Pair) -> Pair | None:
-        """The close of its offer or auction, if that has overtaken an order or bid."""
-        closes = filter(None, map(self._closes.get, relations.sale_of(pair.step)))
-        return next((it for it in closes if it.disturbed.position < pair.disturbed.position), None)
+    def _close_of(self, pair: Pair) -> Pair | None:
+        """The step that closed the offer or auction of an order or bid, in the run with faults."""
+        return next(map(self._closes.get, relations.sale_of(pair.step)), None)
 
     @cached_property
     def _closes(self) -> dict[Key, Pair]:
@@ -158,14 +168,9 @@ class Causes:
         return Cause("clock", self._run.requests.history.leader_before(time.proposed_us + 1))
 
     def _cause_elsewhere(self, pair: Pair) -> Cause:
-        """The cause of a difference that other steps explain; the closest relation comes first."""
+        """The cause of a difference that other steps explain, or else the root of its delay."""
         found = self._lack_of_funds(pair)
-        for keys in (
-            relations.sale_of(pair.step),
-            relations.named(pair),
-            relations.accounts(pair),
-            _OF_ALL,
-        ):
+        for keys in relations.circles(pair):
             found = found or self._through(pair, keys)
         root = self._delays.root(pair) if self._delays.is_late(pair) else None
         return found or root or _cause("unknown", pair)

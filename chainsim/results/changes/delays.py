@@ -10,7 +10,7 @@ from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import cached_property
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 from typing import Final
 
 from msgspec.structs import replace
@@ -41,14 +41,16 @@ class Delays:
             replace(it.origin, from_us=it.from_us, until_us=it.until_us)
             for it in requests.service.outages()
         ]
+        self._cut_off_us: Final = {it.id: it.cut_off_us for it in requests.service.clients}
         self._origins: Final[dict[int | None, RequestRow]] = {}
 
     def is_late(self, pair: Pair) -> bool:
         """Whether an outcome of the run without faults came noticeably later, or never."""
         one, other = pair.undisturbed, pair.disturbed
-        if one.code in ("", "expired"):  # a deal expires at its deadline, whenever a block says so
-            return False
-        return not other.code or other.at_us - one.at_us > self._late_us
+        if not one.code or not other.code:
+            return bool(one.code)
+        # A deal expires at its deadline, whichever block records that.
+        return one.code != "expired" and other.at_us - one.at_us > self._late_us
 
     def root(self, pair: Pair, until_us: int = NEVER) -> Cause | None:
         """The outage or absence that delayed a step or deal; None if neither did. Only the delay
@@ -71,13 +73,10 @@ class Delays:
             return None
         outage_us = self._unserved.within(from_us, until_us)
         served_us = until_us - from_us - outage_us
-        for row in rows:
-            downtime = self._requests.downtime.get(row.client)
-            absent_us = downtime.within(from_us, until_us) if downtime else 0
-            if row is rows[-1] and self._was_unanswered(row):
-                absent_us = max(absent_us, served_us)
-            if row.plan and absent_us > outage_us and 2 * absent_us >= served_us:
-                return Cause("absent", row.plan.party, row.plan.type)
+        absences = ((self._absent_us(row, from_us, until_us), row.plan) for row in rows)
+        absent_us, step = max(absences, key=itemgetter(0))
+        if step and absent_us > outage_us and 2 * absent_us >= served_us:
+            return Cause("absent", step.party, step.type)
         if not outage_us or (outage_us < served_us and from_us not in self._unserved):
             return None
         first = bisect_right(self._outages, from_us, key=attrgetter("until_us"))
@@ -88,13 +87,41 @@ class Delays:
         )
         return Cause("outage", outage=longest)
 
-    def _was_unanswered(self, row: RequestRow) -> bool:
-        """Whether a step's own client counted as absent: down, cut off or censored."""
-        return row.step is not None and self._requests.deferred.get(row.step) == row.client
+    def _absent_us(self, row: RequestRow, from_us: int, until_us: int) -> int:
+        """The part of an interval in which a step's client was down, cut off or censored."""
+        until_us = max(from_us, min(until_us, row.final_us or NEVER))
+        downtime = self._requests.downtime.get(row.client)
+        down_us = downtime.within(from_us, until_us) if downtime else 0
+        if self._origin(row) is not row:
+            return down_us
+        served_us = until_us - from_us - self._unserved.within(from_us, until_us)
+        if not self._was_absent(row):  # only a step that others wait for is found to be absent
+            served_us = min(served_us, self._cut_off_us.get(row.client, 0))
+        return max(down_us, served_us)
+
+    def _was_absent(self, row: RequestRow) -> bool:
+        return row.step is not None and self._requests.absent.get(row.step) == row.client
 
     def _origin(self, row: RequestRow) -> RequestRow:
         """Follows the steps that each waited for, back to the one that was slow by itself."""
-        return row
+        path = set()
+        while row.step not in self._origins and row.step not in path:
+            path.add(row.step)
+            row = self._held_by(row) or row
+        origin = self._origins.get(row.step, row)
+        self._origins.update(dict.fromkeys(path, origin))
+        return origin
+
+    def _held_by(self, row: RequestRow) -> RequestRow | None:
+        """The step that ``row`` waited for, if that took most of its time."""
+        if row.waited_for is None:
+            return None
+        earlier, end_us = self._requests.planned[row.waited_for], self._requests.end_us
+        released_us = row.offered_us or end_us
+        if self._was_absent(row):  # it may have been held longer, for its own client
+            released_us = min(released_us, earlier.final_us or NEVER)
+        own_us = (row.final_us or end_us) - released_us
+        return earlier if released_us - row.due_us > own_us else None
 
     @cached_property
     def _awaited(self) -> dict[int, Pair]:
@@ -107,12 +134,12 @@ class Delays:
         found: dict[int, Pair] = {}
 
         def prerequisites(deal: Pair) -> Iterator[Pair | None]:
-            """The deal's own steps, its funding, and the steps of the block that settles it."""
+            """The deal's own steps, its funding, and the steps of the block that ends it."""
             yield from steps[deal.deal]
             for credit in self._funds.slowest_before(deal, relations.funding(deal).missing):
                 if self.is_late(credit):
                     yield found.get(credit.undisturbed.position) if credit.is_deal else credit
-            yield from (it for it in steps[deal.undisturbed.at_us] if it.step.type != "TRANSFER")
+            yield from steps[deal.undisturbed.at_us]
 
         deals = (it for it in self._pairs if it.is_deal and self.is_late(it))
         for deal in sorted(deals, key=attrgetter("undisturbed.position")):

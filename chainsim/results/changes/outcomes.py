@@ -106,7 +106,7 @@ class Outcomes:
                 continue
             if request.digest in rows:
                 self._note_step(request, receipt, outcome)
-            elif receipt.code == OK:
+            elif receipt.code == OK and request.digest not in self.requests.probes:
                 self.foreign.append((request, receipt, self._position))
 
     def _note_step(self, request: Request, receipt: Receipt, outcome: Outcome) -> None:

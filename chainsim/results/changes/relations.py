@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from chainsim.results.changes.pairs import Pair
@@ -16,6 +16,8 @@ from scenarios.workload import Submission
 
 _UNFUNDED: Final = (E_FREE_BAL, E_FUNDS, "expired", "cancelled", "")
 """The outcomes of a step or deal that a lack of funds can explain."""
+_OF_ALL: Final[list[Key]] = [("type", "DAY_OPEN"), ("type", "HOLIDAYS_ADD"), ("type", "PAUSE")]
+"""The keys of the steps that can change any later step's outcome without naming it."""
 
 
 class Needs(NamedTuple):
@@ -65,7 +67,7 @@ def named(pair: Pair) -> list[Key]:
     return [key for key in keys if key[0] != "account"]
 
 
-def accounts(pair: Pair) -> list[Key]:
+def _accounts(pair: Pair) -> list[Key]:
     """The keys of the accounts whose postings differ, or else of those that the step names."""
     one, other = set(pair.undisturbed.postings), set(pair.disturbed.postings)
     names = sorted({it.account for it in one ^ other}) or remedies.names_of(pair.step, pair.place)
@@ -75,7 +77,20 @@ def accounts(pair: Pair) -> list[Key]:
 def affected(pair: Pair) -> list[Key]:
     """The keys of the deal, names and accounts that a step or deal changed in either run."""
     has_effect = pair.is_deal or pair.undisturbed.succeeded or pair.disturbed.succeeded
-    return [*provided(pair.step, pair.place), *pair.accounts()] if has_effect else []
+    keys = [pair.deal, *provided(pair.step, pair.place), *pair.accounts()]
+    return [*keys, *_shares(pair.step, keys)] if has_effect else []
+
+
+def circles(pair: Pair) -> Iterator[list[Key]]:
+    """The keys that a step depends on, apart from funds; the closest relation comes first."""
+    yield _shares(pair.step, [("account", it.account) for it in pair.undisturbed.postings])
+    yield from (sale_of(pair.step), named(pair), _accounts(pair), _OF_ALL)
+
+
+def _shares(step: Submission, keys: list[Key]) -> list[Key]:
+    """A key for the part that each account in ``keys`` has in a step's offer or auction."""
+    names = [name for kind, name in keys if kind == "account"]
+    return [("share", f"{sale} {name}") for _, sale in sale_of(step) for name in names]
 
 
 def provided(step: Submission, place: Place | None) -> list[Key]:
