@@ -312,6 +312,9 @@ class Scenario(Table, frozen=True, kw_only=True):
     skip_idle: bool | None = None
     """Whether the simulator skips time in which all nodes only repeat their messages. Left out:
     true."""
+    ordered: bool | None = None
+    """Whether steps wait for their prerequisites. ``false`` sends them as releases before 0.5.0
+    did. Left out: true, unless such a release saved the file as a regression or in a run folder."""
     calendar: Calendar = Calendar()
     """The mapping of virtual time to business days."""
     consensus: Consensus = Consensus()

@@ -15,6 +15,7 @@ from scenarios.data_files import shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.extension import Extension
 from scenarios.files.references import data_file_advice, move_files
+from scenarios.saved_by import predates_order
 from scenarios.syntax import shorthands
 from scenarios.syntax.line_numbers import key_lines, line_of
 from scenarios.syntax.toml_remedies import explained
@@ -51,6 +52,8 @@ class Source:
         check_depth(self.document, name)
         self.top_level: Final = {k for k, it in self.document.items() if not isinstance(it, dict)}
         """The keys that this file itself sets at the top level, other than tables."""
+        if predates_order(self._text, folder / Path(name).name):
+            self.document.setdefault("ordered", False)
         if "extends" in self.document:
             self._extend(folder, (*variants, (folder / Path(name).name).resolve()))
         elif "replace" in self.document:

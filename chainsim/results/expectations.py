@@ -17,6 +17,7 @@ from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import Obligations
 from chainsim.results.outcome import SAFETY_KINDS
 from chainsim.results.refusals import refused_steps
+from chainsim.results.requests import Requests
 from chainsim.results.summary import IGNORED, CheckLine, ExpectationLine, Subject
 from chainsim.text.receipts import Refusals
 from consensus.types import Committee
@@ -28,6 +29,7 @@ from scenarios.metrics import METRICS, NUMBER, comparable, shown
 from scenarios.schema import Scenario, declared
 from scenarios.units import parse_amount, show_amount, show_duration
 from scenarios.workload import Submission
+from scenarios.workload.script import Script
 
 
 class Facts(msgspec.Struct, frozen=True, kw_only=True):
@@ -47,6 +49,8 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True):
     obligations: Obligations = Obligations()
     downtime: Downtime | None = None
     """The expected downtime per year; computed only if the scenario bounds it."""
+    requests: Requests | None = None
+    """The table of requests, which shows the steps that were held or delayed."""
 
 
 def evaluate(scenario: Scenario, facts: Facts) -> tuple[ExpectationLine, ...]:
@@ -222,7 +226,22 @@ def _receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         )
         name = f"receipts {wanted.tx} {wanted.code}"
         name += f" of {wanted.sender}" if wanted.sender is not None else ""
-        yield _row(name, _counts(wanted, count), receipts_wanted(wanted), count)
+        ok, got = _counts(wanted, count), str(count)
+        held = () if ok else _held_steps(scenario, facts)
+        if any(it.type == wanted.tx and wanted.sender in (None, it.party) for it in held):
+            got += f" (such a step {_HELD})"
+        yield _row(name, ok, receipts_wanted(wanted), got)
+
+
+_HELD: Final = "was held for earlier steps; wait = false sends it at its time"
+
+
+def _held_steps(scenario: Scenario, facts: Facts) -> Iterator[Submission]:
+    """The steps of scripts that were due, but had to wait before their clients got them."""
+    for row in facts.requests.rows if facts.requests else ():
+        is_scripted = row.workload is not None and type(scenario.workload[row.workload]) is Script
+        if row.plan and is_scripted and row.offered_us != row.due_us:
+            yield row.plan
 
 
 def _counts(wanted: ExpectReceipts, count: int) -> bool:
@@ -269,6 +288,7 @@ def _codes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if (key := (receipt.client, receipt.number)) in asked
     }
     refusals = Refusals(scenario, ())
+    held = {step.path for step in _held_steps(scenario, facts)}
     for key, submission in asked.items():
         receipt = found.get(key)
         got = receipt.code if receipt else "no receipt"
@@ -276,13 +296,15 @@ def _codes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             got += f" ({receipt.detail})"  # the scenario is incomplete: say what to add
         elif receipt and receipt.detail and got != submission.expect_code:
             got += f" ({it})" if (it := refusals.upgrade(receipt.detail, submission)) else ""
+        if got != submission.expect_code and submission.path in held:
+            got += f" (the step {_HELD})"
         name = f"{submission.path} {submission.type} of {submission.party}"
         yield _row(name, got == submission.expect_code, submission.expect_code, got)
 
 
 def _refusals(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     if facts.figures["transactions_failed"].value:
-        yield from refused_steps(scenario, facts.submissions, facts.receipts)
+        yield from refused_steps(scenario, facts.submissions, facts.receipts, facts.requests)
 
 
 _RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine]]]] = {

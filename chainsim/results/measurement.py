@@ -189,6 +189,7 @@ class Measurement:
             culprits=[culprit for culprit, _ in measures.evidence],
             receipts=Receipts(chain),
             submissions=[(row.plan, row.number or -row.ticket) for row in planned if row.plan],
+            requests=tables.requests,
             committees=self.history.epochs.all(),
             balance=final_state.balance_of(end),
             obligations=obligations,

@@ -4,7 +4,8 @@ A refusal is expected where the scenario names its code (``expect_code`` of a st
 ``[[expect.receipts]]``), counts refusals (the metric ``transactions_failed``), or where another
 attempt completed the same task; a page that leaves accounts unpaid doesn't. All others are
 reported. They fail the run if the workload is a procedure, like an auction that nobody can settle,
-or if ``expect.refusals`` is "named".
+or if ``expect.refusals`` is "named". A bid or order that a fault made miss the close is a result of
+the run, and no mistake in its procedure.
 """
 
 from __future__ import annotations
@@ -12,21 +13,27 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from chainsim.results.requests import Requests
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.text.receipts import Refusals
 from nodes.ledger.codes import E_DUP, OK
 from nodes.ledger.receipts import Receipt
 from scenarios.expect_spec import Expect
+from scenarios.plan.remedies import TOO_LATE
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 from scenarios.workload.log import Log
 
 ATTEMPTS: Final = ("script", "log", "transfers", "dvp")
 """Workloads whose requests may legitimately be refused, by a freeze, pause or deadline."""
+_ORDERS: Final = ("BID", "BID_COMMIT", "BID_REVEAL", "SUBSCRIBE", "TENDER")
 
 
 def refused_steps(
-    scenario: Scenario, submissions: Sequence[tuple[Submission, int]], receipts: Iterable[Receipt]
+    scenario: Scenario,
+    submissions: Sequence[tuple[Submission, int]],
+    receipts: Iterable[Receipt],
+    requests: Requests | None = None,
 ) -> Iterator[ExpectationLine]:
     """Report rows for unexpectedly refused transactions, one per workload, type and code."""
     expect = scenario.expect
@@ -56,18 +63,30 @@ def refused_steps(
             _, refusals = found.setdefault((index, receipt.type, receipt.code), (submission, []))
             refusals.append(receipt)
     details = Refusals(scenario, (s for s, _ in submissions if found))
+    missed = _missed_closes(requests) if requests and found else set()
     for (index, type_name, _), (first, refusals) in found.items():
         workload = scenario.workload[index]
         kind = workload.__struct_config__.tag
         if kind == "market":  # its near misses are meant to be refused
             continue
         name = f"workload[{index}] {type_name} of {_senders(refusals)}"
-        ok = expect.refusals == "report" and kind in ATTEMPTS
+        is_result = kind in ATTEMPTS or all((it.client, it.number) in missed for it in refusals)
+        ok = expect.refusals == "report" and is_result
         reference = ""
         if isinstance(workload, Log) and first.row is not None:
             reference = workload.rows[first.row].reference
         got = _reason(refusals, reference, details.readable(refusals[0].detail, first))
         yield ExpectationLine(name=name, ok=ok, wanted=IGNORED if ok else OK, got=got)
+
+
+def _missed_closes(requests: Requests) -> set[tuple[str, int]]:
+    """(sender, request number) of the bids and orders that an absence or outage made too late."""
+    return {
+        (row.plan.party, row.number)
+        for row in requests.planned
+        if row.plan and row.type in _ORDERS and row.code in TOO_LATE
+        if row.step in requests.deferred or requests.client_down_us(row) or requests.outage_us(row)
+    }
 
 
 def _is_partial(receipt: Receipt) -> bool:

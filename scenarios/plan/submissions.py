@@ -19,6 +19,7 @@ from scenarios.faults.membership import RevokeLicence
 from scenarios.keys import Keys
 from scenarios.plan.membership import membership_changes
 from scenarios.plan.openings import hours_of
+from scenarios.plan.unordered import earlier_ordering
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.workload.base import Context, Submission, Workload
@@ -44,6 +45,8 @@ def of_workload(
     usual = workload.ordering(context)
     for submission in workload.submissions(context):
         path = intern(f"workload[{index}].{submission.path}")
+        if scenario.ordered is False:
+            usual = earlier_ordering(workload, submission, genesis.rules_version)
         ordering = usual if submission.ordering == "usual" else submission.ordering
         yield msgspec.structs.replace(submission, path=path, ordering=ordering, workload=index)
 

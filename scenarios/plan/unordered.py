@@ -1,0 +1,27 @@
+"""The few steps that still wait under ``ordered = false``, as they did before release 0.5.0."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger.versions import RULES_V3
+from scenarios.workload.base import Ordering, Submission, Workload
+
+_IN_SEQUENCE: Final[dict[object, tuple[str, ...]]] = {
+    "auction": ("AUCTION_CLOSE", "AUCTION_ALLOT", "AUCTION_SETTLE"),
+    "commodity": ("PRICE_FIX",),
+    "coupons": ("COUPON_DECLARE", "COUPON_PAY", "REDEEM"),
+    "days": ("DAY_OPEN", "FX_FIX"),
+    "log": ("DVP_PROPOSE", "DVP_MATCH"),
+    "offer": ("OFFER_CLOSE", "OFFER_SETTLE"),
+}
+"""By kind of workload: the types that release 0.4.0, with rules version 3, sent in sequence."""
+
+
+def earlier_ordering(workload: Workload, step: Submission, rules_version: int) -> Ordering:
+    """The ordering rule that replaces the usual one of a workload's step."""
+    kind = workload.__struct_config__.tag
+    if kind == "market":
+        return "round"
+    waits = rules_version >= RULES_V3 and step.type in _IN_SEQUENCE.get(kind, ())
+    return "overlapping" if waits else "none"

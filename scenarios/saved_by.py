@@ -1,0 +1,32 @@
+"""Recognises the scenario files that a release saved before the steps of a plan had an order."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from typing import Final
+
+_UNORDERED_RELEASES: Final = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
+_COMMENTS: Final = re.compile(r"(?:\s*+#.*+)*+")
+_HEADER: Final = re.compile(r"^# Violated \S+, version ([0-9.]+)\.\s*$", re.MULTILINE)
+"""The comment with which ``explore --save-regressions`` begins a file."""
+_IN_RUN_FOLDER: Final = ("scenario.toml", "smallest.toml")
+
+
+def predates_order(text: str, path: Path) -> bool:
+    """Whether the file's generated header, or else its run folder, names a release before 0.5.0."""
+    comments = _COMMENTS.match(text)
+    header = comments and _HEADER.search(comments[0])
+    return (header[1] if header else _release_of_run(path)) in _UNORDERED_RELEASES
+
+
+def _release_of_run(path: Path) -> object:
+    """The version in the summary of the run that a file belongs to; None if there is none."""
+    if path.name not in _IN_RUN_FOLDER:
+        return None
+    try:
+        summary = json.loads(path.with_name("summary.json").read_bytes())
+    except (OSError, ValueError, RecursionError):
+        return None
+    return summary.get("version") if isinstance(summary, dict) and "digest" in summary else None
