@@ -1,6 +1,6 @@
 """Recomputes what faults changed, and tests each cause that the product names against raw facts.
 
-The rules are those of ``docs/reference/order.md``. A confirmed cause is true and connected to the
+The rules are those of ``docs/reference/causes.md``. A confirmed cause is true and connected to the
 difference; where several such causes exist, this module does not decide between them.
 """
 
@@ -160,7 +160,7 @@ class Comparison:
         runs = (self.before, self.after)
         assets = {asset for run in runs for _, asset in run[one].moves}
         is_earlier = any(run[one].place <= run[other].place for run in runs)
-        is_global = one.type in ("PAUSE", "UNPAUSE")
+        is_global = one.type in ("DAY_OPEN", "PAUSE", "UNPAUSE")
         return is_earlier and (is_global or bool((self.names[one] | assets) & self.names[other]))
 
     def _missed_deadline(self, key: Key) -> bool:
