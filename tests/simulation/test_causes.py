@@ -87,6 +87,19 @@ def test_a_censored_bidder_is_absent():
     assert changed(AUCTION, censor) == [("BID", "a was absent"), ("AUCTION_SETTLE", "a was absent")]
 
 
+def test_a_bid_that_is_accepted_too_late_to_count_names_its_absent_dealer():
+    slow = '{ kind = "link", from = "cb", latency = "1s", at = "110s", until = "130s" }'
+    undersubscribed = AUCTION.replace('target = "100.00', 'target = "200.00')
+    found = changed(undersubscribed, down("b", "90s"), down("c", "90s", "121500ms"), slow)
+    assert found == [("BID", "b was absent"), ("AUCTION_SETTLE", "c was absent")]
+
+
+def test_a_balance_names_an_outage_once_for_all_deadlines_that_passed_in_it():
+    steps = script(*trade("9m", "10m", "12m"), queued("11m", "c", "a", ', deadline = "12m"'))
+    balances = run(steps, outage("8m", "13m"), duration="20m").beside.changes.balances
+    assert {len(it.causes) for it in balances} == {1}
+
+
 def test_a_changed_auction_names_the_absent_winner_and_not_the_absent_loser():
     assert changed(AUCTION, down("a b", "90s", "4m"))[-1] == ("AUCTION_SETTLE", "a was absent")
 

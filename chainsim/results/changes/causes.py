@@ -71,16 +71,20 @@ class Causes:
         return (self._delays.root(late[-1]) or _cause("unknown", step)) if late else None
 
     def of_holdings(self) -> dict[tuple[str, str], tuple[Cause, ...]]:
-        """Map each (account, asset) to the causes of its changes, the largest effect first."""
+        """Map each (account, asset) to the causes of its changes, the largest effect first. Of the
+        causes of one kind in one outage, the first stands for all."""
+        in_outage: dict[object, Cause] = {}
         effects: dict[tuple[str, str], Counter[Cause]] = defaultdict(Counter)
         for request, receipt, _ in self._run.foreign:
             cause = Cause("fault", request.sender, receipt.type)
             for it in receipt.postings:
                 effects[it.account, it.asset][cause] += it.delta
-        for pair, cause in self.differences:
+        for pair, own in self.differences:
             one, other = Counter(pair.undisturbed.postings), Counter(pair.disturbed.postings)
             for sign, postings in ((-1, one - other), (1, other - one)):
                 for it in postings.elements():
+                    key = it.account, it.asset, own.kind, own.outage
+                    cause = in_outage.setdefault(key, own) if own.outage else own
                     effects[it.account, it.asset][cause] += sign * it.delta
         return {
             holding: tuple(

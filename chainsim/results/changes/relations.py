@@ -96,7 +96,8 @@ def _shares(step: Submission, keys: list[Key]) -> list[Key]:
 def provided(step: Submission, place: Place | None) -> list[Key]:
     """The keys of the deal, names and accounts that a different outcome of a step can affect."""
     subjects = place.subjects if place else subjects_of(step.party, body_of(step))
-    return [*remedies.provided(step, Place(0, subjects)), *sale_of(step)]
+    accounts = [("account", it) for it in subjects.accounts] if subjects else []
+    return [*remedies.provided(step, Place(0, subjects)), *accounts, *sale_of(step)]
 
 
 def sale_of(step: Submission) -> list[Key]:
