@@ -127,5 +127,6 @@ class Expect(Table, frozen=True, kw_only=True):
     them, and fail the run unless they come from a script, transfers or trades. ``named``: any of
     them fails the run. ``ignore``: list none."""
     obligations: Literal["on-time", "paid"] | None = None
-    """``on-time``: no coupon, redemption, allotment or agreed trade may be unpaid, failed or late.
-    ``paid``: they may be late. Left out: they are reported, and don't fail the run."""
+    """``on-time``: no coupon, redemption, allotment, queued payment or planned trade may be unpaid,
+    failed or late. ``paid``: all that became binding on the ledger must settle, though perhaps
+    late. Left out: they are reported, and don't fail the run."""

@@ -282,15 +282,12 @@ METRICS: Final[dict[str, Metric]] = {
         "with `calendar.hours`: payments that settled after the first close that followed their "
         "request, still wait after it or expired; coupons and trades count as obligations instead",
         label="payments that missed the close",
-        row="market",
-        short="missed the close",
-        plain="payments missed the close",
         shows_zero=False,
     ),
     "final_by_value_date_ppm": Metric(
         "share",
-        "share of payments and obligations that settled by the end, or the close, of the business "
-        "day on which they were due; a refused payment is not settled",
+        "share of the settlements that were due and settled by the end, or the close, of their "
+        "business day; a refused payment or a lost trade is not settled",
         label="final by value date",
         row="market",
         short="final by value date",
@@ -313,13 +310,12 @@ METRICS: Final[dict[str, Metric]] = {
         "obligations that were settled within their day, but more than a block interval and a "
         "request time-out after their planned time",
         label="obligations delayed",
-        plain="payments were made on their day, but later than planned",
         shows_zero=False,
     ),
     "obligation_delay_max": Metric(
         "duration",
         "the longest time from an obligation's planned payment to its settlement",
-        label="longest delay of a payment",
+        label="longest delay of an obligation",
     ),
     "dvp_settled": Metric("count", "settled deliveries versus payment"),
     "reverted_blocks": Metric(

@@ -39,6 +39,7 @@ from chainsim.checks.money.refusals import WrongfulRefusals
 from chainsim.checks.money.registers import Registers
 from chainsim.checks.money.restraints import Restraints
 from chainsim.checks.money.securities import Securities
+from chainsim.checks.money.settlements import Reconciliation
 from chainsim.checks.money.step import MoneyProperty
 from chainsim.checks.money.step_order import StepOrder
 from chainsim.checks.pruning import LeftBehind
@@ -118,6 +119,7 @@ RANKS: Final[dict[type[Check], int]] = {
     Registers: 5,
     WrongfulRefusals: 5,
     SettledObligations: 5,
+    Reconciliation: 5,
     StepOrder: 5,
     Replayed: 5,
     LightObservers: 6,

@@ -68,6 +68,17 @@ RUN_TABLES: Final = {
     "service": """
     state TEXT NOT NULL, from_us INTEGER NOT NULL, until_us INTEGER NOT NULL,
     length_us INTEGER NOT NULL, cause TEXT NOT NULL, from_at TEXT, until_at TEXT""",
+    "settlements": """
+    kind TEXT NOT NULL, series TEXT NOT NULL, reference TEXT NOT NULL, payer TEXT NOT NULL,
+    payee TEXT NOT NULL, cash_from TEXT NOT NULL, cash_to TEXT NOT NULL, amount,
+    currency TEXT NOT NULL, delivery_from TEXT NOT NULL, delivery_to TEXT NOT NULL,
+    delivery_asset TEXT NOT NULL, quantity NOT NULL, tax NOT NULL, tax_to TEXT NOT NULL,
+    outcome TEXT NOT NULL, reason TEXT NOT NULL, planned_us INTEGER, due_us, settled_us INTEGER,
+    late_us INTEGER NOT NULL, delay_us INTEGER, planned_at TEXT, due_at TEXT, settled_at TEXT,
+    source TEXT NOT NULL, effect TEXT, cause TEXT, baseline_outcome TEXT, baseline_value,
+    baseline_settled_us INTEGER""",
+    "liquidity": """
+    date TEXT, party TEXT NOT NULL, currency TEXT NOT NULL, used NOT NULL, baseline_used""",
     "log": """
     workload INTEGER NOT NULL, reference TEXT NOT NULL, date TEXT NOT NULL, time TEXT NOT NULL,
     source TEXT NOT NULL, target TEXT NOT NULL, amount, currency TEXT NOT NULL, quantity,

@@ -23,6 +23,8 @@ TABLES: Final = (
     "log",
     "requests",
     "service",
+    "settlements",
+    "liquidity",
 )
 
 

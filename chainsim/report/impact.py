@@ -15,10 +15,12 @@ from chainsim.report.names import party_of
 from chainsim.report.observed import Observed
 from chainsim.results.changes.values import Changes
 from chainsim.results.changes.wording import KINDS
-from chainsim.results.obligations.value_date import PAYMENTS, money_of
 from chainsim.results.run_folder import CHAIN
+from chainsim.results.settlements.requested import PAYMENTS
 from chainsim.text.quantities import long_duration, plural
+from nodes.ledger.transactions import Money
 from scenarios.genesis import decimals_of, merged, unlisted
+from scenarios.plan.order import body_of
 from scenarios.timetable import CLOCK_DAY_US
 
 OWED: Final = "SELECT creditor, kind, currency, amount, {{tax}}, {} FROM obligations WHERE {}"
@@ -176,7 +178,7 @@ def _requests(observed: Observed, chain: Connection) -> Iterator[Harm]:
         if row.is_superseded or not is_late:
             continue
         type_, asset, minor = bodies.get(row.digest.hex(), ("", "", 0))
-        if row.plan and (money := money_of(row.plan)):
+        if row.plan and isinstance(money := getattr(body_of(row.plan), "amount", None), Money):
             type_, asset, minor = row.plan.type, money.asset, money.amount
         is_payment = type_ in PAYMENTS and asset and row.code in ("OK", "")
         effect = Effect.UNANSWERED if row.final_us is None else Effect.WAITED

@@ -173,8 +173,13 @@ def _measured(name: str, value: int, bound: int) -> str:
 def _obligations(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     if wanted := scenario.expect.obligations:
         owed = facts.obligations
-        missed = owed.count("unpaid", "failed") or (wanted == "on-time" and owed.count("late"))
-        yield _row("obligations", not missed, wanted, wording.counts(owed) or "none")
+        missed, got = owed.count("unpaid", "failed"), wording.counts(owed) or "none"
+        if wanted == "on-time":
+            missed += owed.count("late")
+        elif lost := owed.never_binding:
+            missed -= lost
+            got += f"; {lost:,} never became binding, which only on-time forbids"
+        yield _row("obligations", not missed, wanted, got)
 
 
 def _culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:

@@ -233,7 +233,9 @@ FORMULAS: Final[dict[str, Formula]] = {
     "obligation_delay_max": lambda t: max(
         (it.delay_us for it in t.obligations if it.delay_us is not None), default=None
     ),
-    "dvp_settled": lambda t: t.dvp_settled,
+    "dvp_settled": lambda t: sum(
+        it.kind == "trade" and it.settled_us is not None for it in t.obligations
+    ),
     "reverted_blocks": partial(_findings, "agreement", ""),
     "half_settled_dvps": partial(_findings, "delivery-versus-payment", HALF),
     "stranded_reservations": partial(_findings, "delivery-versus-payment", STRANDED),

@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.obligations.values import Batch
+from chainsim.results.obligations.batch import Batch
 from chainsim.results.request_log import RequestRow
 from chainsim.results.settlement_values import LogDelay, LogDelays
 from chainsim.results.tables import Tables
@@ -74,9 +74,7 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
         for position, (request, receipt) in enumerate(executed):
             found = (block.header.height, position, receipt.code, receipt.detail)
             receipts.setdefault(request.digest, found)
-    batches: dict[tuple[str, str], Batch] = {
-        (it.kind, it.reference): it for it in tables.obligations
-    }
+    batches = {it.origin.step: it for it in tables.settlements.batches if it.origin}
     day_us = scenario.calendar.day
     for number, log in logs.items():
         for index, row in enumerate(log.rows):
@@ -84,7 +82,7 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
             line = _as_written(number, row, row.date or scenario.calendar.start)
             if steps and steps[0].plan:
                 line, start_us = _as_sent(line, steps[0].plan, day_us)
-                line = _judged(line, steps, receipts, batches, refusals)
+                line = _judged(line, steps, receipts, batches[steps[0].step], refusals)
                 if line.settled_us is not None:
                     delay_us = max(0, line.settled_us - start_us)
                     minutes = round(delay_us * CLOCK_DAY_US / (day_us * MINUTE_US), 3)
@@ -165,10 +163,11 @@ def _judged(
     line: LogLine,
     steps: list[RequestRow],
     receipts: dict[bytes, tuple[int, int, str, str]],
-    batches: dict[tuple[str, str], Batch],
+    batch: Batch,
     refusals: Refusals,
 ) -> LogLine:
-    height = position = settled_us = None
+    """Complete a log row from its row of the table of settlements, and from its receipts."""
+    height = position = None
     for order in steps:
         if order.digest not in receipts:
             if order.refused_us is not None:
@@ -178,21 +177,14 @@ def _judged(
         if code != OK and order.plan:
             reason = f"{code}: {refusals.readable(detail, order.plan)}".removesuffix(": ")
             return replace(line, outcome="refused", reason=reason, height=height, position=position)
-        settled_us = order.final_us
-    outcome, reason = "settled", ""
-    if line.ledger_id:
-        batch = batches.get(("trade" if line.series else "payment", line.ledger_id))
-        if batch is None or batch.ended_us is None:
-            outcome, reason, settled_us = "waiting", "in the ledger's queue", None
-        elif batch.reason:
-            outcome, reason, settled_us = "failed", batch.reason, None
-        else:
-            settled_us = batch.ended_us
+    outcome, reason = "failed" if batch.reason else "settled", batch.reason
+    if batch.ended_us is None:
+        outcome, reason = "waiting", "in the ledger's queue"
     return replace(
         line,
         outcome=outcome,
         reason=reason,
-        settled_us=settled_us,
+        settled_us=batch.settled_us,
         height=height,
         position=position,
     )

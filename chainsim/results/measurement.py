@@ -11,8 +11,10 @@ from chainsim.checks import CheckContext, CheckResult, CheckSuite
 from chainsim.checks.context import RunEnd
 from chainsim.results import final_state
 from chainsim.results.agreed_chain import AgreedChain
+from chainsim.results.changes.causes import Causes
 from chainsim.results.changes.outcomes import Outcomes
 from chainsim.results.changes.totals import compare
+from chainsim.results.changes.values import Changes
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.equivocation import Equivocations
 from chainsim.results.expectations import Facts, evaluate, exit_code
@@ -21,20 +23,21 @@ from chainsim.results.log_table import log_delays, log_lines
 from chainsim.results.measures import Measures, pace
 from chainsim.results.obligations import totals
 from chainsim.results.obligations.clock import planned_openings
-from chainsim.results.obligations.planned import add_plan
+from chainsim.results.obligations.deadlines import Deadlines
 from chainsim.results.obligations.register import Register
-from chainsim.results.obligations.value_date import cut_offs, payments, value_date
 from chainsim.results.observers import Watchers
 from chainsim.results.request_log import RequestLog
 from chainsim.results.requests import Requests, read_requests
 from chainsim.results.run_result import Receipts, RunResult
 from chainsim.results.service.periods import Service
 from chainsim.results.service.tracker import ServiceTracker
+from chainsim.results.settlements.baseline import Join
+from chainsim.results.settlements.table import SettlementLog
+from chainsim.results.settlements.value_date import value_date
 from chainsim.results.summary import Baseline, Ending
 from chainsim.results.tables import Tables
 from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World
-from chainsim.text.amounts import tokens_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
 from consensus.types import NodeId
@@ -76,7 +79,6 @@ class Measurement:
         self._client_of: Final = client_of
         self._downtime: Final = downtime
         self._window: Final = audit.books.genesis.policies.request_window
-        self._tokens: Final = tokens_of(audit.books.genesis)
         self.history: Final = History(context.committee, context.protocol, context.honest)
         self.log: Final = RequestLog(self.history)
         hours = None if plan is None else hours_of(scenario)
@@ -84,6 +86,9 @@ class Measurement:
         days = None if plan is None else planned_openings(plan)
         self.obligations: Final = Register(
             suite, scenario.calendar.day, days, hours, self.log.planned_us
+        )
+        self._settlements: Final = SettlementLog(
+            scenario, suite, self.obligations, self.service.late_us
         )
         self._watchers: Final = Watchers(context.watchers)
         self._chain: Final = AgreedChain()
@@ -104,7 +109,7 @@ class Measurement:
     def seal(self, ended: Ending, at_us: int) -> None:
         """End the measured part of the run, and freeze its digest and tables. Later events serve
         only the checks, and show when open requests became final."""
-        self._sealed = self._tables(ended, at_us)
+        self._sealed = self._final_tables(ended, at_us)
         recorder = self._world.recorder
         recorder.seal()
         self._suite.listen(recorder)
@@ -117,8 +122,13 @@ class Measurement:
         return read_requests(self.log, at_us, service, plan, self._window)
 
     def tables(self, at_us: int) -> Tables:
-        """The tables of requests, service and obligations of an unfinished run at ``at_us``."""
-        return self._with_value_date(self._tables("interrupted", at_us), "interrupted")
+        """The tables of requests, service and settlements of an unfinished run at ``at_us``."""
+        return self._tables("interrupted", at_us)
+
+    def _final_tables(self, ended: Ending, at_us: int) -> Tables:
+        tables = self._tables(ended, at_us)
+        self._settlements.reconcile(tables.settlements, at_us)
+        return tables
 
     def _tables(self, ended: Ending, at_us: int) -> Tables:
         """Builds the final tables. If a simulation ended early, its last service state is extended
@@ -134,22 +144,32 @@ class Measurement:
                 traffic_us = max(traffic_us, hours.of_day_at(max(at_us, traffic_us - 1))[1])
             service = self.service.read(at_us, scenario.duration, traffic_us)
         requests = self.requests(at_us, service)
-        idle_until_us = scenario.duration if self._is_idle(ended) else None
-        owed = self.obligations.read(at_us, idle_until_us)
-        add_plan(owed, requests.planned, self.obligations.clock(), self.service.late_us)
-        return Tables(requests=requests, obligations=owed)
+        table = self._settlements.read(requests, self._deadlines(ended, requests))
+        counts = value_date(table.batches, table.clock, at_us, table.decimals)
+        return Tables(requests=requests, settlements=table, value_date=counts)
+
+    def _deadlines(self, ended: Ending, requests: Requests) -> Deadlines:
+        """The judge of settlements; what is unpaid stays so until the last day ends or closes."""
+        idle_until_us = self._scenario.duration if self._is_idle(ended) else None
+        found = self.obligations.deadlines(requests.end_us, idle_until_us)
+        end_us = max(requests.end_us, requests.service.length_us)
+        if idle_until_us and not found.clock.hours:
+            end_us = max(end_us, min(idle_until_us, found.clock.end_of_day_at(requests.end_us)))
+        return found._replace(end_us=end_us)
 
     def _is_idle(self, ended: Ending) -> bool:
         return ended == "settled" and self._plan is not None
 
-    def _with_value_date(self, tables: Tables, ended: Ending) -> Tables:
-        clock, at_us = self.obligations.clock(), tables.requests.end_us
-        queued = self.obligations.queued
-        paid = list(payments(tables.requests, queued, by_execution=self._plan is None))
-        until_us = clock.end_of_day_at(at_us) if self._is_idle(ended) else at_us
-        found = value_date(paid, tables.obligations, clock, until_us, self._tokens)
-        closes = cut_offs(paid, clock, until_us) if clock.hours else {}
-        return replace(tables, value_date=found, cut_offs=closes)
+    def _with_extra_time(self, tables: Tables, ended: Ending) -> Tables:
+        """Count the payments that ended after the measured run towards their value dates."""
+        table, requests = tables.settlements, tables.requests
+        if not requests.open:
+            return tables
+        self._suite.catch_up()
+        rows = self._settlements.with_later_ends(table, requests, self._deadlines(ended, requests))
+        return replace(
+            tables, value_date=value_date(rows, table.clock, requests.end_us, table.decimals)
+        )
 
     def judge(
         self,
@@ -164,16 +184,19 @@ class Measurement:
         verdicts."""
         scenario, world, chain = self._scenario, self._world, self._chain
         at_us, end, messages = closing
+        sealed = self._sealed and self._with_extra_time(self._sealed, ended)
+        tables = sealed or self._final_tables(ended, at_us)
+        changes = None
+        if baseline and has_assets(scenario):
+            tables, changes = self._compared(tables, baseline)
         checks = self._checks(
             last.end, instead, is_concluded=world.closed and ended != "interrupted"
         )
-        tables = self._with_value_date(self._sealed or self._tables(ended, at_us), ended)
         tables = replace(
             tables,
             requests=_resumed(tables.requests),
             checks=checks,
             height=len(chain),
-            dvp_settled=sum((it.type, it.code) == ("DVP_SETTLE", "OK") for it in Receipts(chain)),
             nodes=end.nodes,
             messages=messages,
             watchers=self._watchers.lines(),
@@ -210,7 +233,7 @@ class Measurement:
             log_lines=lines,
             epochs=self.history.epochs.begun(),
             exit_code=exit_code(scenario, facts, rows, interrupted=ended == "interrupted"),
-            beside=self._compared(tables, baseline) if baseline else None,
+            beside=_beside(tables, baseline, changes) if baseline else None,
             settling_us=last.at_us - at_us,
             world=world.KIND,
             calendar=self.obligations.calendar,
@@ -222,15 +245,13 @@ class Measurement:
             checks=checks,
         )
 
-    def _compared(self, tables: Tables, baseline: RunResult) -> Baseline:
-        other, changes = baseline.measures.tables, None
-        if self._suite.audit is not None and has_assets(self._scenario):
-            runs = Outcomes(other.requests, baseline.chain), Outcomes(tables.requests, self._chain)
-            books, late_us = self._suite.audit.books, self.service.late_us
-            changes = compare(*runs, self._context, books, late_us)
-        return Baseline(
-            disturbed=pace(tables), undisturbed=pace(other), digest=baseline.digest, changes=changes
-        )
+    def _compared(self, tables: Tables, baseline: RunResult) -> tuple[Tables, Changes]:
+        """Join the tables with those of the run without faults, and list the differences."""
+        other = baseline.measures.tables
+        runs = Outcomes(other.requests, baseline.chain), Outcomes(tables.requests, self._chain)
+        causes = Causes(*runs, self._context, self.service.late_us)
+        join = Join(tables.settlements, other.settlements, causes, self.service.late_us)
+        return replace(tables, settlements=join.table), compare(*runs, self._context, causes, join)
 
     def _checks(
         self, end: RunEnd, instead: Sequence[CheckResult], *, is_concluded: bool
@@ -241,6 +262,13 @@ class Measurement:
             if violation.check not in given:
                 self._world.recorder.note(violation)
         return tuple(given.get(check.name, check) for check in verdicts)
+
+
+def _beside(tables: Tables, baseline: RunResult, changes: Changes | None) -> Baseline:
+    paces = pace(tables), pace(baseline.measures.tables)
+    return Baseline(
+        disturbed=paces[0], undisturbed=paces[1], digest=baseline.digest, changes=changes
+    )
 
 
 def _resumed(requests: Requests) -> Requests:

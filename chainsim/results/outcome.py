@@ -22,6 +22,7 @@ __all__ = [
     "Outcome",
     "Tone",
     "idle_faults",
+    "is_undecided",
     "outcome_of",
 ]
 
@@ -38,19 +39,25 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
     failed = {"safety" if it.kind in SAFETY_KINDS else it.kind for it in checks if not it.ok}
     violated = tuple(kind for kind in get_args(Failure) if kind in failed)
     unasked = {line.subject for line in run.expectations if not line.asked}
-    is_unjudged = any(check.name == "liveness" and not check.judged for check in checks)
     outage = run.service.longest_outage()
     is_long = outage is not None and outage.length_us >= LONG_OUTAGE_US
+    money = run.money.details
+    # Even a healthy network carries some transfers past the end of a compressed day.
+    timed = money if run.clock.is_real or run.service.hours else run.obligations
     found = {
+        "unpaid": money.count("unpaid") > 0,
+        "failed": money.count("failed", "unsold") > 0,
+        "late": timed.count("late") > 0,
+        "changed": run.changes is not None and run.changes.balance_count > 0,
         "outage": is_long,
         "short-outages": not is_long and run.service.time_us(*OUTAGE_STATES) >= LONG_OUTAGE_US,
         "doubt": any(check.doubt for check in checks),
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,
-        "liveness-not-judged": is_unjudged,
+        "liveness-not-judged": _is_liveness_unjudged(run),
         "idle-faults": not violated and bool(idle_faults(run)),
     }
-    concerns = tuple(it for it in get_args(Concern) if found.get(it) or run.obligations.count(it))
+    concerns = tuple(it for it in get_args(Concern) if found[it])
     judged = any(check.judged for check in checks)
     tone: Tone = "warning" if concerns or failed or not judged else "good"
     if run.exit_code != ExitCode.OK:
@@ -61,8 +68,17 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         violated=violated,
         ignored=tuple(kind for kind in violated if kind in unasked),
         judged=judged,
-        undecided=is_unjudged and run.transactions.open > 0,
+        undecided=is_undecided(run),
     )
+
+
+def is_undecided(run: RunResult | RunSummary) -> bool:
+    """Whether requests are open at the end, and liveness has no verdict."""
+    return _is_liveness_unjudged(run) and run.transactions.open > 0
+
+
+def _is_liveness_unjudged(run: RunResult | RunSummary) -> bool:
+    return any(check.name == "liveness" and not check.judged for check in run.checks)
 
 
 def idle_faults(run: RunResult | RunSummary) -> list[FaultLine]:

@@ -9,17 +9,18 @@ Tone = Literal["good", "warning", "bad"]
 Concern = Literal[
     "unpaid",
     "failed",
+    "late",
+    "changed",
     "dropped",
     "outage",
     "short-outages",
     "held",
-    "late",
     "doubt",
     "liveness-not-judged",
     "idle-faults",
 ]
 """A fact that leads the verdict although no check fails, most serious first. ``unpaid``, ``failed``
-and ``late`` are outcomes of obligations."""
+and ``late`` are outcomes of settlements; ``changed`` means that the faults changed a balance."""
 Failure = Literal["safety", "liveness"]
 
 

@@ -11,12 +11,16 @@ from chainsim.checks import CheckResult
 from chainsim.checks.context import RunEnd
 from chainsim.checks.results import all_receipts
 from chainsim.exit_codes import ExitCode
+from chainsim.results.changes.values import Changes
 from chainsim.results.log_table import LogLine
 from chainsim.results.measures import Measures
+from chainsim.results.obligations.batch import Batch
 from chainsim.results.obligations.clock import RealCalendar
-from chainsim.results.obligations.values import Batch, Obligations, ValueDate
+from chainsim.results.obligations.values import Obligations, ValueDate
 from chainsim.results.service.periods import Service
 from chainsim.results.settlement_values import LogDelays
+from chainsim.results.settlements.totals import condense
+from chainsim.results.settlements.values import Settlements
 from chainsim.results.summary import (
     Baseline,
     Ending,
@@ -33,6 +37,7 @@ from consensus.types import Committee
 from consensus.types import Sequence as Height
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
+from scenarios.plan.probe import PROBE
 from scenarios.schema import Scenario
 
 
@@ -107,6 +112,16 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """Every obligation; ``obligations`` is their summary."""
         return self.measures.tables.obligations
 
+    @lazy
+    def money(self) -> Settlements:
+        """The totals of the table of settlements."""
+        return condense(self.measures.tables.settlements)
+
+    @property
+    def changes(self) -> Changes | None:
+        """The differences from the run without faults; None if the runs were not compared."""
+        return self.beside.changes if self.beside else None
+
     @property
     def value_date(self) -> ValueDate:
         return self.measures.tables.value_date
@@ -118,13 +133,15 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
 
 class Receipts:
-    """A re-iterable view of all receipts of a chain."""
+    """A re-iterable view of all receipts of a chain, except those of probes."""
 
     def __init__(self, chain: Sequence[Block]) -> None:
         self._chain: Final = chain
 
     def __iter__(self) -> Iterator[Receipt]:
-        return receipts_of(self._chain)
+        for block in self._chain:
+            probes = {n for n, it in enumerate(block.batch.requests) if it.operation == PROBE}
+            yield from (it for it in all_receipts(block) if it.index not in probes)
 
 
 def receipts_of(chain: Iterable[Block]) -> Iterator[Receipt]:

@@ -7,10 +7,17 @@ days, the business date in one with compressed days, and is empty otherwise.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from functools import lru_cache
+from typing import Final
 
-from chainsim.results.obligations.value_date import PAYMENTS
-from chainsim.results.obligations.values import Batch, business_minutes, net_of
+from chainsim.results.changes.wording import cause
+from chainsim.results.obligations.batch import Batch, Leg
+from chainsim.results.obligations.values import Comparison, business_minutes, net_of
 from chainsim.results.service.periods import Service
+from chainsim.results.settlements.requested import PAYMENTS
+from chainsim.results.settlements.table import SettlementTable
+from chainsim.results.settlements.totals import usage
+from chainsim.results.settlements.value_date import cut_off_outcome
 from chainsim.results.tables import Tables
 from nodes.ledger.transactions import Money
 from scenarios.plan.order import body_of
@@ -18,6 +25,8 @@ from scenarios.workload import Submission
 
 Row = tuple[object, ...]
 Stamp = Callable[[int | None], str | None]
+
+_NO_DELIVERY: Final = Leg("", "", "", 0)
 
 
 def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
@@ -28,10 +37,20 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
         for own in requests.by_client().values()
         for row, found in requests.parts(own)
     }
+    clock = tables.settlements.clock
+    payments = {
+        (it.origin.client, it.origin.ticket): it
+        for it in (tables.settlements.batches if clock.hours else ())
+        if it.origin and it.requested_us is not None
+    }
     for row in requests.rows:
         plan, (held_us, *later_us) = row.plan, parts[row.client, row.ticket]
         ticket = None if row.offered_us is None else row.ticket
-        close_us, outcome, settled_us = tables.cut_offs.get((row.client, row.ticket), (None,) * 3)
+        close_us = outcome = settled_us = None
+        if (batch := payments.get((row.client, row.ticket))) and (
+            outcome := cut_off_outcome(batch)
+        ):
+            close_us, settled_us = clock.cut_off(row.due_us), batch.settled_us
         yield (
             *(row.client, plan and plan.party, ticket, row.number or None, row.type),
             *(
@@ -65,6 +84,44 @@ def service_rows(service: Service, stamp: Stamp) -> Iterator[Row]:
     for it in service.periods:
         stamps = stamp(it.from_us), stamp(it.until_us)
         yield it.state, it.from_us, it.until_us, it.length_us, it.cause, *stamps
+
+
+def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
+    """Yields a table row for each movement of value, with one for each holder of a payment."""
+    stamp = lru_cache(maxsize=64)(stamp)  # neighbours share their due time, and often their block
+    for batch in table.batches:
+        head, step = (batch.kind, batch.series, batch.reference), batch.origin and batch.origin.plan
+        times = batch.planned_us, batch.due_us, batch.settled_us
+        result = (
+            batch.outcome,
+            batch.reason,
+            *times,
+            batch.late_us,
+            batch.delay_us,
+            *map(stamp, times),
+        )
+        source = step.path.rstrip(".") if step else ""
+        for account, amount in batch.amounts.items():
+            payer, payee = batch.accounts(account)
+            tax, leg = batch.taxes.get(account, 0), batch.delivery(account) or _NO_DELIVERY
+            yield (
+                *head,
+                *(table.owner(payer), table.owner(payee), payer, payee, amount, batch.currency),
+                *(*leg, tax, batch.tax_account if tax else "", *result, source),
+                *_comparison(batch.comparisons.get(account)),
+            )
+
+
+def _comparison(it: Comparison | None) -> Row:
+    if it is None:
+        return (None,) * 5
+    return it.effect, it.cause and cause(it.cause), it.outcome, it.value, it.settled_us
+
+
+def liquidity_rows(table: SettlementTable) -> Iterator[Row]:
+    """Yields a table row for each day, party and currency with a net debit."""
+    for it in usage(table):
+        yield it.date and it.date.isoformat(), it.party, it.currency, it.used, it.baseline_used
 
 
 def obligation_rows(batches: Iterable[Batch], day_us: int, stamp: Stamp) -> Iterator[Row]:

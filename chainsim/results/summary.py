@@ -18,6 +18,7 @@ from chainsim.results.outcome_values import Outcome
 from chainsim.results.run_folder import FORMAT
 from chainsim.results.service.periods import OUTAGE_STATES, Service
 from chainsim.results.settlement_values import Settlement
+from chainsim.results.settlements.values import Settlements, of_obligations
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import WorldKind
 from chainsim.text.json_input import decode_json
@@ -430,6 +431,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     """Warnings about the scenario's data files."""
     has_assets: bool = True
     """False if the ledger can hold no money or securities; outputs then don't mention them."""
+    settlements: Settlements | None = None
+    """The totals of the table of settlements. Outputs read ``money``, which handles older runs."""
 
     @property
     def shows_places(self) -> bool:
@@ -439,6 +442,11 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def obligations(self) -> Obligations:
         return self.settlement.obligations
+
+    @property
+    def money(self) -> Settlements:
+        """What was due and what became of it; up to release 0.5.0, only for obligations."""
+        return self.settlements or of_obligations(self.obligations)
 
     @property
     def changes(self) -> Changes | None:

@@ -1,4 +1,4 @@
-"""The tables of a run, from which every figure is computed: requests, service and obligations."""
+"""The tables of a run, from which every figure is computed: requests, service and settlements."""
 
 from __future__ import annotations
 
@@ -10,10 +10,11 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckResult
 from chainsim.checks.context import NodeStatus
-from chainsim.results.obligations.value_date import CutOffs
-from chainsim.results.obligations.values import Batch, ValueDate
+from chainsim.results.obligations.batch import Batch
+from chainsim.results.obligations.values import ValueDate
 from chainsim.results.requests import Requests
 from chainsim.results.service.periods import Service
+from chainsim.results.settlements.table import SettlementTable
 from chainsim.results.summary import WatcherLine
 from chainsim.simulation.status import MessageCounts
 from consensus.lazy import lazy
@@ -21,16 +22,13 @@ from consensus.types import NodeId
 
 
 class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
-    """A run's tables of requests, service and obligations, and its other totals."""
+    """A run's tables of requests, service and settlements, and its other totals."""
 
     requests: Requests
-    obligations: Sequence[Batch] = ()
+    settlements: SettlementTable = SettlementTable()
     value_date: ValueDate = ValueDate()
-    cut_offs: CutOffs = {}
-    """Each payment's market close and outcome; set only with ``calendar.hours``."""
     checks: Sequence[CheckResult] = ()
     height: int = 0
-    dvp_settled: int = 0
     nodes: Mapping[NodeId, NodeStatus] = {}
     messages: MessageCounts = MessageCounts({}, {}, {}, {}, 0, 0)
     watchers: Sequence[WatcherLine] = ()
@@ -40,6 +38,10 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def service(self) -> Service:
         return self.requests.service
+
+    @property
+    def obligations(self) -> Sequence[Batch]:
+        return self.settlements.obligations
 
     @lazy
     def codes(self) -> Counter[str]:

@@ -1,16 +1,19 @@
-"""Puts the outcome of a run, with its notes, into one line."""
+"""Puts the outcome of a run into a closing line, and lists what that line has no room for."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from textwrap import shorten, wrap
 from typing import Final
 
-from chainsim.results.obligations import wording
+from chainsim.exit_codes import ExitCode
+from chainsim.results.obligations.wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, Failure, Outcome, idle_faults, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import OUTAGE_STATES, Service
 from chainsim.results.service.saturation import WINDOWS_FULL
+from chainsim.results.settlements import wording
 from chainsim.results.summary import CheckLine, FaultLine, NodeLine, RunSummary, Transactions
 from chainsim.simulation.meter import ResourceUse
 from chainsim.text.amounts import amount
@@ -31,12 +34,9 @@ FAILURES: Final[dict[Failure, str]] = {
     "liveness": "the network stalls",
 }
 
-MISSED: Final = {
-    "unpaid": ("is unpaid", "are unpaid"),
-    "failed": ("failed", "failed"),
-    "late": ("was paid late", "were paid late"),
-}
-"""The singular and plural wording for unpaid, failed and late obligations."""
+MAX_LINES: Final = 3
+LINE_WIDTH: Final = 80
+"""The closing line, with its mark, takes at most ``MAX_LINES`` lines of this width."""
 
 RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink", "disk": "disk"}
 
@@ -48,31 +48,83 @@ MIN_LAG: Final = 3
 
 
 def verdict(summary: RunSummary) -> str:
-    """The closing line of a run: its outcome, missed obligations, long outages and other notes."""
-    head = headline(summary)
-    notes = (
-        *wording.breaches(summary.obligations),
-        *(concerns(summary) if summary.exit_code else ()),
-        *wording.delays(summary.obligations, summary.clock),
-        *wording.missed_days(summary.settlement, summary.clock),
+    """The closing line of a run: its outcome, and the notes that fit beside it."""
+    return "; ".join(_with_notes(summary)[0])
+
+
+def outcome(summary: RunSummary) -> str:
+    """The beginning of the closing line: the money, other concerns, and the result."""
+    return "; ".join(headline(summary))
+
+
+def headline(summary: RunSummary) -> tuple[str, ...]:
+    """The phrases that begin the closing line: the result, the most serious others that fit, and
+    the counts of checks if there is still room. Only a violation stands before the money."""
+    result, on_money = conclusion(outcome_of(summary), summary.exit_code), [*money(summary)]
+    serious = [*on_money, *concerns(summary)]
+    leading = {ExitCode.OK: serious, ExitCode.EXPECTATION: on_money}.get(
+        ExitCode(summary.exit_code), []
+    )
+    line, room = [result], (MAX_LINES - 1) * LINE_WIDTH + LINE_WIDTH // 2 - len(result)
+    for phrase in (*serious, *_repairs(summary)):
+        place = line.index(result) if phrase in leading else len(line)
+        words = phrase if line[1:] else shorten(phrase, room, placeholder=" ...")
+        if _fits(longer := [*line[:place], words, *line[place:]]):
+            line = longer
+    with_counts = [f"{it}: {_counts(summary)}" if it == result else it for it in line]
+    return tuple(with_counts if _fits(with_counts) else line)
+
+
+def _fits(phrases: Iterable[str]) -> bool:
+    return len(wrap("ok " + "; ".join(phrases), LINE_WIDTH, break_on_hyphens=False)) <= MAX_LINES
+
+
+def omitted(summary: RunSummary) -> list[str]:
+    """The serious phrases that the closing line has no room for."""
+    shown = headline(summary)
+    return [
+        it for it in (*money(summary), *concerns(summary), *_repairs(summary)) if it not in shown
+    ]
+
+
+def notes(summary: RunSummary) -> list[str]:
+    """All that a reader should know beyond the closing line, the most serious first."""
+    return _with_notes(summary)[1]
+
+
+def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
+    """The phrases of the closing line, and the notes that it has no room for."""
+    found = (
+        *omitted(summary),
+        wording.late(summary.money),
+        still_due(summary.obligations),
+        wording.delayed(summary.money),
         *losses(summary),
         *summary.notes,
-        *(fault.note for fault in summary.faults if fault.note),
+        *(fault.note for fault in summary.faults),
         *full_windows(summary.service),
         *saturation(summary.resources),
         *lag(summary.nodes, summary.faults, summary.observers),
         *(f"warning: {it}" for it in summary.warnings),
     )
-    return "; ".join(dict.fromkeys((*head, *notes)))
+    line = list(headline(summary))
+    rest = [it for it in dict.fromkeys(found) if it and it not in line]
+    while rest and _fits((*line, rest[0])):
+        line.append(rest.pop(0))
+    return line, rest
 
 
-def outcome(summary: RunSummary) -> str:
-    """The beginning of the closing line: the outcome, with counts of checks and expectations."""
-    return "; ".join(headline(summary))
+def full_verdict(summary: RunSummary) -> str:
+    """The closing line followed by all notes, for outputs that have only one text."""
+    return "; ".join((verdict(summary), *notes(summary)))
 
 
-def headline(summary: RunSummary) -> tuple[str, ...]:
-    """The phrases that begin the closing line. A passing run starts with its concerns."""
+def _repairs(summary: RunSummary) -> Iterator[str]:
+    return (check.repair for check in counted(summary) if check.judged and check.repair)
+
+
+def _counts(summary: RunSummary) -> str:
+    """The numbers of checks that hold, and of expectations that are met."""
     checks = [check for check in counted(summary) if check.judged]
     counts = f"{sum(check.ok for check in checks)} of {len(checks)} checks hold"
     abstentions = Counter(check.abstention for check in counted(summary) if not check.judged)
@@ -86,9 +138,7 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
         counts += f", {sum(line.ok for line in asked)} of {len(asked)} expectations are met"
         if skipped := sum(not line.applicable for line in summary.expectations):
             counts += f" ({skipped} not applicable)"
-    first = () if summary.exit_code else concerns(summary, with_obligations=True)
-    repairs = (check.repair for check in checks if check.repair)
-    return (*first, f"{conclusion(outcome_of(summary), summary.exit_code)}: {counts}", *repairs)
+    return counts
 
 
 def conclusion(found: Outcome, exit_code: int) -> str:
@@ -103,8 +153,20 @@ def conclusion(found: Outcome, exit_code: int) -> str:
     return "; ".join(words)
 
 
-def concerns(run: RunResult | RunSummary, *, with_obligations: bool = False) -> Iterator[str]:
-    """A phrase for each concern of a run's outcome, the most serious first."""
+def money(run: RunResult | RunSummary) -> Iterator[str]:
+    """Phrases on the money that failed, was late or went elsewhere, and on the cause."""
+    found, totals = outcome_of(run).concerns, run.money
+    harms = [wording.failed(totals), wording.late(totals) if "late" in found else ""]
+    anyway = totals.count("failed_anyway") + totals.count("late_anyway")
+    harms_lead = any(harms) and totals.count("failed") + totals.count("late") > anyway
+    changed = wording.changed(run.changes, with_party=not harms_lead) if run.changes else ""
+    if harms_lead:
+        return filter(None, (*harms, wording.cause(totals), changed))
+    return filter(None, (changed, changed and wording.cause(totals), *harms))
+
+
+def concerns(run: RunResult | RunSummary) -> Iterator[str]:
+    """A phrase for each concern of a run's outcome other than money, the most serious first."""
     for concern in outcome_of(run).concerns:
         if concern == "outage":
             longest = run.service.longest_outage()
@@ -125,9 +187,6 @@ def concerns(run: RunResult | RunSummary, *, with_obligations: bool = False) -> 
             yield held(run.transactions)
         elif concern == "idle-faults":
             yield from without_effect(idle_faults(run), MAX_REASONS)
-        elif with_obligations:
-            count = run.obligations.count(concern)
-            yield f"{plural(count, 'obligation')} {MISSED[concern][count != 1]}"
 
 
 def short_outages(service: Service) -> str:
@@ -167,8 +226,10 @@ def losses(summary: RunSummary) -> Iterator[str]:
         yield f"the longest wait was {waited}: finality leaves out users' own downtime"
     if unsent := summary.figures.get("transactions_never_sent"):
         yield f"{plural(unsent, 'transaction')} could never be sent"
-    yield from wording.expired_trades(summary.settlement)
+    if summary.settlements is None:
+        yield from recorded_losses(summary)
     for auction in summary.settlement.auctions:
+        yield from auction.remarks()
         if auction.unsold:
             unsold = amount(auction.unsold, auction.currency, decimals=summary.obligations.decimals)
             yield (
@@ -177,6 +238,16 @@ def losses(summary: RunSummary) -> Iterator[str]:
             )
     if any(line.subject == "refusals" and line.ok for line in summary.expectations):
         yield f"the ledger refused {plural(summary.transactions.failed, 'transaction')}"
+
+
+def recorded_losses(summary: RunSummary) -> Iterator[str]:
+    """What a run up to release 0.5.0 recorded beside its obligations; it may overlap with them."""
+    if (missed := summary.settlement.value_date.missed_close) and missed.count:
+        sums = [amount(n, code, decimals=missed.decimals) for code, n in missed.amounts.items()]
+        cash = f" ({' and '.join(sums)})" if sums else ""
+        yield f"{missed.count:,} of {plural(missed.requested, 'payment')}{cash} missed the close"
+    if expired := summary.settlement.dvp.get("expired"):
+        yield f"{plural(expired, 'trade')} expired"
 
 
 def full_windows(service: Service) -> Iterator[str]:

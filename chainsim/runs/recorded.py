@@ -21,7 +21,13 @@ from chainsim.results.fault_lines import fault_lines
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.settlement import settlement
-from chainsim.results.stored_tables import obligation_rows, request_rows, service_rows
+from chainsim.results.stored_tables import (
+    liquidity_rows,
+    obligation_rows,
+    request_rows,
+    service_rows,
+    settlement_rows,
+)
 from chainsim.results.summary import (
     CheckLine,
     ClaimLine,
@@ -209,6 +215,8 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     write_chain(path, result.chain, simulation.context.opening, meta, owed)
     write_table(path, "requests", request_rows(tables, stamp))
     write_table(path, "service", service_rows(tables.service, stamp))
+    write_table(path, "settlements", settlement_rows(tables.settlements, stamp))
+    write_table(path, "liquidity", liquidity_rows(tables.settlements))
     if result.log_delays is not None:
         write_table(path, "log", map(msgspec.structs.astuple, result.log_lines))
     name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
@@ -290,6 +298,7 @@ def summarise(
         outcome=outcome_of(result),
         warnings=tuple(filter(None, (*(scenario.warnings or ()), result.nondeterminism))),
         has_assets=any(check.kind == "money" for check in result.checks),
+        settlements=result.money,
     )
 
 

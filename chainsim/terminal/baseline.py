@@ -56,7 +56,9 @@ def change_lists(changes: Changes, clock: Clock) -> Iterator[RenderableType]:
         for it in changes.balances[:MAX_SHOWN]:
             name = it.account + ("" if it.partition == "free" else f" ({it.partition})")
             amounts = (wording.money(changes, n, it.asset) for n in (it.disturbed, it.undisturbed))
-            table.add_row(Text(name), *amounts, Text("; ".join(map(wording.cause, it.causes))))
+            table.add_row(
+                Text(name), *amounts, Text("; ".join(dict.fromkeys(map(wording.cause, it.causes))))
+            )
         yield Group("", table, *_rest(changes.balance_count - MAX_SHOWN))
     if changes.receipts:
         table = grid("planned", "receipt", "this run", "undisturbed", "cause")

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
-from functools import partial
 from typing import Final
 
 from rich.table import Table
@@ -14,14 +12,14 @@ from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES, Obligations, Total
 from chainsim.results.service.periods import Service
 from chainsim.results.settlement_values import Auction
+from chainsim.results.settlements import wording as settlements
+from chainsim.results.settlements.values import Settlements
 from chainsim.results.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
-from chainsim.results.verdict import headline, lag, losses, saturation, without_effect
+from chainsim.results.verdict import headline, lag, losses, omitted, saturation, without_effect
 from chainsim.terminal.baseline import change_lines
 from chainsim.terminal.layout import figure_rows, grid
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.obligations import STYLES
-from chainsim.terminal.queues import queue_rows
-from chainsim.text.amounts import amount
 from chainsim.text.moments import Clock
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import percent, plural
@@ -36,7 +34,7 @@ LABEL_WIDTH: Final = 16
 def overview(summary: RunSummary, dot: str, width: int) -> Table:
     """A table of labelled rows, whose length doesn't grow with the size of the run."""
     gap, room = f" {dot} ", max(24, width - LABEL_WIDTH)
-    settlement = summary.settlement
+    settlement, money = summary.settlement, summary.money
     faults = [_fault(fault, summary.clock, room) for fault in summary.effective_faults]
     figures = figure_rows(summary, gap)
     rows: dict[str, Sequence[str | Text]] = {
@@ -51,12 +49,13 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
         "auctions": _capped([_auction(auction) for auction in settlement.auctions]),
         "money": list(_money(summary, gap)) if summary.has_assets else [],
         "log delays": delay_lines(settlement.log, MAX_LINES - 1) if settlement.log else [],
-        **_overdue(settlement.obligations),
-        "delayed": [
-            Text(it, "yellow") for it in wording.delays(summary.obligations, summary.clock)
-        ],
+        **_overdue(money.details),
+        "delayed": [Text(it, "yellow") for it in [settlements.delayed(money)] if it],
+        "liquidity": list(_liquidity(money)),
         "changed": _changes(summary),
-        "warnings": [Text(it, "yellow") for it in _capped(list(_warnings(summary, room)), 5)],
+        "warnings": [
+            Text(it, "yellow") for it in _capped(list(dict.fromkeys(_warnings(summary, room))), 5)
+        ],
     }
     table = grid("", "", header=False)
     table.columns[0].style, table.columns[0].no_wrap = "dim", True
@@ -140,46 +139,31 @@ def _auction(auction: Auction) -> str:
 def _money(summary: RunSummary, gap: str) -> Iterator[str]:
     checks = [check for check in summary.checks if check.kind == "money" and check.judged]
     failed = sum(not check.ok for check in checks)
-    words = [f"{failed or len(checks)} of {len(checks)} checks {'FAIL' if failed else 'hold'}"]
-    words = words if checks else ["not judged"]
-    owed = summary.settlement.obligations
-    if owed.counts:
-        words.append(f"obligations: {wording.counts(owed)}")
-    yield gap.join(words)
-    if paid := _paid(owed):
-        yield f"paid on obligations: {paid}"
-    if queues := summary.settlement.queues:
-        rows = queue_rows(queues, gap, owed.decimals, with_times=False)
-        yield from (f"{label}: {text}" for label, text in rows)
-
-
-def _paid(owed: Obligations) -> str:
-    """Formats the total of the paid obligations by currency; empty if any amount is unknown."""
-    totals = [total for total in owed.totals if total.outcome in ("on-time", "late")]
-    if owed.totals_left_out or any(total.amount is None for total in totals):
-        return ""
-    sums, taxes = Counter[str](), Counter[str]()
-    for total in totals:
-        sums[total.currency] += total.amount or 0
-        taxes[total.currency] += total.tax
-        if wording.is_exchange(total):
-            sums[total.unit] += total.quantity
-    shown = partial(amount, decimals=owed.decimals)
-    return ", ".join(
-        shown(minor, code) + (f" (tax {shown(taxes[code], code)})" if taxes[code] else "")
-        for code, minor in sums.items()
+    words = f"{failed or len(checks)} of {len(checks)} checks {'FAIL' if failed else 'hold'}"
+    yield words if checks else "not judged"
+    money = summary.money
+    yield from _capped(
+        [gap.join(it for _, it in settlements.outcomes(money, line)) for line in money.totals]
     )
+    if money.totals and (limit := settlements.SOURCES[money.source]):
+        yield limit
+
+
+def _liquidity(money: Settlements) -> Iterator[str]:
+    for it in money.liquidity[:1]:
+        label = "largest rise in net debit" if it.extra else "largest net debit"
+        yield f"{label}: {settlements.liquidity(money, it)}"
 
 
 def _overdue(owed: Obligations) -> dict[str, list[Text]]:
-    """Summary rows with the largest totals of unpaid, failed, late and still due obligations."""
+    """Summary rows with the largest totals of unpaid, failed, late and still due money."""
     rows = {}
     for outcome in BREACHES:
         if count := owed.count(outcome):
             totals = [total for total in owed.totals if total.outcome == outcome][: MAX_LINES - 1]
             lines = [_total(owed, total) for total in totals]
             if rest := count - sum(total.count for total in totals):
-                lines.append(plural(rest, "more obligation" if totals else "obligation"))
+                lines.append(plural(rest, "more settlement" if totals else "settlement"))
             rows[wording.LABELS[outcome]] = [Text(line, STYLES[outcome]) for line in lines]
     rows["still due"] = [
         Text(it) for it in _capped([_total(owed, it) for it in wording.payable(owed)])
@@ -195,8 +179,8 @@ def _total(owed: Obligations, total: Total) -> str:
 
 
 def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
+    yield from omitted(summary)
     yield from (note for note in summary.notes if note not in headline(summary))
-    yield from wording.missed_days(summary.settlement, summary.clock)
     yield from losses(summary)
     yield from (fault.note for fault in summary.faults if fault.note)
     yield from lag(summary.nodes, summary.faults, summary.observers)

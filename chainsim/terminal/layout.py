@@ -10,7 +10,6 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.obligations.wording import missed_close
 from chainsim.results.outcome import Tone
 from chainsim.results.summary import RunSummary
 from chainsim.text.quantities import seconds
@@ -57,6 +56,4 @@ def figure_rows(summary: RunSummary, gap: str) -> dict[str, str]:
         rows["service"] = [f"availability unknown for {seconds(summary.service.unknown_us)}"]
     if hours := summary.service.hours:
         rows["opening hours"] = [f"{hours.text}; rates, up and down count only these"]
-    if (missed := summary.settlement.value_date.missed_close) and missed.requested:
-        rows["missed close"] = ["\n".join(missed_close(missed))]
     return {row: gap.join(words) for row, words in rows.items()}

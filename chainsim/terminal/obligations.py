@@ -1,4 +1,4 @@
-"""Renders a run's obligations: totals by outcome, then the worst single ones."""
+"""Renders obligations and other settlements: totals by subject, then the worst single rows."""
 
 from __future__ import annotations
 
@@ -18,16 +18,15 @@ from chainsim.text.quantities import plural
 
 WORST_SHOWN: Final = 12
 """The number of worst obligations shown, divided equally among the outcomes that occur."""
-STYLES: Final = {"unpaid": "bold red", "failed": "red", "late": "yellow"}
+STYLES: Final = {"unpaid": "bold red", "failed": "red", "unsold": "red", "late": "yellow"}
 
 
-def obligations_view(owed: Obligations, clock: Clock, dot: str) -> RenderableType:
-    """Renders the summary's section on payment obligations: totals, then the worst cases."""
-    return Group(*_parts(owed, clock, dot))
+def obligations_view(owed: Obligations, clock: Clock) -> RenderableType:
+    """Renders the totals of each subject and outcome, then the worst rows."""
+    return Group(*_parts(owed, clock))
 
 
-def _parts(owed: Obligations, clock: Clock, dot: str) -> Iterator[RenderableType]:
-    yield Text(wording.counts(owed, f" {dot} "))
+def _parts(owed: Obligations, clock: Clock) -> Iterator[RenderableType]:
     totals = grid("for", ">count", ">amount", "due", "outcome")
     for total in owed.totals:
         outcome = Text(wording.result(total), STYLES.get(total.outcome, ""))
@@ -49,16 +48,18 @@ def _parts(owed: Obligations, clock: Clock, dot: str) -> Iterator[RenderableType
     yield from (Text(words, STYLES["late"]) for words in wording.delays(owed, clock))
     if not owed.listed:
         return
-    worst = grid("debtor", "creditor", "for", ">amount", "outcome")
+    worst = grid("payer", "payee", "for", ">amount", "outcome")
     groups = [list(rows) for _, rows in groupby(owed.listed, attrgetter("outcome"))]
     shown = [row for rows in groups for row in rows[: WORST_SHOWN // len(groups)]]
     for row in shown:
-        words = wording.result(row, owed.day_us)
+        words = "\n".join(
+            filter(None, (wording.result(row, owed.day_us), wording.attribution(row)))
+        )
         outcome = Text(words, STYLES.get(row.outcome, STYLES["late"]))
         names = map(Text, (row.debtor, row.creditor, f"{row.kind} {row.reference}".strip()))
         worst.add_row(*names, "\n".join(wording.amounts(owed, row)), outcome)
     worst.columns[3].no_wrap = True
-    worst.columns[4].no_wrap = not owed.count("failed")  # reasons are long
+    worst.columns[4].no_wrap = not any(it.reason or it.baseline for it in shown)  # long texts
     for column in worst.columns[:3]:
         column.overflow = "fold"
     yield Text("")

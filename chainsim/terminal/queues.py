@@ -5,21 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from chainsim.results.settlement_values import Queues
+from chainsim.text.amounts import amount
 from chainsim.text.quantities import ppm_percent, seconds
-from scenarios.units import PPM, Amount, Decimals, show_amount
+from scenarios.units import PPM, Decimals
 
 
-def queue_rows(
-    queues: Queues, gap: str, decimals: Decimals, *, with_times: bool = True
-) -> Iterator[tuple[str, str]]:
-    """Yields summary rows on queued payments and trades: outcomes, waiting time, liquidity used."""
+def queue_rows(queues: Queues, gap: str, decimals: Decimals) -> Iterator[tuple[str, str]]:
+    """Yields summary rows on queued payments and trades: outcomes, waiting time, and liquidity."""
     for label, line in (("queued payments", queues.payments), ("matched trades", queues.trades)):
         if not line.entered:
             continue
         counts = {name: getattr(line, name) for name in ("cancelled", "expired", "waiting")}
         others = (f"{count:,} {name}" for name, count in counts.items() if count)
         yield label, gap.join((f"{line.settled:,} of {line.entered:,} settled", *others))
-        if with_times and line.queued_max_us is not None:
+        if line.queued_max_us is not None:
             times = {
                 "mean": line.queued_mean_us,
                 "p50": line.queued_p50_us,
@@ -27,6 +26,6 @@ def queue_rows(
             }
             yield "time queued", gap.join(f"{name} {seconds(us)}" for name, us in times.items())
     for currency, it in queues.liquidity.items():
-        used, settled = (show_amount(Amount(n, currency), decimals) for n in (it.used, it.settled))
+        used, settled = (amount(n, currency, decimals=decimals) for n in (it.used, it.settled))
         share = ppm_percent(PPM * it.used // it.settled)
-        yield "liquidity used", f"{used} to settle {settled} ({share})"
+        yield "queue liquidity", f"{used} to settle {settled} of queued payments ({share})"

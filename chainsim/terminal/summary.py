@@ -12,7 +12,6 @@ from rich.rule import Rule
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.obligations.wording import value_date_causes
 from chainsim.results.outcome import outcome_of
 from chainsim.results.summary import (
     OF_WORKLOAD,
@@ -23,15 +22,15 @@ from chainsim.results.summary import (
     RunSummary,
     WatcherLine,
 )
-from chainsim.results.verdict import RESOURCES, counted, outcome, verdict
+from chainsim.results.verdict import RESOURCES, counted, notes, outcome, verdict
 from chainsim.terminal.auction import AuctionView
 from chainsim.terminal.baseline import baseline_table, change_lists
 from chainsim.terminal.brief import overview
 from chainsim.terminal.layout import ASCII, COLOURS, UNICODE, Marks, figure_rows, grid, section
 from chainsim.terminal.log_delays import delay_lines
-from chainsim.terminal.obligations import obligations_view
 from chainsim.terminal.queues import queue_rows
 from chainsim.terminal.service import service_table
+from chainsim.terminal.settlements import liquidity_table, settlements_view
 from chainsim.text.moments import Clock
 from chainsim.text.names import fit_names, shown_node
 from chainsim.text.quantities import plural, ppm_percent, seconds
@@ -88,18 +87,19 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
     for auction in summary.settlement.auctions:
         title = f"Auction {auction.series}" + (f": {auction.title}" if auction.title else "")
         yield section(title, AuctionView(auction, marks.good, marks.bad))
-    if summary.settlement.obligations.counts:
-        yield section(
-            "Obligations", obligations_view(summary.obligations, summary.clock, marks.dot)
-        )
+    if (money := summary.money).totals:
+        yield section("Settlements", settlements_view(money, summary.clock, marks.dot))
+    if money.liquidity:
+        yield section("Largest needs of liquidity", liquidity_table(money))
     if log := summary.settlement.log:
         lines = delay_lines(log, len(log.longest) + len(log.unsettled))
-        if summary.settlement.obligations.counts:
-            lines.append("As an obligation, a row is on time if it settles within its day.")
+        lines.append("Under Settlements, a row is on time if it settles within its day.")
         yield section("Longest delays in the log", Text("\n".join(lines)))
     yield section("Checks", _checks(counted(summary), marks))
     if summary.expectations and summary.ended != "interrupted":
         yield section("Expectations", _expectations(summary.expectations, marks))
+    if remarks := notes(summary):
+        yield section("Notes", Text("\n".join(f"{marks.dot} {it}" for it in remarks)))
     yield _verdict(summary, marks, verdict(summary))
 
 
@@ -259,8 +259,6 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
             use = max(uses, key=lambda use: use.busy_ppm)
             busy = f"{use.node}{gap}busy {ppm_percent(use.busy_ppm)}"
             table.add_row(f"busiest {label}", f"{busy}{gap}longest wait {seconds(use.max_wait_us)}")
-    if causes := value_date_causes(summary.settlement.value_date):
-        table.add_row("value date", causes)
     if summary.misbehaviour:
         caught = (f"{line.node}: {line.kind}" for line in summary.misbehaviour)
         table.add_row("caught", Text(gap.join(caught), style="yellow"))

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.results.settlement_values import Auction
-from chainsim.results.verdict import verdict
+from chainsim.results.verdict import full_verdict
 from chainsim.runs.recorded import run_recorded
 from tests.simulation.money_stories import auction, bid, story
 
@@ -50,12 +50,12 @@ def test_auction_table_shows_the_cash_that_each_bid_paid(
     assert table.rows[-1].figures["cum_realised_final_pkr_m"].ours == table.totals["paid"]
 
 
-def test_the_closing_line_names_accepted_bids_that_rounding_leaves_unsold(tmp_path: Path) -> None:
+def test_the_notes_name_accepted_bids_that_rounding_leaves_unsold(tmp_path: Path) -> None:
     bids = bid("bank-a", 6000) + bid("bank-b", 6000)
     settings = ('genesis.policies.pro_rata_step="5000.00 USD"', "genesis.rules_version=2")
     summary = run_recorded(story(auction(bids, 12, 4000), settings=settings), tmp_path, "off")
     assert realised(summary.settlement.auctions[0]) == ["0.000", "0.000"]
-    assert "the auction of B left 4,000.00 USD of accepted bids unsold" in verdict(summary)
+    assert "the auction of B left 4,000.00 USD of accepted bids unsold" in full_verdict(summary)
 
 
 def test_auction_table_shows_the_exact_price_of_a_bid_quoted_as_a_simple_yield(

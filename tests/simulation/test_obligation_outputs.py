@@ -101,7 +101,7 @@ def test_the_terminal_and_the_report_show_tax_and_both_legs(summary: RunSummary)
     for text in (console.export_text(), page(observe(market(), Path(summary.run_dir)))):
         assert [words for words in WORDS if words not in text] == []
     print_summary(console, summary, brief=True)
-    paid = "paid on obligations: 900.00 EUR, 1,000.000001 USDC, 6,300.00 USD (tax 45.00 USD)"
+    paid = "1 late (900.00 EUR) 2 on time (6,300.00 USD)"
     assert paid in " ".join(console.export_text().split())
 
 

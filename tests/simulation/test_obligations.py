@@ -77,10 +77,10 @@ def test_unpaid_coupon_appears_in_every_output_even_if_it_was_never_declared(
 ) -> None:
     summary = from_json(to_json(run_recorded(scenario(), tmp_path, "off")).encode())
     for text in (verdict(summary), str(narrative(summary))):
-        assert "coupon 4 of PIB-5Y-05MAR2024 (166,000,000.00 PKR, due 2021-03-05)" in text
-        assert "redemption of MTB-84D-05MAR2021 (1,000,000,000.00 PKR, due 2021-03-05)" in text
+        assert "166,000,000.00 PKR" in text
         assert "everything holds" not in text
         assert "no money was" not in text.lower()
+    assert verdict(summary).startswith("1,166,000,000.00 PKR failed to settle")
     assert summary.exit_code == ExitCode.OK
     assert summary.settlement.market["final_by_value_date_ppm"] == 0
     write_tables(Path(summary.run_dir) / run_folder.CHAIN, tmp_path)
@@ -151,8 +151,8 @@ def test_obligations_of_random_markets_agree_with_the_ledgers_state(seed: int) -
         time_us = ledger.execute_block(block.header.height, time_us, block.batch).time_us
     coupons, bids = Counter[tuple[str, str, bool]](), Counter[tuple[str, int]]()
     offers, trades, queued = Counter[tuple[str, str]](), {}, {}
-    for batch in result.owed:
-        state = STATES.get(batch.outcome, "waits")
+    for batch in (it for it in result.owed if it.is_binding):
+        state = "failed" if batch.is_void else STATES.get(batch.outcome, "waits")
         if batch.kind == "coupon":
             key = (batch.series, batch.reference, state == "settled")
             coupons[key] += sum(filter(None, batch.amounts.values()))
@@ -184,7 +184,7 @@ def test_obligations_of_random_markets_agree_with_the_ledgers_state(seed: int) -
         state = STATES.get(trade.status, "waits")
         if trade.status == "PROPOSED":
             assert trade.id not in trades
-        else:  # a trade that failed before it was accepted is no obligation
+        else:  # a trade that failed before it was accepted is not binding
             assert trades.get(trade.id, "failed") == state
 
 
@@ -236,7 +236,7 @@ UNIT_PRICE = 9_000_000  # on a coupon date, so without accrued interest
         (CLOSE + step("12s", "OFFER_SETTLE"), "on-time", "on-time", 2),
         (CLOSE + step("17s", "OFFER_SETTLE"), "late", "late", 2),
         ("", "unpaid", "unpaid", 2),
-        (CLOSE + CANCEL + step("5s", "OFFER_SETTLE"), "failed", "on-time", 4),
+        (CLOSE + CANCEL + step("5s", "OFFER_SETTLE"), "void", "on-time", 4),
         (CANCEL, None, "unpaid", 4),
     ],
     ids=["settled", "settled late", "never closed", "cancelled", "cancelled while open"],

@@ -12,7 +12,7 @@ from chainsim.checks import CheckResult
 from chainsim.checks.money import auctions
 from chainsim.explore.sweep.ledger_run import run_on_ledger
 from chainsim.results.obligations import issuer, offers
-from chainsim.results.obligations.values import Batch
+from chainsim.results.obligations.batch import Batch
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from nodes.ledger.issuance import auction_book

@@ -21,7 +21,6 @@ from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.recorded import run_recorded, summarise
-from chainsim.terminal.layout import figure_rows
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml
@@ -101,8 +100,9 @@ def test_outage_counts_as_downtime_only_until_closing_time_and_payments_miss_the
     assert (missed.requested, missed.unsettled, missed.amounts) == (6, 0, {"KES": 4000})
     assert sum(payer.count for payer in missed.payers) == 4
     assert all(payer.amounts == {"KES": 1000 * payer.count} for payer in missed.payers)
-    assert "4 of 6 payments (40.00 KES) missed the close" in verdict(summary)
-    assert f"from {missed.payers[0].party} (" in figure_rows(summary, " ")["missed close"]
+    assert verdict(summary).startswith("40.00 KES missed the close and settled late (4 transfers)")
+    payers = {it.party: it.late.count for it in summary.money.payers if it.late}
+    assert payers == {it.party: it.count for it in missed.payers}
 
 
 def test_an_outage_at_night_costs_no_uptime_and_a_late_request_belongs_to_the_next_day():
@@ -152,10 +152,15 @@ def test_expired_payments_miss_the_close_but_other_refusals_do_not_and_each_is_l
     script = f'{{ kind = "script", steps = [{", ".join(steps)}] }}'
     scenario = market(DAYS, script, outage=("26T10:30", "26T16:00"))
     summary = run_recorded(scenario, tmp_path, "milestones")
-    share = "3 of 6 payments (4,000,011.00 KES)"
-    never = ", of which 2 (4,000,005.00 KES) never settled"
-    assert f"{share} missed the close{never}" in verdict(summary)
-    assert figure_rows(summary, " ")["missed close"].startswith(share + never)
+    missed = summary.settlement.value_date.missed_close
+    assert (missed.amounts, missed.unsettled_amounts) == (
+        {"KES": 400_001_100},
+        {"KES": 400_000_500},
+    )
+    # The four payments that failed, and coupons of 12,500.00 KES that no workload pays.
+    assert verdict(summary).startswith(
+        "7,012,507.00 KES failed to settle (6 of 8 settlements); 6.00 KES missed the close"
+    )
     assert summary.figures["payments_missed_close"] == 3
     assert summary.settlement.value_date.refused == 4
     write_tables(Path(summary.run_dir) / "chain.sqlite", tmp_path)
@@ -302,7 +307,7 @@ def test_the_dashboard_shows_that_the_market_is_closed_and_what_missed_the_close
     assert "market closed" not in screen(app, 80, 24)
     until(app.run, 165 * SECOND)
     assert "market closed; up 75.00 %" in screen(app, 80, 24)
-    assert "missed the close 1" in screen(app, 200, 60)
+    assert "final by value date" in screen(app, 200, 60)
 
 
 @pytest.mark.parametrize(

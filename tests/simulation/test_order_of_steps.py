@@ -166,7 +166,7 @@ settles = "34h", bids = [{ dealer = "a", price = 90, amount = "100.00 EUR" }, \
 { dealer = "c", price = 89, amount = "300.00 EUR" }] }"""
     result = run(auction, down(absent, "8h", "15h"), duration="40h")
     assert executed(result, "AUCTION_CLOSE", "AUCTION_ALLOT") == [("cb", "OK")] * 2
-    allotted = {it.debtor[0]: sum(it.quantities.values()) for it in result.owed}
+    allotted = {it.debtor[0]: sum(it.quantities.values()) for it in result.owed if it.is_binding}
     assert allotted == sold
     assert set(result.beside.changes.by_cause) == {"absent"}
 
@@ -212,7 +212,7 @@ def test_dropped_transaction_turns_the_outcome_into_a_warning():
     load = '{ kind = "transfers", rate = "2000/s", start = "1s", stop = "1050ms" }'
     settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
     outcome = outcome_of(run(load, duration="1m", settings=settings))
-    assert (outcome.tone, outcome.concerns) == ("warning", ("dropped",))
+    assert (outcome.tone, outcome.concerns) == ("warning", ("failed", "dropped"))
 
 
 @pytest.mark.slow

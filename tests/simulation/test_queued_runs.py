@@ -25,9 +25,10 @@ def test_gridlock_scenario_reports_liquidity_and_obligations_and_exports_entries
     assert queues
     assert queues.liquidity == {"PKR": Liquidity(settled=24_000, used=2_000)}
     assert [(it.kind, it.outcome, it.count) for it in owed.totals] == [
-        ("payment", "failed", 2),
+        ("payment", "failed", 1),
         ("payment", "on-time", 3),
         ("trade", "on-time", 1),
+        ("payment", "void", 1),
     ]
     types = [it.type for it in read_chain(Path(summary.run_dir) / run_folder.CHAIN).entries]
     assert types[2:4] == ["PAYMENT_QUEUE", "NETTING"]

@@ -7,8 +7,9 @@ import datetime
 import pytest
 
 import chainsim
+from chainsim.results.obligations.wording import delays
 from chainsim.results.outcome import outcome_of
-from chainsim.results.verdict import verdict
+from chainsim.results.verdict import full_verdict, verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load, load_text
@@ -95,7 +96,9 @@ def test_closing_line_counts_trades_that_expired_unaccepted_during_an_outage():
     ]
     scenario = load("explore-base", settings)
     summary = summarise(scenario, build(scenario).run(), 0)
-    assert "; 2 proposed trades expired before both sides had agreed; " in verdict(summary)
+    reasons = sorted(it.reason for it in summary.money.details.worst if it.kind == "trade")
+    assert reasons == ["E_DEADLINE"] * 2 + ["expired before it was agreed"] * 2
+    assert "failed to settle" in verdict(summary)
     assert "; the ledger refused 10 transactions" in verdict(summary)
 
 
@@ -228,7 +231,8 @@ def test_coupon_paid_on_its_due_day_but_after_the_planned_time_is_reported_as_de
     assert (found.ok, found.summary.figures["obligations_delayed"]) == (True, 12)
     assert found.summary.figures["obligation_delay_max"] == about(115 * MINUTE, SECOND)
     assert found.verdict.startswith("no service for 2 h from 2027-03-29 10:15 ")
-    assert found.verdict.endswith(
+    assert "180.00 PHP settled on time, but up to 115 min later" in full_verdict(found.summary)
+    assert next(delays(found.summary.money.details, found.summary.clock)).endswith(
         "12 payments (180.00 PHP) planned for 2027-03-29 10:20 to 10:40 settled at "
         "2027-03-29 12:15, up to 115 min later"
     )

@@ -55,7 +55,7 @@ class SettledObligations(MoneyProperty):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._settled = 0
-        self._excused: list[str] = []
+        self.excused: list[str] = []
         self._open: tuple[Executed, Receipt, Cash] | None = None
         """The NETTING receipt whose payments' own receipts have not all followed yet."""
 
@@ -85,7 +85,7 @@ class SettledObligations(MoneyProperty):
             if self.books.rules.strict_outcomes and not cash.is_legacy:
                 self.fail_at(record, f"{label(receipt)} {what}")
             else:
-                self._excused.append(f"{label(receipt)} {what}")
+                self.excused.append(f"{label(receipt)} {what}")
 
     def _differences(self, receipt: Receipt, cash: Cash) -> Iterator[str]:
         posted, currencies = Cash(), self.books.genesis.currencies
@@ -109,10 +109,10 @@ class SettledObligations(MoneyProperty):
             yield key[0], self.shown(posted[key], key[1]), self.shown(owed[key], key[1])
 
     def empty(self) -> str:
-        return "" if self._settled or self._excused else "no obligation was settled"
+        return "" if self._settled or self.excused else "no obligation was settled"
 
     def held(self) -> str:
-        if self._excused:
+        if self.excused:
             return f"{self._settled} settled; {next(self._notes())}"
         return f"{self._settled} settled, each with exactly its cash"
 
@@ -121,9 +121,9 @@ class SettledObligations(MoneyProperty):
         return replace(super().result(), notes=notes)
 
     def _notes(self) -> Iterator[str]:
-        if self._excused:
-            more = f" (and {len(self._excused) - 1} more)" if self._excused[1:] else ""
-            yield f"under rules before version 3, {self._excused[0]}{more}"
+        if self.excused:
+            more = f" (and {len(self.excused) - 1} more)" if self.excused[1:] else ""
+            yield f"under rules before version 3, {self.excused[0]}{more}"
         for id_, security in self.books.securities.items():
             if terms.term(security.terms, "coupon_type") == "floating":
                 fixed = {it.number for it in terms.term(security.terms, "fixings")}

@@ -16,7 +16,7 @@ from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.watchdog import EndlessLoop, watchdog
 from chainsim.external import ChildFailure
 from chainsim.results.expectations import tolerated
-from chainsim.results.outcome import outcome_of
+from chainsim.results.outcome import is_undecided
 from chainsim.runs.build import Simulation, build
 from chainsim.simulation.status import Progress
 from chainsim.stopping import Abandoned, checkpoint
@@ -195,7 +195,7 @@ def run_scenario(
         height=result.height,
         deliveries=sum(result.messages.delivered.values()),
         coverage=coverage.seen(result),
-        undecided=outcome_of(result).undecided,
+        undecided=is_undecided(result),
         unjudged=tuple(kind for kind in property_kinds(scenario) if kind not in judged),
         effect=effect_of(result, metric) if metric else None,
     )

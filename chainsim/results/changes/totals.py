@@ -7,9 +7,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TypeVar
 
 from chainsim.checks.context import CheckContext
-from chainsim.checks.money.books import Books
 from chainsim.results.changes.causes import Causes
-from chainsim.results.changes.outcomes import Outcome, Outcomes
+from chainsim.results.changes.outcomes import Outcomes
 from chainsim.results.changes.pairs import Pair
 from chainsim.results.changes.values import (
     MAX_ROWS,
@@ -19,39 +18,30 @@ from chainsim.results.changes.values import (
     Changes,
     Cost,
 )
-from chainsim.text.amounts import tokens_of, unit_of
-from nodes.ledger.codes import OK
+from chainsim.results.settlements.baseline import Holding, Join
 
-Holding = tuple[str, str]
-"""(account or party, asset)."""
 Row = TypeVar("Row", ChangedBalance, Cost)
 
 
 def compare(
-    undisturbed: Outcomes, disturbed: Outcomes, context: CheckContext, books: Books, late_us: int
+    undisturbed: Outcomes, disturbed: Outcomes, context: CheckContext, found: Causes, join: Join
 ) -> Changes:
-    """The differences between two runs. ``context`` and ``books`` belong to the disturbed one. An
-    amount counts as delayed if it arrives more than ``late_us`` later."""
-
-    def owner(account: str) -> str:
-        return books.accounts[account].owner if account in books.accounts else account
-
-    found = Causes(undisturbed, disturbed, context, late_us)
-    steps, differences, causes = found.pairs, found.differences, found.of_holdings()
+    """The differences between two runs; ``context`` belongs to the disturbed one."""
+    table, differences = join.table, found.differences
     balances = [
         ChangedBalance(
-            party=owner(key[0]),
+            party=table.owner(key[0]),
             account=key[0],
             asset=key[1],
             partition=key[2],
             undisturbed=context.opening.get(key, 0) + undisturbed.moved[key],
             disturbed=context.opening.get(key, 0) + disturbed.moved[key],
-            causes=causes.get(key[:2], (Cause("unknown"),)),
+            causes=join.holding_causes.get(key[:2], (Cause("unknown"),)),
         )
         for key in sorted(undisturbed.moved.keys() | disturbed.moved.keys())
         if undisturbed.moved[key] != disturbed.moved[key]
     ]
-    costs = _costs(balances, steps, owner, late_us)
+    costs = _costs(balances, join)
     assets = {it.asset for it in costs} | {it.asset for it in balances}
     return Changes(
         receipts=tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS]),
@@ -60,8 +50,8 @@ def compare(
         by_cause=dict(Counter(cause.kind for _, cause in differences).most_common()),
         balance_count=len(balances),
         cost_count=len(costs),
-        units={id_: unit_of(it.terms) for id_, it in books.securities.items() if id_ in assets},
-        decimals=dict(tokens_of(books.genesis)),
+        units={id_: unit for id_, unit in table.units.items() if id_ in assets},
+        decimals=dict(table.decimals),
     )
 
 
@@ -80,41 +70,21 @@ def _receipt(pair: Pair, cause: Cause) -> ChangedReceipt:
     )
 
 
-def _costs(
-    balances: Iterable[ChangedBalance],
-    steps: Iterable[Pair],
-    owner: Callable[[str], str],
-    late_us: int,
-) -> list[Cost]:
-    differences, delayed, longest_us = Counter[Holding](), Counter[Holding](), Counter[Holding]()
+def _costs(balances: Iterable[ChangedBalance], join: Join) -> list[Cost]:
+    differences, delayed = Counter[Holding](), join.received_later
     for it in balances:
         differences[it.party, it.asset] += it.disturbed - it.undisturbed
-    for pair in steps:
-        delay_us = pair.disturbed.at_us - pair.undisturbed.at_us
-        if delay_us > late_us and pair.undisturbed.code in (OK, "settled"):
-            received = _received(pair.undisturbed, owner) & _received(pair.disturbed, owner)
-            delayed.update(received)
-            for holding in received:
-                longest_us[holding] = max(longest_us[holding], delay_us)
     return [
         Cost(
             party=it[0],
             asset=it[1],
             difference=differences[it],
             delayed=delayed[it],
-            longest_delay_us=longest_us[it],
+            longest_delay_us=join.longest_delays_us[it],
         )
         for it in sorted(differences.keys() | delayed.keys())
         if differences[it] or delayed[it]
     ]
-
-
-def _received(outcome: Outcome, owner: Callable[[str], str]) -> Counter[Holding]:
-    """The net amounts that an outcome gave to parties."""
-    net = Counter[Holding]()
-    for it in outcome.postings:
-        net[owner(it.account), it.asset] += it.delta
-    return +net
 
 
 def _largest(rows: Sequence[Row], size: Callable[[Row], tuple[int, int]]) -> tuple[Row, ...]:

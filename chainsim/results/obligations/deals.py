@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from msgspec.structs import replace
+
 from chainsim.checks.money import auctions
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Income, Trade
-from chainsim.results.obligations.values import Batch
+from chainsim.results.obligations.batch import Batch, Leg
 from chainsim.text.amounts import unit_of
 from nodes.ledger import transactions as tx
+from nodes.ledger.records import Series
 
 
 def trade(books: Books, deal: Trade, agreed_us: int | None) -> Batch:
@@ -26,10 +29,25 @@ def trade(books: Books, deal: Trade, agreed_us: int | None) -> Batch:
         currency=cash.amount.asset,
         quantities={cash.target: deal.face},
         unit=unit_of(security.terms) if security else deal.series,
+        deliveries={cash.target: leg_of(deal.delivery)},
         due_date=deal.due or (agreed_on if books.today else None),
         due_us=deal.deadline_us,
         agreed_us=None if deal.due else agreed_us,
     )
+
+
+def proposal(books: Books, body: tx.DvpPropose, due_us: int, proposed_us: int) -> Batch:
+    """The row of a trade that is not agreed yet, and so is no obligation."""
+    sold, day = body.delivery.amount, body.settlement_date or None
+    deal = Trade(
+        body.id, sold.asset, "", "", body.delivery, body.payment, due_us, day, face=sold.amount
+    )
+    return replace(trade(books, deal, proposed_us), is_owed=False, due_date=day)
+
+
+def leg_of(leg: tx.Leg) -> Leg:
+    """One side of a trade, in the form of the table."""
+    return Leg(leg.source, leg.target, leg.amount.asset, leg.amount.amount)
 
 
 def claims(books: Books, deal: Trade, income: Iterable[Income]) -> Iterator[Batch]:
@@ -53,7 +71,7 @@ def claims(books: Books, deal: Trade, income: Iterable[Income]) -> Iterator[Batc
         )
 
 
-def payment(id_: str, order: tx.PaymentQueue, due_us: int | None, queued_us: int) -> Batch:
+def payment(id_: str, order: tx.PaymentQueue, due_us: int | None, requested_us: int) -> Batch:
     """The obligation of a queued payment."""
     return Batch(
         kind="payment",
@@ -63,7 +81,23 @@ def payment(id_: str, order: tx.PaymentQueue, due_us: int | None, queued_us: int
         amounts={order.target: order.amount.amount},
         currency=order.amount.asset,
         due_us=due_us,
-        queued_us=queued_us,
+        requested_us=requested_us,
+    )
+
+
+def allotment(series: Series, bid: tx.Bid | tx.BidReveal, face: int, cash: int | None) -> Batch:
+    """The row of a bid that buys ``face`` for ``cash``."""
+    issuer = series.issuer_account
+    return Batch(
+        kind="allotment",
+        series=series.id,
+        reference=bid.auction,
+        debtor=bid.cash_account,
+        amounts={issuer: cash},
+        currency=series.currency,
+        quantities={issuer: face},
+        unit=series.currency,
+        deliveries={issuer: Leg("", bid.securities_account, series.id, face)},
     )
 
 
@@ -72,18 +106,8 @@ def allotments(books: Books, id_: str) -> Iterator[tuple[int, Batch]]:
     auction = books.auctions.get(id_)
     if auction is None:
         return
-    series = auction.security.terms
     for entry in auction.entries.values():
         if entry.allotted:
-            batch = Batch(
-                kind="allotment",
-                series=series.id,
-                reference=id_,
-                debtor=entry.bid.cash_account,
-                amounts={series.issuer_account: auctions.cost_of(books, auction, entry)},
-                currency=series.currency,
-                quantities={series.issuer_account: entry.allotted},
-                unit=series.currency,
-                due_date=auction.due,
-            )
-            yield entry.number, batch
+            cash = auctions.cost_of(books, auction, entry)
+            batch = allotment(auction.security.terms, entry.bid, entry.allotted, cash)
+            yield entry.number, replace(batch, due_date=auction.due)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from datetime import date
 
@@ -10,13 +11,15 @@ from sortedcontainers import SortedDict
 from chainsim.checks.money import coupon_books, taxes
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import DueCoupon, Income, Security
-from chainsim.results.obligations.values import Batch
+from chainsim.results.obligations.batch import Batch
 from nodes.ledger.instruments.schedule import CouponDate, redemption_day, schedule
+from nodes.ledger.receipts import Receipt
 
 
 def paid(books: Books, income: Iterable[Income]) -> Iterable[Batch]:
     """Groups the coupon and redemption payments of one receipt into the issuer's obligations."""
     batches: dict[int, Batch] = {}
+    taxed: dict[int, Counter[str]] = defaultdict(Counter)
     for it in income:
         if it.number not in batches:
             security = books.securities[it.series]
@@ -28,8 +31,26 @@ def paid(books: Books, income: Iterable[Income]) -> Iterable[Batch]:
         batch = batches[it.number]
         batch.amounts[it.payee] = (batch.amounts.get(it.payee) or 0) + it.gross
         if it.tax:
-            batch.taxes[it.payee] = batch.taxes.get(it.payee, 0) + it.tax
+            taxed[it.number][it.payee] += it.tax
+            batch.taxes = taxed[it.number]
     return batches.values()
+
+
+def written_off(books: Books, series: str, receipt: Receipt) -> Iterator[Batch]:
+    """Yields the issuer's own holdings that a redemption destroys without paying for them."""
+    security = books.securities.get(series)
+    for it in receipt.postings:
+        if security and it.asset == series and books.is_issuers(security, it.account):
+            yield Batch(
+                kind="burn",
+                series=series,
+                debtor=it.account,
+                amounts={"": 0},
+                currency="",
+                quantities={"": -it.delta},
+                unit=security.terms.currency,
+                is_owed=False,
+            )
 
 
 def outstanding(books: Books, today: date) -> Iterator[Batch]:
@@ -48,11 +69,12 @@ def outstanding(books: Books, today: date) -> Iterator[Batch]:
 
 def _taxed(books: Books, batch: Batch) -> Batch:
     """An outstanding coupon or redemption with the tax that its payment would withhold."""
-    series = books.securities[batch.series].terms
+    series, withheld = books.securities[batch.series].terms, {}
     for account, gross in batch.amounts.items() if series.tax else ():
         income = gross if batch.kind == "coupon" else books.discounts[account, series.id]
         if income and account in books.accounts:
-            batch.taxes[account] = taxes.owed(books, series, account, income)
+            withheld[account] = taxes.owed(books, series, account, income)
+    batch.taxes = withheld
     return batch
 
 

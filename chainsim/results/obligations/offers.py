@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping
 from datetime import date
 from fractions import Fraction
 
 from chainsim.checks.money import offers, terms
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Offer, Share
-from chainsim.results.obligations.values import Batch, Kind
+from chainsim.results.obligations.batch import Batch, Leg
+from chainsim.results.obligations.values import Kind
 from chainsim.text.amounts import unit_of
 
 
@@ -36,24 +38,38 @@ def of_shares(
 ) -> list[Batch]:
     """An offer's allotments as obligations, grouped by failure reason, followed by the refunds."""
     buyback = offer.terms.buyback
-    batches: dict[str, Batch] = {}
+    groups: dict[tuple[str, int], dict[str, Share]] = defaultdict(dict)
+    orders = Counter[str]()  # several tenders may be paid into one account
     refunds = _batch(offer, "refund")
     price = buyback_price(books, offer, today) if buyback else None
     for share in shares:
         if price is not None:
             share.cash = terms.rounded(offer.security.terms, share.face * price)
         if share.face:
-            if share.failure not in batches:
-                kind: Kind = "buy-back" if buyback else "allotment"
-                batches[share.failure] = _batch(offer, kind, share.failure)
-            batch, account = batches[share.failure], share.target if buyback else share.source
-            before = batch.amounts.get(account) or 0
-            batch.amounts[account] = None if share.cash is None else before + share.cash
-            batch.quantities[account] = batch.quantities.get(account, 0) + share.face
+            account = share.target if buyback else share.source
+            orders[account] += 1
+            groups[share.failure, orders[account]][account] = share
         spent = share.cash if share.face and not share.failure else 0
         if not buyback and spent != share.reserved:
             refunds.amounts[share.source] = None if spent is None else share.reserved - spent
-    return [*batches.values(), refunds]
+    return [*(_filled(offer, it, failure) for (failure, _), it in groups.items()), refunds]
+
+
+def _filled(offer: Offer, shares: Mapping[str, Share], failure: str) -> Batch:
+    """The allotments or buy-backs of ``shares``, which are keyed by their cash accounts."""
+    buyback = offer.terms.buyback
+    batch = _batch(offer, "buy-back" if buyback else "allotment", failure)
+    batch.is_void = failure == "cancelled"  # by the issuer, and not by an authority's order
+    batch.amounts = {account: it.cash for account, it in shares.items()}
+    batch.quantities = {account: it.face for account, it in shares.items()}
+    batch.deliveries = {
+        account: Leg(
+            it.source if buyback else "", "" if buyback else it.target, batch.series, it.face
+        )
+        for account, it in shares.items()
+        if it.source != it.target
+    }
+    return batch
 
 
 def _batch(offer: Offer, kind: Kind, reason: str = "") -> Batch:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from chainsim.results.obligations.batch import Batch
 from chainsim.results.obligations.clock import BusinessClock
-from chainsim.results.obligations.values import Batch
 from chainsim.results.request_log import RequestRow
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
@@ -21,23 +21,23 @@ Subject = tuple[str, ...]
 def add_plan(
     batches: Iterable[Batch], planned: Iterable[RequestRow], clock: BusinessClock, late_us: int
 ) -> None:
-    """Sets each obligation's planned payment time (``planned_us``) and its delay (``delay_us``).
+    """Sets each obligation's planned time (``planned_us``), and each row's delay (``delay_us``).
 
     The planned time is that of the paying transaction in ``planned`` (sorted by time), or of an
     earlier failed attempt. A delay of more than ``late_us`` marks the obligation as delayed.
     """
-    paid: dict[Digest, int] = {}
-    attempted: dict[Subject, int] = {}
+    paid: dict[Digest, RequestRow] = {}
+    attempted: dict[Subject, RequestRow] = {}
     for row in planned:
         if row.plan is None or not (row.type in PAYING or row.type in QUEUEING):
             continue
-        at_us = row.plan.at_us
         if row.succeeded:
-            paid[row.digest] = attempted.pop(_paid_by(row), at_us) if attempted else at_us
+            paid[row.digest] = attempted.pop(_paid_by(row), row) if attempted else row
         elif row.code in ("", E_FUNDS) and row.type in PAYING:
-            attempted.setdefault(_paid_by(row), at_us)
+            attempted.setdefault(_paid_by(row), row)
     for batch in batches:
-        batch.planned_us = paid.get(batch.request, attempted.get(_subject(batch)))
+        if batch.is_owed and (paying := paid.get(batch.request) or attempted.get(_subject(batch))):
+            batch.planned_us, batch.step = paying.due_us, paying.step
         if batch.planned_us is None:
             continue
         if batch.kind == "trade" and batch.due_date:  # it may have been matched days before

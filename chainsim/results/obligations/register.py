@@ -19,8 +19,9 @@ from chainsim.checks.money.entries import Income, Offer, Trade
 from chainsim.checks.money.obligations import WITHOUT_OBLIGATION, Cash, SettledObligations
 from chainsim.checks.results import body_in
 from chainsim.results.obligations import deals, issuer, offers
+from chainsim.results.obligations.batch import EXPIRED, Batch
 from chainsim.results.obligations.clock import BusinessClock, RealCalendar, starts_of
-from chainsim.results.obligations.values import Batch
+from chainsim.results.obligations.deadlines import Deadlines
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from consensus.types import Digest
@@ -60,13 +61,13 @@ class Register:
         """The cash movements of the obligations that the current receipt settles."""
         self._ended: Final[list[Batch]] = []
         self._trades: Final[dict[str, tuple[Trade, Batch]]] = {}
-        """Agreed trades by id. Until they end, ``due_us`` is on ``Books.clock_us``."""
+        """Proposed and agreed trades by id. Until they end, ``due_us`` is on ``Books.clock_us``."""
         self._payments: Final[dict[str, Batch]] = {}
         """Queued payments by id. Until they end, ``due_us`` is on ``Books.clock_us``."""
         self._allotments: Final[dict[str, dict[int, Batch]]] = {}
         """The open allotments, keyed by auction and bid number."""
-        self.queued: Final[dict[Digest, Batch]] = {}
-        """Every payment that entered the queue, by the digest of its request."""
+        self._bids: Final[dict[tuple[str, int], Digest]] = {}
+        """The request of each bid, keyed by auction and bid number."""
         self.calendar: RealCalendar | None = None
         """Set for a deployment, whose payment days also end in real time."""
         if books.genesis.predecessor:
@@ -112,30 +113,29 @@ class Register:
         day = self._today or self._books.genesis.first_business_day
         return self.calendar if self.calendar and day >= self.calendar.since else None
 
-    def _real_end_us(self, batch: Batch) -> int | None:
-        """The real end of an obligation's payment day; None if only the ledger's days count."""
-        real, day = self.real_calendar(), batch.due_date
-        if real is None or day is None or day < real.since:
-            return None
-        if batch.agreed_us is not None:  # a trade without a date isn't due before it is agreed
-            day = max(day, real.moment(batch.agreed_us).date())
-        return real.end_of(day, frozenset(self._books.holidays))
-
     def _requested_us(self) -> int:
         """The planned time of the request being processed, which may precede its execution."""
         planned_us = self._planned_us(self._request)
         return self._now_us if planned_us is None else min(planned_us, self._now_us)
 
-    def read(self, now_us: int, idle_until_us: int | None = None) -> list[Batch]:
-        """All obligations with their outcomes at ``now_us``. If the run would be idle until
-        ``idle_until_us``, those due by then or by the end of today also count as unpaid."""
-        clock = self.clock()
-        today = clock.today(now_us)
-        if real := self.real_calendar():
-            today = max(today or date.min, real.moment(now_us).date())
-        until_us = now_us
+    def deadlines(self, now_us: int, idle_until_us: int | None = None) -> Deadlines:
+        """The judge of rows at ``now_us``. If the run would be idle until ``idle_until_us``, what
+        is due by then or by the end of today also counts as unpaid."""
+        clock, until_us = self.clock(), now_us
         if idle_until_us is not None:
             until_us = max(now_us, idle_until_us, clock.end_of_day_at(now_us))
+        return Deadlines(clock, self.real_calendar(), self._books.holidays, now_us, until_us)
+
+    def read(self, now_us: int, idle_until_us: int | None = None) -> list[Batch]:
+        """The obligations on the ledger, with the outcomes that ``deadlines`` gives them."""
+        judge = self.deadlines(now_us, idle_until_us).judge
+        return [judge(batch) for batch in self.rows(now_us) if batch.is_owed]
+
+    def rows(self, now_us: int) -> list[Batch]:
+        """Copies of all obligations and proposed trades at ``now_us``, without outcomes."""
+        today = self.clock().today(now_us)
+        if real := self.real_calendar():
+            today = max(today or date.min, real.moment(now_us).date())
         batches: list[Iterable[Batch]] = [
             self._ended,
             issuer.outstanding(self._books, today) if today else (),
@@ -147,18 +147,14 @@ class Register:
             (self._with_deadline(batch) for _, batch in self._trades.values()),
             map(self._with_deadline, self._payments.values()),
         ]
-        return [
-            _judged(batch, clock, now_us, until_us, self._real_end_us(batch))
-            for some in batches
-            for batch in some
-            if batch.amounts
-        ]
+        return [replace(batch) for some in batches for batch in some if batch.amounts]
 
-    def _end(self, batch: Batch, reason: str = "") -> None:
+    def _end(self, batch: Batch, reason: str = "", *, is_void: bool = False) -> None:
+        batch.is_void |= is_void
         batch.ended_us, batch.ended_on, batch.reason = self._now_us, self._today, reason
         batch.request = self._request or batch.request
         self._ended.append(batch)
-        if not reason:
+        if batch.is_owed and not reason:
             self._count_cash(batch)
 
     def _count_cash(self, batch: Batch) -> None:
@@ -202,9 +198,17 @@ class Register:
     def _redeem(self, receipt: Receipt, body: tx.Redeem) -> None:
         self._pay_holders(receipt)
         self._drop_trades(receipt, body)
+        for batch in issuer.written_off(self._books, body.series, receipt):
+            self._end(batch)
+
+    def _bid(self, _receipt: Receipt, body: tx.Bid | tx.BidReveal) -> None:
+        if auction := self._books.auctions.get(body.auction):
+            self._bids[body.auction, len(auction.entries)] = self._request
 
     def _allot(self, _receipt: Receipt, body: tx.AuctionAllot) -> None:
         self._allotments[body.auction] = dict(deals.allotments(self._books, body.auction))
+        for number, batch in self._allotments[body.auction].items():
+            batch.opened_by = self._bids.get((body.auction, number), b"")
 
     def _settle_auction(self, receipt: Receipt, body: tx.AuctionSettle) -> None:
         results, auction = dict(receipt.data), self._books.auctions.get(body.auction)
@@ -216,50 +220,58 @@ class Register:
                 batch.amounts = dict.fromkeys(batch.amounts, int(result))
         self._pay_holders(receipt)
 
+    def _propose(self, _receipt: Receipt, body: tx.DvpPropose) -> None:
+        if trade := self._books.trades.get(body.id):
+            batch = deals.proposal(self._books, body, trade.deadline_us, self._requested_us())
+            self._trades[body.id], batch.opened_by = (trade, batch), self._request
+
     def _accept(self, _receipt: Receipt, body: tx.DvpAccept | tx.DvpMatch) -> None:
         if trade := self._books.trades.get(body.id):
             batch = deals.trade(self._books, trade, self._requested_us())
+            if body.id in self._trades:
+                batch.opened_by = self._trades[body.id][1].opened_by
             self._trades[body.id], batch.request = (trade, batch), self._request
 
     def _settle_trade(self, receipt: Receipt, body: tx.DvpSettle | None) -> None:
         id_ = body.id if body else dict(receipt.data)["dvp"]
         if id_ in self._trades:
-            trade, _ = self._trades[id_]
+            trade, sale = self._trades[id_]
             leg = trade.delivery  # cash in an exchange of currencies, and after a redemption
             if leg.amount.asset in self._books.genesis.currencies:
                 self._cash.pay(leg.source, leg.target, leg.amount.asset, leg.amount.amount)
+                sale.deliveries = dict.fromkeys(sale.amounts, deals.leg_of(leg))
             self._end_trade(id_, "")
             for batch in deals.claims(self._books, trade, self._income(receipt)):
                 self._end(batch)
 
     def _cancel_trade(self, receipt: Receipt, body: tx.DvpCancel) -> None:
-        self._end_trade(body.id, f"cancelled by {receipt.client}")
+        self._end_trade(body.id, f"cancelled by {receipt.client}", is_void=True)
 
     def _drop_trades(self, receipt: Receipt, body: tx.Body | None) -> None:
         """End the trades and orders that expired, or that another party's transaction cancelled."""
         for name, id_ in receipt.data:
             if name == "dvp":
-                self._end_trade(id_, f"cancelled by {receipt.type}" if body else "expired")
+                self._end_trade(id_, f"cancelled by {receipt.type}" if body else EXPIRED)
         for offer in self._books.offers.values():
             if offer.ended:
                 self._end_shares(offer)
 
-    def _end_trade(self, id_: str, reason: str) -> None:
+    def _end_trade(self, id_: str, reason: str, *, is_void: bool = False) -> None:
         if id_ in self._trades:
-            self._end(self._with_deadline(self._trades.pop(id_)[1]), reason)
+            self._end(self._with_deadline(self._trades.pop(id_)[1]), reason, is_void=is_void)
 
     def _queue(self, receipt: Receipt, body: tx.PaymentQueue) -> None:
         id_ = dict(receipt.data)["payment"]
         due_us = None if body.deadline_us is None else self._books.clock_us(body.deadline_us)
         batch = deals.payment(id_, body, due_us, self._requested_us())
-        batch.request = self._request
-        self._payments[id_] = self.queued[self._request] = batch
+        batch.request = batch.opened_by = self._request
+        self._payments[id_] = batch
 
-    def _end_payment(self, receipt: Receipt, _body: tx.PaymentCancel | None) -> None:
-        reasons = {"PAYMENT_EXPIRE": "expired", "PAYMENT_CANCEL": f"cancelled by {receipt.client}"}
+    def _end_payment(self, receipt: Receipt, body: tx.PaymentCancel | None) -> None:
+        reasons = {"PAYMENT_EXPIRE": EXPIRED, "PAYMENT_CANCEL": f"cancelled by {receipt.client}"}
         if batch := self._payments.pop(dict(receipt.data)["payment"], None):
             batch.due_us = self._with_deadline(batch).due_us
-            self._end(batch, reasons.get(receipt.type, ""))
+            self._end(batch, reasons.get(receipt.type, ""), is_void=body is not None)
 
     def _with_deadline(self, batch: Batch) -> Batch:
         """A trade or payment with its deadline extended by the time the ledger was paused."""
@@ -272,9 +284,12 @@ class Register:
         "DAY_OPEN": _open_day,
         "COUPON_PAY": _pay_holders,
         "REDEEM": _redeem,
+        "BID": _bid,
+        "BID_REVEAL": _bid,
         "AUCTION_ALLOT": _allot,
         "AUCTION_SETTLE": _settle_auction,
         "OFFER_SETTLE": _settle_offer,
+        "DVP_PROPOSE": _propose,
         "DVP_ACCEPT": _accept,
         "DVP_MATCH": _accept,
         "DVP_SETTLE": _settle_trade,
@@ -286,32 +301,3 @@ class Register:
         "PAYMENT_CANCEL": _end_payment,
     }
     """The receipt types that create or end obligations."""
-
-
-def _judged(
-    batch: Batch, clock: BusinessClock, now_us: int, until_us: int, real_end_us: int | None
-) -> Batch:
-    """Copy a group of obligations, filling in its due time, outcome and delay."""
-    day, limits = batch.due_date, [batch.due_us, real_end_us]
-    if batch.agreed_us is not None and clock.hours:  # after the close, it is the next day's trade
-        limits.append(close_us := clock.cut_off(batch.agreed_us))
-        day = clock.today(close_us - 1) if clock.has_day_at(close_us - 1) else None
-    elif batch.agreed_us is not None and clock.timed and not clock.has_day_at(batch.agreed_us):
-        day = None  # the scenario opens no further day, so there is no value date to miss
-    limits.append(clock.end_of(day) if day else None)
-    queued_us = batch.queued_us if clock.timed else None
-    if queued_us is not None and (batch.ended_us is None or clock.has_cut_off(queued_us)):
-        limits.append(clock.cut_off(queued_us))
-    due_us = min((limit for limit in limits if limit is not None), default=None)
-    end_us = now_us if batch.ended_us is None else batch.ended_us
-    late_us = 0 if due_us is None else max(0, end_us - due_us)
-    judged = replace(batch, due_date=day, due_us=due_us, late_us=late_us)
-    if batch.reason:
-        judged.outcome, judged.late_us = "failed", 0
-    elif batch.ended_us is None:
-        judged.outcome = "unpaid" if due_us is not None and due_us <= until_us else "open"
-    elif late_us or (day and batch.ended_on and batch.ended_on > clock.business_date(day)):
-        judged.outcome = "late"
-    else:
-        judged.outcome = "on-time"
-    return judged

@@ -1,17 +1,19 @@
-"""Condenses obligations to totals and the worst rows."""
+"""Condenses obligations, or all settlements, to totals and the worst rows."""
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date
 from heapq import nsmallest
+from itertools import chain, islice, zip_longest
 from typing import Final
 
+from chainsim.results.obligations.batch import Batch
 from chainsim.results.obligations.values import (
     BREACHES,
+    FAILURES,
     OUTCOMES,
-    Batch,
     Delayed,
     Obligation,
     Obligations,
@@ -28,9 +30,15 @@ MAX_WORST: Final = 20
 
 
 def summarise(
-    batches: Sequence[Batch], day_us: int, decimals: Decimals = NO_DECIMALS
+    batches: Sequence[Batch],
+    day_us: int,
+    decimals: Decimals = NO_DECIMALS,
+    *,
+    by_value: bool = False,
 ) -> Obligations:
-    """Summarise obligations as totals and a limited number of worst rows, in linear time."""
+    """Summarise rows as totals and a limited number of worst rows, in linear time. The worst rows
+    have the longest delay or, with ``by_value``, the largest value."""
+    worst = _largest if by_value else _latest
     counts = Counter[Outcome]()
     groups: dict[tuple[str, ...], list[Batch]] = {}
     for batch in batches:
@@ -38,7 +46,10 @@ def summarise(
         key = (batch.kind, batch.series, _shared_reference(batch), batch.currency, batch.outcome)
         groups.setdefault(key, []).append(batch)
     totals = [_total(group, day_us) for group in groups.values()]
-    totals.sort(key=lambda it: (OUTCOMES.index(it.outcome), it.due_date or date.max))
+    totals.sort(key=lambda it: it.due_date or date.max)
+    if by_value:
+        totals.sort(key=lambda it: -(it.amount or it.quantity))
+    totals.sort(key=lambda it: OUTCOMES.index(it.outcome))
     kept = totals if len(totals) <= MAX_TOTALS else sorted(totals, key=_is_routine)[:MAX_TOTALS]
     return Obligations(
         counts={outcome: counts[outcome] for outcome in OUTCOMES if counts[outcome]},
@@ -47,12 +58,13 @@ def summarise(
         worst=tuple(
             row
             for outcome in BREACHES
-            for row in _worst([it for it in batches if it.outcome == outcome], day_us)
+            for row in worst([it for it in batches if it.outcome == outcome], day_us)
         ),
-        longest_delays=tuple(_worst([it for it in batches if it.is_delayed], day_us)),
+        longest_delays=tuple(worst([it for it in batches if it.is_delayed], day_us)),
         day_us=day_us,
         delayed=sum(total.delayed.count for total in totals if total.delayed),
         decimals=dict(decimals),
+        never_binding=sum(not it.is_binding and it.outcome in FAILURES for it in batches),
     )
 
 
@@ -66,7 +78,17 @@ def late_coupon_days(batches: Iterable[Batch], day_us: int) -> int:
     return sum(-(-us // day_us) for us in longest_us.values())
 
 
-def _worst(batches: Sequence[Batch], day_us: int) -> Iterator[Obligation]:
+def _largest(batches: Sequence[Batch], day_us: int) -> Iterator[Obligation]:
+    """The rows of the largest value, taking those of each asset in turn."""
+    ranks: dict[str, list[tuple[int, int, str]]] = defaultdict(list)
+    for place, batch in enumerate(batches):
+        ranks[batch.asset] += ((-(batch.value(it) or 0), place, it) for it in batch.amounts)
+    turns = zip_longest(*(nsmallest(MAX_WORST, it) for it in ranks.values()))
+    for _, place, account in islice(filter(None, chain.from_iterable(turns)), MAX_WORST):
+        yield _row(batches[place], account, day_us)
+
+
+def _latest(batches: Sequence[Batch], day_us: int) -> Iterator[Obligation]:
     """The obligations that have the longest delay, then the largest amount."""
     ranks = (
         (
@@ -83,7 +105,7 @@ def _worst(batches: Sequence[Batch], day_us: int) -> Iterator[Obligation]:
 
 
 def _is_routine(total: Total) -> bool:
-    return total.outcome == "on-time" and not total.delayed
+    return total.outcome not in (*BREACHES, "open") and not total.delayed
 
 
 def _shared_reference(batch: Batch) -> str:
@@ -157,4 +179,5 @@ def _row(batch: Batch, account: str, day_us: int) -> Obligation:
         tax=tax,
         net=net_of(batch.amounts[account], tax),
         unit=batch.unit,
+        baseline=batch.comparisons.get(account),
     )

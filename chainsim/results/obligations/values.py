@@ -1,84 +1,85 @@
-"""Obligations and their summary. Amounts are minor units, times microseconds of the run."""
+"""Summaries of obligations and other settlements. Amounts are minor units, times microseconds."""
 
 from __future__ import annotations
 
 import datetime
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal, TypeAlias, get_args
 
 import msgspec
 
+from chainsim.results.changes.values import Cause
+
 Kind: TypeAlias = Literal[
-    "coupon", "redemption", "allotment", "refund", "buy-back", "trade", "payment", "claim"
+    "coupon",
+    "redemption",
+    "allotment",
+    "refund",
+    "buy-back",
+    "trade",
+    "payment",
+    "claim",
+    "auction",
+    "transfer",
+    "mint",
+    "burn",
+    "seizure",
 ]
+"""A ``payment`` is queued, and a ``transfer`` is not. An ``auction`` has not been allotted."""
 
-Outcome: TypeAlias = Literal["unpaid", "failed", "late", "open", "on-time"]
-"""``unpaid``: past due at the end. ``failed``: ended without settlement. ``late``: settled after it
-was due. ``open``: neither settled nor past due."""
+Outcome: TypeAlias = Literal[
+    "unpaid", "failed", "unsold", "late", "open", "on-time", "unplanned", "void"
+]
+"""What became of a row.
 
-OUTCOMES: Final[tuple[Outcome, ...]] = ("unpaid", "failed", "late", "open", "on-time")
-"""The outcomes of obligations, worst first."""
+- unpaid: it is past due at the end.
+- failed: it ended without settlement.
+- unsold: an auction allotted nothing by its settlement date.
+- late: it settled after it was due.
+- open: it is neither settled nor past due.
+- on-time: it settled by its due time.
+- unplanned: an attacking client made the payment, so it was never due.
+- void: it was not meant to settle, like a cancelled trade or a losing bid.
+"""
 
-BREACHES: Final[tuple[Outcome, ...]] = ("unpaid", "failed", "late")
+OUTCOMES: Final[tuple[Outcome, ...]] = get_args(Outcome)
+"""The outcomes, worst first."""
+
+FAILURES: Final[tuple[Outcome, ...]] = ("unpaid", "failed", "unsold")
+BREACHES: Final[tuple[Outcome, ...]] = (*FAILURES, "late")
+
+Effect: TypeAlias = Literal["lost", "extra", "changed", "late", "delayed"]
+"""What the faults did to a row.
+
+- lost: it settles only without faults.
+- extra: it settles only with them.
+- changed: it moves other amounts.
+- late: it is late only with them.
+- delayed: it settles noticeably later, with the same outcome.
+"""
 
 MINUTES_PER_DAY: Final = 24 * 60
 
 
-class Batch(msgspec.Struct, kw_only=True):
-    """Obligations with a common debtor or creditor, such as one coupon owed to many holders."""
+class Comparison(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A row as the run without faults has it, and the difference that the faults made."""
 
-    kind: Kind
-    series: str
-    reference: str = ""
-    """The coupon's number, or the id of the auction, offer, trade or queued payment."""
-    debtor: str = ""
-    """The account that owes the cash."""
-    creditor: str = ""
-    """The account that is owed the cash. Either this or ``debtor`` is set."""
-    amounts: dict[str, int | None]
-    """The cash, keyed by the counterparty's account; None for an amount that is not known yet."""
-    currency: str
-    quantities: dict[str, int] = {}
-    """The amounts of the series that the creditor delivers in return."""
-    unit: str = ""
-    """The unit of ``quantities``: the currency of their face value, or "fine ounces". In an
-    exchange of two currencies it is the delivered one, and so is ``series``."""
-    taxes: dict[str, int] = {}
-    """The parts of ``amounts`` that are withheld, and go to ``tax_account``."""
-    tax_account: str = ""
-    is_reserved: bool = False
-    """Whether the obligation is paid out of the cash that a subscription reserved."""
-    due_date: datetime.date | None = None
-    due_us: int | None = None
-    """The end or the close of the due date, or an earlier deadline; None if it is not known."""
-    queued_us: int | None = None
-    """For a payment: when it was queued. It is due by the end of that day."""
-    agreed_us: int | None = None
-    """For a trade without a settlement date: when it was agreed. It is due on that day."""
-    ended_us: int | None = None
-    """When the obligation was settled, or failed."""
-    ended_on: datetime.date | None = None
-    """The ledger's business date at ``ended_us``."""
-    reason: str = ""
-    """The reason for a failure; empty otherwise."""
-    outcome: Outcome = "open"
-    late_us: int = 0
-    """The time from when it was due until settlement or, if unpaid, until the end of the run."""
-    request: bytes = b""
-    """The digest of the request that paid the obligation, or that put it into the queue."""
-    planned_us: int | None = None
-    """When the scenario planned to pay the obligation; None if it has no such plan."""
-    delay_us: int | None = None
-    """The time from the planned payment to settlement."""
-    is_delayed: bool = False
-    """Whether the obligation was settled by its deadline, but noticeably later than planned."""
+    effect: Effect | None = None
+    cause: Cause | None = None
+    """The root cause of the effect, or of a failure that the run without faults doesn't have."""
+    outcome: Outcome | None = None
+    """None if the run without faults has no such row."""
+    value: int | None = None
+    settled_us: int | None = None
 
-    def sides(self, account: str) -> tuple[str, str]:
-        """(debtor, creditor) of one entry of ``amounts``."""
-        return self.debtor or account, self.creditor or account
+    def shares(self, outcome: Outcome) -> bool:
+        """Whether a row with this outcome is also late, or also fails, without faults."""
+        return self.outcome == outcome == "late" or (
+            self.outcome in FAILURES and outcome in FAILURES
+        )
 
 
 class Obligation(msgspec.Struct, frozen=True, kw_only=True):
-    """One amount that one account owes another; the fields are those of ``Batch``."""
+    """One row of the table of settlements; the fields are those of ``Batch``."""
 
     kind: Kind
     series: str
@@ -103,6 +104,7 @@ class Obligation(msgspec.Struct, frozen=True, kw_only=True):
     net: int | None = None
     """``amount`` less ``tax``; None if unknown, and in a summary of release 0.3.0."""
     unit: str = ""
+    baseline: Comparison | None = None
 
 
 class Delayed(msgspec.Struct, frozen=True, kw_only=True):
@@ -163,6 +165,8 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
     longest_delays: tuple[Obligation, ...] = ()
     decimals: dict[str, int] = {}
     """The decimal places of the chain's tokens, from ``genesis.decimals``."""
+    never_binding: int = 0
+    """The number of unpaid and failed obligations that only the plan has, such as lost trades."""
 
     @property
     def listed(self) -> tuple[Obligation, ...]:

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Final
 
+from chainsim.results.changes.wording import cause
 from chainsim.results.obligations.values import (
     BREACHES,
     MINUTES_PER_DAY,
@@ -24,25 +25,29 @@ from chainsim.text.quantities import long_duration, plural, seconds
 
 MAX_NAMED: Final = 3
 """The number of totals that a sentence names for each outcome; the rest are counted."""
-MAX_PAYERS: Final = 5
 
 FULL_DAY_US: Final = MINUTES_PER_DAY * 60_000_000
 
 _ISSUERS: Final = ("coupon", "redemption")
 """The kinds of obligation that an issuer owes; they are listed from their payment day on."""
+_REQUESTED: Final = ("transfer", "mint", "burn", "seizure")
 
 LABELS: Final[dict[Outcome, str]] = {
     "unpaid": "unpaid",
     "failed": "failed",
+    "unsold": "unsold",
     "late": "paid late",
     "open": "still open",
     "on-time": "on time",
+    "void": "cancelled",
 }
 
 
 def money(owed: Obligations, item: Obligation | Total, part: Delayed | None = None) -> str:
     """Format an obligation's amount, or that of ``part``, with its currency: ``1,000.00 PKR``."""
     minor = (part or item).amount
+    if not item.currency:  # securities or metal, free of payment
+        return item.series if part else amount(item.quantity, "", item.unit, owed.decimals)
     if minor is None:
         return f"unknown {item.currency}"
     return amount(minor, item.currency, decimals=owed.decimals)
@@ -53,7 +58,7 @@ def amounts(owed: Obligations, item: Obligation | Total) -> list[str]:
     words, shown = [money(owed, item)], partial(amount, decimals=owed.decimals)
     if item.tax and item.net is not None:
         words += [f"tax {shown(item.tax, item.currency)}", f"net {shown(item.net, item.currency)}"]
-    if item.unit == OUNCES:
+    if item.unit == OUNCES and item.currency:
         words.append(f"for {shown(item.quantity, '', OUNCES)}")
     elif is_exchange(item):
         words.append(f"for {shown(item.quantity, item.unit)}")
@@ -74,6 +79,11 @@ def subject(item: Obligation | Total) -> str:
     if item.kind == "payment":
         several = isinstance(item, Total) and plural(item.count, "queued payment")
         return several or f"payment {item.reference}"
+    if item.kind == "auction":
+        return f"face value of auction {item.reference}"
+    if item.kind in _REQUESTED:
+        name = plural(item.count, item.kind) if isinstance(item, Total) else item.kind
+        return f"{name} of {item.series}" if item.series else name
     if isinstance(item, Total):
         return f"{plural(item.count, item.kind)} in {item.reference or item.series}"
     return f"trade {item.reference}" if item.kind == "trade" else f"{item.kind} in {item.reference}"
@@ -103,6 +113,14 @@ def result(item: Obligation | Total, day_us: int = 0) -> str:
     if isinstance(item, Obligation) and item.outcome == "on-time" and item.delay_us:
         return f"delayed {long_duration(item.delay_us)}"
     return LABELS[item.outcome]
+
+
+def attribution(row: Obligation) -> str:
+    """The part of the faults in a row's outcome; empty unless the runs were compared."""
+    other = row.baseline
+    if other and other.shares(row.outcome):
+        return "also without the faults"
+    return f"cause: {cause(other.cause)}" if other and other.cause else ""
 
 
 def counts(owed: Obligations, gap: str = ", ") -> str:
@@ -143,6 +161,12 @@ def breaches(owed: Obligations) -> Iterator[str]:
             yield f"{LABELS[outcome]}: {', '.join(words)}"
     if due := payable(owed):
         yield f"due and not yet paid: {', '.join(_named(owed, it) for it in due[:MAX_NAMED])}"
+
+
+def still_due(owed: Obligations) -> str:
+    """A phrase on the coupons and redemptions that are ``payable``; empty if there are none."""
+    named = ", ".join(_named(owed, it) for it in payable(owed)[:MAX_NAMED])
+    return named and f"due and not yet paid: {named}"
 
 
 def payable(owed: Obligations) -> list[Total]:
@@ -204,7 +228,7 @@ def expired_trades(settlement: Settlement) -> Iterator[str]:
 def missed_close(missed: MissedClose) -> Iterator[str]:
     """Describe the count and value of payments that missed the close, overall and by sender."""
     yield _share(missed)
-    named = missed.payers[:MAX_PAYERS]
+    named = missed.payers[:MAX_NAMED]
     for payer in named:
         yield f"{payer.count:,} from {payer.party}{_cash(missed, payer.amounts)}"
     if rest := missed.count - sum(payer.count for payer in named):

@@ -10,10 +10,12 @@ from msgspec.structs import replace
 from chainsim.checks import CheckResult, Finding
 from chainsim.checks.money.dvp import STRANDED
 from chainsim.results.measures import Measures
+from chainsim.results.obligations.batch import Batch
 from chainsim.results.obligations.clock import BusinessClock, starts_of
+from chainsim.results.obligations.deadlines import Deadlines
 from chainsim.results.obligations.totals import late_coupon_days, summarise
-from chainsim.results.obligations.value_date import Payment, value_date
-from chainsim.results.obligations.values import Batch, ValueDate
+from chainsim.results.obligations.values import ValueDate
+from chainsim.results.settlements.value_date import value_date
 from chainsim.text.quantities import ppm_percent
 from tests.unit.results.traces import measured
 
@@ -66,15 +68,16 @@ def market(**tables) -> dict[str, int]:
 
 def share(spans: list[tuple[int, int | None]], end_us: int, days=(FRIDAY, MONDAY)) -> int | None:
     clock = BusinessClock({day: number * DAY_US for number, day in enumerate(days)}, DAY_US)
-    payments = [Payment(*span) for span in spans]
-    found = value_date(payments, (), clock, end_us)
+    payments = [replace(page(0), requested_us=start, ended_us=end) for start, end in spans]
+    judge = Deadlines(clock, None, frozenset(), end_us, end_us).judge
+    found = value_date(map(judge, payments), clock, end_us)
     return market(value_date=found).get("final_by_value_date_ppm")
 
 
 def test_the_value_date_is_the_business_day_of_the_submission() -> None:
     spans: list[tuple[int, int | None]] = [
         (DAY_US - 2, DAY_US - 1),
-        (DAY_US - 1, DAY_US),
+        (DAY_US - 1, DAY_US + 1),
         (DAY_US, 2 * DAY_US - 1),
         (DAY_US, None),
     ]

@@ -84,4 +84,4 @@ def test_queue_figures_count_outcomes_waits_and_the_largest_net_debits() -> None
     )
     rows = dict(queue_rows(queues, ", ", {}))
     assert rows["matched trades"] == "0 of 1 settled, 1 cancelled"
-    assert rows["liquidity used"] == "0.35 PKR to settle 2.90 PKR (12.06 %)"
+    assert rows["queue liquidity"] == "0.35 PKR to settle 2.90 PKR of queued payments (12.06 %)"

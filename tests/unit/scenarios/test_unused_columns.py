@@ -12,6 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import chainsim
+from chainsim.results.verdict import full_verdict
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.schema import Scenario
 from tests.unit.scenarios.registers import AUCTION, MARKET, holdings, imported, proposal, remedy
@@ -127,7 +128,7 @@ def test_single_import_error_lists_all_questions_with_sample_values(
     assert sorted(holdings(scenario).values()) == [150_000, 250_000]
 
 
-def test_unread_column_warning_appears_in_the_closing_line_summary_and_stored_run(
+def test_unread_column_warning_appears_in_the_notes_summary_and_stored_run(
     tmp_path: Path,
 ) -> None:
     rows = "Time,Sender,Receiver,Amount,Status\n09:30,bank-a,bank-b,1,Declined\n"
@@ -138,7 +139,7 @@ def test_unread_column_warning_appears_in_the_closing_line_summary_and_stored_ru
     assert stored["warnings"] == list(run.warnings)
     assert (
         'warning: t.csv: these unread columns may change what the rows mean: "Status"'
-        in run.verdict
+        in full_verdict(run.summary)
     )
     assert chainsim.open_run(run.folder).verdict == run.verdict
 

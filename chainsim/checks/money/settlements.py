@@ -1,0 +1,65 @@
+"""The opening balances plus the settled rows of the table of settlements equal the final balances.
+
+The table takes its amounts from what the parties signed and from the terms of the securities, and
+the balances follow the postings. So the check shows that the figures about money omit no movement
+and count none twice (docs/reference/settlements.md). It has no verdict if the ledger itself moved
+other amounts than were owed.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+
+from chainsim.checks.base import Check
+from chainsim.checks.context import CheckContext
+from chainsim.checks.money.obligations import SettledObligations
+from chainsim.checks.money.step import MoneyProperty
+
+
+class Reconciliation(MoneyProperty):
+    """Checks that the table of settlements explains every change of a balance."""
+
+    name = "settlements"
+    phrase = "the list of settlements does not add up to the final balances"
+    formal = True
+
+    def __init__(self, context: CheckContext) -> None:
+        super().__init__(context)
+        self._balances: int | None = None
+        self._is_moot = False
+
+    def compare(
+        self, moved: Mapping[tuple[str, str], int], at_us: int, others: Iterable[Check]
+    ) -> None:
+        """Compare the net amounts that the table ``moved``, by (account, asset), with the books.
+        ``others`` are the run's checks, which tell whether the ledger kept its rules."""
+        self._balances = len(moved)
+        changes = defaultdict[tuple[str, str], int](int)
+        opening, final = self.context.opening, self.books.balances
+        for key in opening.keys() | final.keys():
+            if change := final.get(key, 0) - opening.get(key, 0):
+                changes[key[:2]] += change
+        wrong = sorted(
+            it for it in changes.keys() | moved.keys() if changes[it] != moved.get(it, 0)
+        )
+        self._is_moot = bool(wrong) and any(map(_doubts_postings, others))
+        for holding in () if self._is_moot else wrong:
+            found, listed = (self.shown(it.get(holding, 0), holding[1]) for it in (changes, moved))
+            what = f"{holding[0]} changed by {found}, but its settlements add up to {listed}"
+            self.fail(at_us, "", self.books.counts["blocks"], what)
+
+    def empty(self) -> str:
+        if self._balances is None:
+            return "it is judged when the run ends"
+        if self._is_moot:
+            return "the ledger moved other amounts than were owed"
+        return "" if self._balances else "nothing was settled"
+
+    def held(self) -> str:
+        return f"the table explains the changes of all {self._balances} balances"
+
+
+def _doubts_postings(check: Check) -> bool:
+    is_excused = isinstance(check, SettledObligations) and bool(check.excused)
+    return is_excused or (check.kind == "money" and bool(check.findings))

@@ -1,0 +1,64 @@
+"""Tells a failure from a step that the scenario never meant to settle."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.results.obligations.batch import Batch
+from chainsim.results.request_log import RequestRow
+from chainsim.results.requests import Requests
+from nodes.ledger.codes import OK
+from nodes.ledger.references import REPEAT
+from scenarios.plan.remedies import TOO_LATE
+from scenarios.schema import Scenario
+from scenarios.workload.market import Market
+
+NOT_DUE: Final = "not due before the run ended"
+
+
+def refusal_of(step: RequestRow) -> str:
+    """Why a step will never take effect: its code, or why its client gave it up; else empty."""
+    if step.succeeded or step.code == OK:
+        return ""
+    return step.code or step.reason
+
+
+def void(batch: Batch, reason: str) -> None:
+    """Mark a row as not meant to settle, unless it has settled or is void already."""
+    if batch.settled_us is None and not batch.is_void:
+        batch.is_void, batch.reason = True, reason
+
+
+class Intentions:
+    """The refusals that a scenario expects, and the steps that were never due."""
+
+    def __init__(self, requests: Requests, scenario: Scenario) -> None:
+        self._requests: Final = requests
+        self._markets: Final = {
+            n for n, it in enumerate(scenario.workload) if isinstance(it, Market)
+        }
+        """The workloads that send near misses in order to have them refused."""
+        self._expected: Final = {
+            (it.tx, it.code, it.sender)
+            for it in scenario.expect.receipts
+            # A scenario that counts missed deadlines measures harm, and doesn't intend it.
+            if (it.count or it.min) and it.code not in TOO_LATE
+        }
+
+    def expected_refusal(self, step: RequestRow) -> str:
+        """The code with which a step that has not succeeded is meant to be refused; else empty."""
+        plan, code = step.plan, refusal_of(step)
+        if plan is None or step.succeeded:
+            return ""
+        if plan.expect_code not in ("", OK):
+            return plan.expect_code
+        if plan.workload in self._markets and code not in TOO_LATE:
+            return step.code and code
+        names = (plan.type, code, None), (plan.type, code, plan.party)
+        return code if code == REPEAT or self._expected.intersection(names) else ""
+
+    def excuse(self, step: RequestRow) -> str:
+        """Why it is no failure that a step has not succeeded; empty if it is one."""
+        if code := self.expected_refusal(step):
+            return REPEAT if REPEAT in (code, step.code) else f"meant to be refused: {code}"
+        return NOT_DUE if self._requests.outcome(step) == "not-due" else ""

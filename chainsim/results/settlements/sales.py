@@ -1,0 +1,222 @@
+"""The rows of auctions and offers that no obligation covers.
+
+An allotment is owed only once it is made. Until then an auction has one row with its face value,
+and an order in an offer has one with its price. A bid or order that missed its sale keeps a row.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Final
+
+from msgspec.structs import asdict, replace
+
+from chainsim.checks.money import auctions, offers, terms
+from chainsim.checks.money.books import Books, Unknown
+from chainsim.checks.money.entries import Entry
+from chainsim.results.obligations import deals
+from chainsim.results.obligations.batch import Batch, Leg
+from chainsim.results.obligations.clock import BusinessClock
+from chainsim.results.request_log import RequestRow
+from chainsim.results.settlements.intentions import Intentions, refusal_of, void
+from chainsim.text.amounts import unit_of
+from consensus.types import Digest
+from nodes.ledger import transactions as tx
+from nodes.ledger.records import Series
+from scenarios.plan.order import body_of
+
+NOT_ALLOTTED: Final = "not allotted"
+
+_OPERATORS_STEPS: Final = frozenset(
+    {"SERIES_DEFINE", "AUCTION_OPEN", "AUCTION_CLOSE", "AUCTION_ALLOT", "OFFER_OPEN", "OFFER_CLOSE"}
+)
+
+
+class Sales:
+    """The auctions and offers of a run, as they were planned and as the ledger has them."""
+
+    def __init__(self, steps: Sequence[RequestRow], books: Books, intentions: Intentions) -> None:
+        self._steps: Final = steps
+        self._books: Final = books
+        self._intentions: Final = intentions
+        self._series: Final = {id_: it.terms for id_, it in books.securities.items()}
+        self._offers: Final = {id_: it.terms for id_, it in books.offers.items()}
+        self._cancelled: Final[set[str]] = set()
+        """The offers that the plan cancels."""
+        self._openings: Final[dict[str, tuple[RequestRow, tx.AuctionOpen]]] = {}
+        self._closes: Final[dict[str, tx.AuctionClose]] = {}
+        self._winners: Final[dict[str, dict[tuple[str, int], int]]] = {}
+        """For each auction, the face value that the plan allots to each (dealer, reference)."""
+        self._allotting: Final[dict[str, int | None]] = {}
+        """The position in the plan of each auction's AUCTION_ALLOT."""
+        self._sold: Final = {
+            id_
+            for id_, it in books.auctions.items()
+            if any(e.allotted for e in it.entries.values())
+        }
+        operators = (it for it in steps if it.type in _OPERATORS_STEPS)
+        for step in sorted(operators, key=lambda it: not it.succeeded):
+            if step.plan and not intentions.expected_refusal(step):
+                self._note(step, body_of(step.plan))
+
+    def _note(self, step: RequestRow, body: tx.Body | None) -> None:
+        match body:
+            case tx.SeriesDefine():
+                self._series.setdefault(body.id, Series(**asdict(body)))
+            case tx.OfferOpen():
+                self._offers.setdefault(body.id, body)
+            case tx.OfferClose(cancel=True):
+                self._cancelled.add(body.offer)
+            case tx.AuctionOpen():
+                self._openings.setdefault(body.id, (step, body))
+            case tx.AuctionClose():
+                self._closes.setdefault(body.auction, body)
+            case tx.AuctionAllot():
+                faces = {(it.dealer, it.reference): it.amount for it in body.allotments}
+                self._winners.setdefault(body.auction, faces)
+                self._allotting.setdefault(body.auction, step.step)
+
+    def unallotted(self, clock: BusinessClock) -> Iterator[Batch]:
+        """Yield a row for each auction that has allotted nothing, with the face value that the plan
+        accepts, or else its target."""
+        books = self._books
+        for id_ in dict.fromkeys((*books.auctions, *self._openings)):
+            if id_ in self._sold or not (series := self._series_of(id_)):
+                continue
+            auction, close = books.auctions.get(id_), self._closes.get(id_)
+            step, opening = self._openings.get(id_, (None, None))
+            face = auction.target if auction else opening.target if opening else 0
+            face = close.amount if close and close.amount else face
+            batch = Batch(
+                kind="auction",
+                series=series.id,
+                reference=id_,
+                amounts={series.issuer_account: face},
+                currency=series.currency,
+                due_date=auction.due if auction else None,
+                origin=step,
+                step=self._allotting.get(id_),
+                is_binding=False,
+            )
+            if auction and auction.status in ("allotted", "settled"):
+                batch.reason = "no bid was accepted"
+            elif not auction and step and opening:
+                lag = opening.settlement_days if isinstance(opening.settlement_days, int) else 1
+                day = clock.today(step.due_us)
+                batch.due_date = day and terms.business_day(day, lag, books.holidays)
+                batch.reason = refusal_of(step)
+                if excuse := self._intentions.excuse(step):
+                    void(batch, excuse)
+            if close and not close.amount:
+                void(batch, "planned to accept no bid")
+            batch.is_owed = bool(self._winners.get(id_)) and not batch.is_void
+            yield batch
+
+    def _series_of(self, auction: str) -> Series | None:
+        if auction in self._books.auctions:
+            return self._books.auctions[auction].security.terms
+        opening = self._openings.get(auction)
+        return self._series.get(opening[1].series) if opening else None
+
+    def bids(self, known: Mapping[Digest, Batch]) -> Iterator[Batch]:
+        """Link the ``known`` allotments to their planned bids, and yield rows for other bids."""
+        for step in self._steps:
+            if step.type not in ("BID", "BID_REVEAL") or step.plan is None:
+                continue
+            if step.digest in known:
+                known[step.digest].origin = step
+                continue
+            bid = body_of(step.plan)
+            if isinstance(bid, tx.Bid | tx.BidReveal) and (series := self._series_of(bid.auction)):
+                yield self._bid(step, (step.plan.party, bid.reference), bid, series)
+
+    def _bid(
+        self, step: RequestRow, name: tuple[str, int], bid: tx.Bid | tx.BidReveal, series: Series
+    ) -> Batch:
+        """The row of a bid without an allotment. It failed if it was planned to win, and missed an
+        auction that went ahead; the row of an unsold auction already counts all its bids."""
+        face = self._winners.get(bid.auction, {}).get(name, 0)
+        excuse = self._intentions.excuse(step)
+        if face and bid.auction in self._sold and not excuse and not self._is_allotted(bid, name):
+            batch = deals.allotment(series, bid, face, self._planned_cost(bid, face))
+            batch.reason = refusal_of(step) or "missed the auction's close"
+            batch.due_date = self._books.auctions[bid.auction].due
+        else:
+            batch = deals.allotment(series, bid, bid.amount, 0)
+            void(batch, excuse or NOT_ALLOTTED)
+        batch.origin, batch.is_owed = step, False
+        return batch
+
+    def _is_allotted(self, bid: tx.Bid | tx.BidReveal, name: tuple[str, int]) -> bool:
+        entry = self._books.auctions[bid.auction].entries.get(name)
+        return entry is not None and entry.allotted > 0
+
+    def _planned_cost(self, bid: tx.Bid | tx.BidReveal, face: int) -> int | None:
+        """The price that a bid would have paid at the planned cut-off; None if it is unknown."""
+        auction, close = self._books.auctions[bid.auction], self._closes.get(bid.auction)
+        worth = bid.price_e4 if bid.rate_e4 is None else -bid.rate_e4
+        if close is None or worth is None:
+            return None
+        planned = replace(auction, cutoff_e4=close.cutoff_e4)
+        return auctions.cost_of(self._books, planned, Entry(0, "", "", bid, worth, face))
+
+    def orders(self, owed: Iterable[Batch]) -> Iterator[Batch]:
+        """Yield a row for each planned order in an offer that has none among ``owed``."""
+        filled = Counter(
+            (batch.reference, account)
+            for batch in (owed if self._offers else ())
+            if batch.kind in ("allotment", "buy-back")
+            for account in batch.amounts
+        )
+        for step in self._steps:
+            order = step.type in ("SUBSCRIBE", "TENDER") and step.plan and body_of(step.plan)
+            if not isinstance(order, tx.Subscribe | tx.Tender):
+                continue
+            if step.succeeded and filled[order.offer, order.cash_account]:
+                filled[order.offer, order.cash_account] -= 1
+            elif series := self._series.get(order.amount.asset):
+                yield self._judged_order(step, order, self._order(order, series))
+
+    def _order(self, order: tx.Subscribe | tx.Tender, series: Series) -> Batch:
+        """The row of an order, at its full size."""
+        opening, sells = self._offers.get(order.offer), isinstance(order, tx.Tender)
+        account, face, cash = order.cash_account, order.amount.amount, None
+        if opening and opening.settlement_date < series.maturity_date:
+            with suppress(Unknown):  # the ledger never defined the series
+                price = offers.unit_price(self._books, opening, opening.settlement_date)
+                cash = terms.rounded(series, face * price)
+        ends = (order.securities_account, "") if sells else ("", order.securities_account)
+        return Batch(
+            kind="buy-back" if sells else "allotment",
+            series=series.id,
+            reference=order.offer,
+            debtor=series.issuer_account if sells else "",
+            creditor="" if sells else series.issuer_account,
+            amounts={account: cash},
+            currency=series.currency,
+            quantities={account: face},
+            unit=unit_of(series),
+            deliveries={account: Leg(*ends, series.id, face)},
+            is_owed=False,
+            due_date=opening.settlement_date if opening else None,
+        )
+
+    def _judged_order(
+        self, step: RequestRow, order: tx.Subscribe | tx.Tender, batch: Batch
+    ) -> Batch:
+        offer = self._books.offers.get(order.offer)
+        is_closed = offer is not None and offer.status != "OPEN"
+        source = order.securities_account if isinstance(order, tx.Tender) else order.cash_account
+        batch.step = step.step
+        if excuse := self._intentions.excuse(step):
+            void(batch, excuse)
+        elif order.offer in self._cancelled:
+            void(batch, "cancelled")
+        elif not step.succeeded:
+            batch.reason = refusal_of(step) or ("missed the offer's close" if is_closed else "")
+            batch.is_owed, batch.is_binding = not batch.reason, False  # the whole sale is held up
+        elif is_closed or (offer and source not in offer.orders):
+            void(batch, NOT_ALLOTTED)
+        return batch

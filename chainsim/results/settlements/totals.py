@@ -1,0 +1,166 @@
+"""Condenses the table of settlements to totals by asset and by party, in linear time."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from datetime import date
+from heapq import nlargest
+from itertools import chain, zip_longest
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.changes import wording
+from chainsim.results.changes.values import MAX_CAUSES, Cause
+from chainsim.results.obligations.batch import Batch
+from chainsim.results.obligations.totals import summarise
+from chainsim.results.settlements.table import SettlementTable
+from chainsim.results.settlements.values import (
+    COLUMN_OF,
+    COLUMNS,
+    Line,
+    Part,
+    Settlements,
+    Sum,
+    Usage,
+)
+
+MAX_PARTIES: Final = 30
+"""The number of parties that a list names for each asset."""
+
+
+class _Tally:
+    """The values of the rows that make up one ``Line``."""
+
+    __slots__ = ("longest_delay_us", "values")
+
+    def __init__(self) -> None:
+        self.values: Final = defaultdict[Part, list[int | None]](list)
+        self.longest_delay_us = 0
+
+    def add(self, parts: Iterable[Part], value: int | None, delay_us: int) -> None:
+        for part in parts:
+            self.values[part].append(value)
+        self.longest_delay_us = max(self.longest_delay_us, delay_us)
+
+    def line(self, asset: str, party: str = "") -> Line:
+        sums: dict[str, Sum] = {
+            part: Sum(len(values), sum(filter(None, values)), values.count(None))
+            for part, values in self.values.items()
+        }
+        due = sum((sums[it] for it in COLUMNS if it in sums), Sum())
+        return replace(
+            Line(asset=asset, party=party, due=due, longest_delay_us=self.longest_delay_us), **sums
+        )
+
+
+def condense(table: SettlementTable) -> Settlements:
+    """The summary of a table."""
+    found = overview(table)
+    assets = [it.asset for it in found.totals]
+    payers, payees = (_by_party(table, assets, side) for side in (0, 1))
+    return replace(found, payers=payers, payees=payees, liquidity=_largest_usage(table))
+
+
+def overview(table: SettlementTable) -> Settlements:
+    """The summary of a table without its lists of parties, which take the longest."""
+    is_compared = table.baseline_liquidity is not None
+    totals: dict[str, _Tally] = defaultdict(_Tally)
+    for batch, account, parts, delay_us in _due(table):
+        totals[batch.asset].add(parts, batch.value(account), delay_us)
+    assets = sorted(totals, key=lambda it: (it in table.units, it))
+    due = [it for it in table.batches if it.outcome in COLUMN_OF]
+    return Settlements(
+        source="plan" if table.clock.timed else "chain",
+        is_compared=is_compared,
+        totals=tuple(totals[it].line(it) for it in assets),
+        details=summarise(due, table.clock.day_us, table.decimals, by_value=True),
+        missed_close=_has_missed_close(table),
+        causes=_causes(table),
+        units={it: table.units[it] for it in assets if it in table.units},
+    )
+
+
+def _due(table: SettlementTable) -> Iterator[tuple[Batch, str, tuple[Part, ...], int]]:
+    """Yield each row that was due, with the parts of a line in which it counts, and its delay."""
+    for batch in table.batches:
+        if column := COLUMN_OF.get(batch.outcome):
+            parts: tuple[Part, ...] = (column, "delayed") if batch.is_delayed else (column,)
+            delay_us = (batch.delay_us or 0) if batch.is_delayed else 0
+            for account in batch.amounts:
+                other = batch.comparisons.get(account)
+                if other and other.shares(batch.outcome):
+                    anyway: Part = "late_anyway" if column == "late" else "failed_anyway"
+                    yield batch, account, (column, anyway), 0
+                else:
+                    yield batch, account, parts, delay_us
+
+
+def _by_party(table: SettlementTable, assets: Iterable[str], side: int) -> tuple[Line, ...]:
+    """The lines of the payers (side 0) or payees (side 1) that are worst hit, followed by a line
+    for the others. A row with only one account, such as a mint, counts for it on both sides."""
+
+    def party_of(batch: Batch, account: str) -> str:
+        accounts = batch.accounts(account)
+        return table.owner(accounts[side] or accounts[1 - side])
+
+    ranks: dict[str, dict[str, list[int]]] = {
+        asset: defaultdict(lambda: [0, 0, 0]) for asset in assets
+    }
+    for batch, account, parts, delay_us in _due(table):
+        gravity = 0 if parts[0] in ("late", "failed") else 1 if delay_us else 2
+        ranks[batch.asset][party_of(batch, account)][gravity] += batch.value(account) or 1
+    tallies = {
+        asset: {it: _Tally() for it in (*nlargest(MAX_PARTIES, own, key=own.__getitem__), "")}
+        for asset, own in ranks.items()
+    }
+    for batch, account, parts, delay_us in _due(table):
+        named = tallies[batch.asset]
+        tally = named.get(party_of(batch, account)) or named[""]
+        tally.add(parts, batch.value(account), delay_us)
+    return tuple(
+        it.line(asset, party)
+        for asset, own in tallies.items()
+        for party, it in own.items()
+        if it.values
+    )
+
+
+def _has_missed_close(table: SettlementTable) -> bool:
+    hours, late = table.clock.hours, [it for it in table.batches if it.outcome == "late"]
+    if hours is None or not late:
+        return False
+    return all(hours.close_after(max(0, (it.due_us or 0) - 1)) <= (it.ended_us or 0) for it in late)
+
+
+def _causes(table: SettlementTable) -> tuple[Cause, ...]:
+    """The causes that affected the most rows; those of mere delays only if there are no others."""
+    rows = [it for batch in table.batches for it in batch.comparisons.values() if it.cause]
+    serious = [it for it in rows if it.effect != "delayed"]
+    counts, first = Counter[str](), dict[str, Cause]()
+    for cause, count in Counter(it.cause for it in serious or rows if it.cause).items():
+        first.setdefault(text := wording.cause(cause), cause)  # several steps can share a root
+        counts[text] += count
+    return tuple(first[text] for text, _ in counts.most_common(MAX_CAUSES))
+
+
+def usage(table: SettlementTable) -> Iterator[Usage]:
+    """Yield the liquidity of each day, party and currency that had a net debit in either run."""
+    own, other = table.liquidity, table.baseline_liquidity
+    for key in sorted({*own, *(other or ())}, key=lambda it: (it[0] or date.min, it[1:])):
+        before = None if other is None else other.get(key, 0)
+        yield Usage(
+            date=key[0], party=key[1], currency=key[2], used=own.get(key, 0), baseline_used=before
+        )
+
+
+def _largest_usage(table: SettlementTable) -> tuple[Usage, ...]:
+    by_currency: dict[str, list[Usage]] = defaultdict(list)
+    for it in usage(table):
+        by_currency[it.currency].append(it)
+    largest = (
+        nlargest(MAX_PARTIES, own, key=lambda it: (it.extra, it.used))
+        for own in by_currency.values()
+    )
+    return tuple(filter(None, chain.from_iterable(zip_longest(*largest))))

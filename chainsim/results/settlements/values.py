@@ -1,0 +1,129 @@
+"""The totals of the table of settlements, as the summary stores them. Amounts are minor units."""
+
+from __future__ import annotations
+
+import datetime
+from typing import Final, Literal, get_args
+
+import msgspec
+
+from chainsim.results.changes.values import Cause
+from chainsim.results.obligations.values import FAILURES, Obligations, Outcome
+
+Column = Literal["due", "on_time", "late", "failed", "open"]
+COLUMNS: Final[tuple[Column, ...]] = get_args(Column)
+COLUMN_OF: Final[dict[Outcome, Column]] = {
+    "on-time": "on_time",
+    "late": "late",
+    **dict.fromkeys(FAILURES, "failed"),
+    "open": "open",
+}
+"""The column in which each outcome counts. Rows with other outcomes were not due."""
+
+Part = Literal[Column, "delayed", "late_anyway", "failed_anyway"]
+
+
+class Sum(msgspec.Struct, frozen=True, gc=False):
+    """The number and the gross value of some rows in one asset."""
+
+    count: int = 0
+    value: int = 0
+    unknown: int = 0
+    """The number of rows whose value is unknown; ``value`` is then a lower bound."""
+
+    def __bool__(self) -> bool:
+        return self.count > 0
+
+    def __add__(self, other: Sum) -> Sum:
+        return Sum(self.count + other.count, self.value + other.value, self.unknown + other.unknown)
+
+
+class Line(msgspec.Struct, frozen=True, kw_only=True):
+    """What was due in one asset, and what became of it. The four outcomes add up to ``due``."""
+
+    asset: str
+    """A currency, or a series that moves without cash."""
+    party: str = ""
+    """Empty in a line for all parties, or for those that a list doesn't name."""
+    due: Sum = Sum()
+    on_time: Sum = Sum()
+    late: Sum = Sum()
+    failed: Sum = Sum()
+    """The rows that are unpaid, failed or unsold."""
+    open: Sum = Sum()
+    delayed: Sum = Sum()
+    """The part of ``on_time`` that settled noticeably later than planned."""
+    longest_delay_us: int = 0
+    late_anyway: Sum = Sum()
+    """The part of ``late`` that is also late without faults."""
+    failed_anyway: Sum = Sum()
+    """The part of ``failed`` that also fails without faults."""
+
+    def part(self, name: Part) -> Sum:
+        found: Sum = getattr(self, name)
+        return found
+
+
+class Usage(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """The liquidity that a party used on one day: its largest net debit in one currency."""
+
+    date: datetime.date | None
+    party: str
+    currency: str
+    used: int
+    baseline_used: int | None = None
+    """The same without faults; None if the runs were not compared."""
+
+    @property
+    def extra(self) -> int:
+        """The liquidity that the party needed only because of the faults."""
+        return 0 if self.baseline_used is None else max(0, self.used - self.baseline_used)
+
+
+class Settlements(msgspec.Struct, frozen=True, kw_only=True):
+    """The summary of a run's settlements; its size doesn't grow with their number."""
+
+    source: Literal["plan", "chain", "obligations"] = "plan"
+    """Where the rows begin. A deployment has only its ``chain``, and a run up to release 0.5.0
+    recorded only ``obligations``."""
+    is_compared: bool = False
+    """Whether the run without faults is known. If not, no money is attributed to a fault."""
+    totals: tuple[Line, ...] = ()
+    """A line for each asset, currencies first."""
+    payers: tuple[Line, ...] = ()
+    """The totals by the party that was to pay, the worst hit first."""
+    payees: tuple[Line, ...] = ()
+    """The totals by the party that was to be paid, the worst hit first."""
+    details: Obligations = Obligations()
+    """The totals by subject, and the largest rows that failed, were late or were delayed."""
+    missed_close: bool = False
+    """Whether there are late rows, and all of them settled after the market's close."""
+    causes: tuple[Cause, ...] = ()
+    """The main causes of what the faults did to rows, the most serious first."""
+    liquidity: tuple[Usage, ...] = ()
+    """The largest extra needs of liquidity, and then the largest needs."""
+    units: dict[str, str] = {}
+    """For each series in the lines: the currency of its face value, or fine ounces."""
+
+    def count(self, part: Part) -> int:
+        return sum(line.part(part).count for line in self.totals)
+
+
+def of_obligations(owed: Obligations) -> Settlements:
+    """The totals of a run up to release 0.5.0, from the obligations that its summary recorded."""
+    sums: dict[str, dict[str, Sum]] = {}
+    unlisted = dict(owed.counts)
+
+    def add(currency: str, outcome: Outcome, found: Sum) -> None:
+        own = sums.setdefault(currency, {})
+        for column in ("due", COLUMN_OF[outcome]):
+            own[column] = own.get(column, Sum()) + found
+
+    for it in owed.totals:
+        unlisted[it.outcome] = unlisted.get(it.outcome, 0) - it.count
+        add(it.currency, it.outcome, Sum(it.count, it.amount or 0, it.count * (it.amount is None)))
+    for outcome, count in unlisted.items():  # the summary kept only so many totals
+        if count > 0 and sums:
+            add(next(iter(sums)), outcome, Sum(count, 0, count))
+    lines = (msgspec.structs.replace(Line(asset=asset), **own) for asset, own in sums.items())
+    return Settlements(source="obligations", totals=tuple(lines), details=owed)

@@ -1,0 +1,125 @@
+"""Describes the totals of the table of settlements, in the words that all outputs share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from chainsim.results.changes import wording as changes_wording
+from chainsim.results.changes.values import Changes
+from chainsim.results.obligations.values import FAILURES
+from chainsim.results.obligations.wording import subject
+from chainsim.results.settlements.values import COLUMNS, Column, Line, Part, Settlements, Sum, Usage
+from chainsim.text.amounts import amount
+from chainsim.text.quantities import long_duration, plural
+
+HEADINGS: Final[dict[Column, str]] = {column: column.replace("_", " ") for column in COLUMNS}
+
+SOURCES: Final = {
+    "plan": "",
+    "chain": "a deployment has no plan, so only requests that reached the chain are counted",
+    "obligations": "the version that recorded this run counted only obligations on the ledger",
+}
+"""What the totals of each source leave out."""
+
+MAX_ASSETS: Final = 2
+"""The number of assets whose amounts a phrase gives."""
+
+
+def money(found: Settlements, minor: int, asset: str) -> str:
+    """Format an amount of a currency, or of a series that occurs in ``found``."""
+    return amount(minor, asset, found.units.get(asset, ""), found.details.decimals)
+
+
+def value(found: Settlements, part: Sum, asset: str) -> str:
+    """Format the value of some rows, which may be partly unknown."""
+    if part and part.unknown == part.count:
+        return f"an unknown amount of {asset}"
+    return ("at least " if part.unknown else "") + money(found, part.value, asset)
+
+
+def values(found: Settlements, part: Part, limit: int | None = None) -> str:
+    """The value of one part in each asset, or in the first ``limit`` ones; empty without rows."""
+    words = [value(found, it.part(part), it.asset) for it in found.totals if it.part(part)]
+    if limit is not None and words[limit:]:
+        words[limit:] = [plural(len(words) - limit, "other asset")]
+    return " and ".join(filter(None, (", ".join(words[:-1]), *words[-1:])))
+
+
+def outcomes(found: Settlements, line: Line) -> Iterator[tuple[Column, str]]:
+    """Yield a phrase for each outcome of a line that has rows: ``2 late (5.00 EUR)``."""
+    for column in COLUMNS[1:]:
+        if part := line.part(column):
+            yield column, f"{part.count:,} {HEADINGS[column]} ({value(found, part, line.asset)})"
+
+
+def failed(found: Settlements) -> str:
+    """A phrase on all that is unpaid, failed or unsold; empty if there is none."""
+    return _harm(found, "failed", "failed to settle", "failed_anyway", FAILURES)
+
+
+def late(found: Settlements) -> str:
+    """A phrase on all that settled after it was due; empty if there is none."""
+    verb = "missed the close and settled late" if found.missed_close else "settled late"
+    return _harm(found, "late", verb, "late_anyway", ("late",))
+
+
+def _harm(found: Settlements, part: Part, verb: str, anyway: Part, counted: Iterable[str]) -> str:
+    if not (count := found.count(part)):
+        return ""
+    totals = [it for it in found.details.totals if it.outcome in counted]
+    is_one = len(totals) == 1 and totals[0].count == count
+    what = (
+        subject(totals[0]) if is_one else f"{count:,} of {plural(found.count('due'), 'settlement')}"
+    )
+    words = f"{values(found, part, MAX_ASSETS)} {verb} ({what})"
+    if found.count(anyway) == count:
+        return f"{words}, also without the faults"
+    if found.count(anyway):
+        return f"{words}, {values(found, anyway, MAX_ASSETS)} of it also without the faults"
+    return words
+
+
+def delayed(found: Settlements) -> str:
+    """A phrase on all that settled in time, but later than planned; empty if there is none."""
+    if not (count := found.count("delayed")):
+        return ""
+    longest = long_duration(max(it.longest_delay_us for it in found.totals))
+    delay = f"up to {longest}" if count > 1 else longest
+    return f"{values(found, 'delayed', MAX_ASSETS)} settled on time, but {delay} later than planned"
+
+
+def changed(changes: Changes, *, with_party: bool = True) -> str:
+    """A phrase on the final balances that the faults changed, and on the party that has lost the
+    most cash, with what it holds in return."""
+    if not changes.balance_count:
+        return ""
+    count = f"the faults changed {plural(changes.balance_count, 'balance')}"
+    costs = [it for it in changes.costs if it.difference]
+    if not costs or not with_party:
+        return count
+    costs.sort(key=lambda it: (it.asset in changes.units, it.difference > 0))
+    words = [
+        changes_wording.money(changes, abs(it.difference), it.asset)
+        + (" more" if it.difference > 0 else " less")
+        for it in costs
+        if it.party == costs[0].party
+    ]
+    words[MAX_ASSETS:] = ["other differences"] * bool(words[MAX_ASSETS:])
+    return f"{costs[0].party} ends with {' and '.join(words)} ({count})"
+
+
+def cause(found: Settlements) -> str:
+    """A phrase on the most frequent cause of what the faults did; empty if they did nothing."""
+    label = "most frequent cause" if found.causes[1:] else "cause"
+    return f"{label}: {changes_wording.cause(found.causes[0])}" if found.causes else ""
+
+
+def liquidity(found: Settlements, it: Usage) -> str:
+    """Describe a party's largest net debit of a day: ``east 950.00 EGP on 2027-02-02``."""
+    words = f"{it.party} {money(found, it.used, it.currency)}" + (
+        f" on {it.date}" if it.date else ""
+    )
+    if it.baseline_used is None or it.baseline_used == it.used:
+        return words
+    return f"{words} ({money(found, it.baseline_used, it.currency)} without the faults)"

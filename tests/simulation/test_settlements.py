@@ -1,0 +1,240 @@
+"""The table of settlements and the closing line, against amounts that are worked out by hand."""
+
+from datetime import date
+from textwrap import wrap
+
+import pytest
+
+from chainsim.results.changes import wording
+from chainsim.results.settlements import requested
+from chainsim.results.verdict import full_verdict, verdict
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from scenarios.loader import load_text
+
+MARKET = """
+schema = 2
+name = "market"
+duration = 2027-03-12T23:00:00
+validators = 4
+calendar = { start = 2027-03-11, day = "24h", hours = "09:00-16:00" }
+consensus = { signatures = "fast" }
+
+[genesis]
+include = "none"
+currencies = ["EUR"]
+parties = [
+  { id = "treasury", role = "ministry" }, { id = "cb", role = "central-bank" },
+  { id = "alder", role = "bank" }, { id = "birch", role = "bank" },
+]
+accounts = [
+  { id = "treasury/a", owner = "treasury" },
+  { id = "alder/a", owner = "alder", balance = ["5000.00 EUR", "3000.00 EUR BOND"] },
+  { id = "birch/a", owner = "birch", balance = ["5000.00 EUR"] },
+]
+
+[[genesis.series]]
+id = "BOND"
+instrument = "bond"
+issue_date = 2026-03-15
+maturity_date = 2031-03-15
+coupon = 6
+denomination = "1000.00 EUR"
+issuer_account = "treasury/a"
+
+[[genesis.series]]
+id = "BILL"
+instrument = "bill"
+issue_date = 2027-03-12
+maturity_date = 2027-06-11
+denomination = "1000.00 EUR"
+issuer_account = "treasury/a"
+
+[[workload]]
+kind = "days"
+start = "0s"
+per_usd = { EUR = 0.9 }
+"""
+AUCTION = """
+[[workload]]
+kind = "auction"
+id = "weekly"
+series = "BILL"
+target = "2000.00 EUR"
+cash = "a"
+securities = "a"
+bids = [
+  { dealer = "alder", amount = "2000.00 EUR", price = 95 },
+  { dealer = "birch", amount = "2000.00 EUR", price = 94 },
+]
+opens = "9h"
+first_bid = "10h"
+closes = "11h"
+allots = "12h"
+settles = "37h"
+"""
+OFFER = """
+[[workload]]
+kind = "offer"
+series = "BILL"
+amount = "2000.00 EUR"
+price = 95
+accounts = ["alder/a", "birch/a"]
+start = "9h"
+close = "13h"
+settle_after = "10h"
+"""
+BESIDE = 'expect.beside="undisturbed"'
+QUORUM = "v0 v1"
+
+
+def step(hour, sender, tx, body, more=""):
+    fields = f'at = "{hour}h", from = "{sender}", tx = "{tx}", body = {{ {body} }}{more}'
+    return f'[[workload]]\nkind = "script"\nsteps = [{{ {fields} }}]\n'
+
+
+def pay(hour, euros, tx="TRANSFER", more=""):
+    body = f'source = "alder/a", target = "birch/a", amount = "{euros}.00 EUR"'
+    return step(hour, "alder", tx, body, more)
+
+
+PROPOSAL = step(
+    10,
+    "alder",
+    "DVP_PROPOSE",
+    'id = "t", counterparty = "birch", deadline = "12h", '
+    'delivery = { source = "alder/a", target = "birch/a", amount = "1000.00 EUR BOND" }, '
+    'payment = { source = "birch/a", target = "alder/a", amount = "990.00 EUR" }',
+)
+TRADE = PROPOSAL + step(11, "birch", "DVP_MATCH", 'id = "t"')
+
+
+def down(nodes, hour, until=None):
+    end = f', until="{until}h"' if until else ""
+    return f'faults=[{{kind="crash", nodes={nodes.split()}, at="{hour}h"{end}}}]'
+
+
+def run(workloads, *settings):
+    scenario = load_text(MARKET + workloads, overrides=settings)
+    summary = summarise(scenario, build(scenario, memoise=True).run(), 0)
+    assert len(wrap(f"! {verdict(summary)}", 80)) <= 3
+    return summary
+
+
+def euros(summary):
+    """The value of each outcome that occurs."""
+    assert all(check.ok for check in summary.checks if check.kind == "money")
+    parts = ("on_time", "late", "failed", "open")
+    lines = summary.money.totals
+    return {it: line.part(it).value / 100 for line in lines for it in parts if line.part(it)}
+
+
+@pytest.mark.parametrize(
+    "fault", [down(QUORUM, 9, 13), down(QUORUM, 9), down("birch", 9, 13), down("alder", 9)]
+)
+def test_trade_that_a_fault_kills_at_any_stage_has_failed(fault):
+    summary = run(TRADE, fault, 'expect={obligations="on-time", liveness="ignore"}')
+    assert (euros(summary), summary.exit_code) == ({"failed": 990}, 1)
+    assert summary.figures["final_by_value_date_ppm"] == 0
+    assert verdict(summary).startswith("990.00 EUR failed to settle (1 trade in BOND); ")
+    assert "cause" not in verdict(summary), "the runs were not compared"
+
+
+def test_lost_trade_is_amber_but_meets_the_expectation_that_binding_obligations_are_paid():
+    summary = run(TRADE, down("birch", 9, 13), 'expect.obligations="paid"')
+    assert (summary.exit_code, summary.outcome.tone) == (0, "warning")
+
+
+@pytest.mark.parametrize("faults", ["faults=[]", down("alder", 9, 13), down("alder", 9)])
+@pytest.mark.parametrize(
+    "workloads",
+    [
+        PROPOSAL,
+        PROPOSAL
+        + step(11, "birch", "DVP_ACCEPT", 'id = "t"')
+        + step(11.5, "birch", "DVP_CANCEL", 'id = "t"'),
+        pay(10, 9000, more=', expect_code = "E_FREE_BAL"'),
+    ],
+    ids=["never agreed", "cancelled", "expected refusal"],
+)
+def test_what_was_not_meant_to_settle_is_not_due_whatever_the_faults(workloads, faults):
+    assert euros(run(workloads, faults)) == {}
+
+
+@pytest.mark.parametrize(
+    ("faults", "outcome"), [("faults=[]", "on_time"), (down("alder", 9), "failed")]
+)
+def test_repeated_payment_counts_once(faults, outcome):
+    twice = "".join(pay(hour, 7, more=', reference = "r"') for hour in (10, 11))
+    assert euros(run(twice, faults)) == {outcome: 7}
+
+
+def test_second_proposal_under_one_id_is_no_lost_trade():
+    assert euros(run(TRADE + PROPOSAL.replace('"10h"', '"10.5h"'))) == {"on_time": 990}
+
+
+def test_closing_line_adds_allotments_and_payments_that_missed_the_close():
+    summary = run(AUCTION + pay(38, 25, "PAYMENT_QUEUE") + pay(39, 5), down(QUORUM, 36, 41))
+    assert verdict(summary).startswith("1,930.00 EUR missed the close and settled late (3 of 3")
+    assert [it.amount for it in summary.money.details.worst] == [190_000, 2_500, 500]
+
+
+@pytest.mark.parametrize("fault", [down("cb", 8), down(QUORUM, 11.5), down("alder birch", 9, 14)])
+def test_auction_that_allots_nothing_is_unsold_with_its_face_value(fault):
+    summary = run(AUCTION, fault)
+    assert (euros(summary), summary.money.details.counts) == ({"failed": 2000}, {"unsold": 1})
+
+
+@pytest.mark.parametrize(
+    ("absent", "found", "tone"),
+    [("alder", {"on_time": 1880, "failed": 1900}, "warning"), ("birch", {"on_time": 1900}, "good")],
+)
+def test_bid_that_misses_its_auction_fails_only_if_it_would_have_won(absent, found, tone):
+    summary = run(AUCTION, down(absent, 9, 14), BESIDE, 'expect.obligations="on-time"')
+    assert (euros(summary), summary.outcome.tone) == (found, tone)
+
+
+def test_order_that_misses_its_offer_fails_with_the_absence_as_its_cause():
+    summary = run(OFFER, down("birch", 9, 14), BESIDE)
+    assert euros(summary) == {"on_time": 950, "failed": 950}
+    assert list(map(wording.cause, summary.money.causes)) == ["birch was absent"]
+
+
+def test_payment_that_fails_in_both_runs_is_not_attributed_to_the_outage():
+    summary = run(pay(10, 9000) + pay(12, 10), down(QUORUM, 11, 13), BESIDE)
+    assert verdict(summary).startswith(
+        "9,000.00 EUR failed to settle (1 transfer), also without the faults; no service"
+    )
+    assert "10.00 EUR settled on time, but 60 min later than planned" in full_verdict(summary)
+
+
+def test_money_that_moves_only_because_of_a_fault_leads_an_amber_closing_line():
+    freeze = step(10, "cb", "FREEZE", 'account = "alder/a", order = "o"')
+    summary = run(freeze + pay(11, 1500), down("cb", 9, 12), BESIDE)
+    assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("changed",))
+    assert verdict(summary).startswith("alder ends with 1,500.00 EUR less")
+    assert [(it.used, it.baseline_used) for it in summary.money.liquidity] == [(150_000, 0)]
+
+
+@pytest.mark.parametrize(
+    ("settings", "hours"), [([], 24), (['calendar={start=2027-03-11, day="24h"}'], 23)]
+)
+def test_unpaid_coupon_is_late_until_the_last_day_closes_or_ends(settings, hours):
+    [coupon] = run("", "duration=2027-03-16T23:00:00", *settings).money.details.worst
+    assert (coupon.outcome, coupon.amount, coupon.late_minutes) == ("unpaid", 9_000, hours * 60)
+
+
+def test_liquidity_counts_a_reservation_on_its_own_day_and_nets_earlier_receipts():
+    summary = run(OFFER + pay(9.5, 100) + pay(35, 7))
+    assert [(it.party, it.date, it.used) for it in summary.money.liquidity] == [
+        ("alder", date(2027, 3, 11), 105_000),
+        ("birch", date(2027, 3, 11), 85_000),
+        ("alder", date(2027, 3, 12), 700),
+    ]
+
+
+def test_check_fails_if_the_table_omits_a_movement(monkeypatch):
+    monkeypatch.setattr(requested, "IMMEDIATE", frozenset())
+    [check] = (it for it in run(pay(10, 7)).checks if not it.ok)
+    assert check.name == "settlements"
+    assert "alder/a changed by -7.00 EUR, but its settlements add up to 0.00 EUR" in check.detail
