@@ -4,8 +4,8 @@ The HTML page is built in three steps:
 
 - ``observed`` replays the run with message tracing, verifies it against the recording, and feeds
   the collectors ``messages``, ``timeline`` and ``workload``.
-- ``spacetime``, ``charts`` and ``load_charts`` draw Bokeh figures. ``narrative``, ``cause`` and
-  ``tables`` take text and numbers from ``summary.json``; ``ledger`` and ``impact`` read the chain.
+- ``spacetime``, ``charts`` and ``load_charts`` draw Bokeh figures. ``narrative``, ``cause``,
+  ``money`` and ``tables`` take text and numbers from ``summary.json``; ``ledger`` reads the chain.
 - ``page`` combines them into one self-contained file.
 
 Collectors only consume trace records. Bokeh, Jinja2 and Matplotlib come with the extra ``report``,

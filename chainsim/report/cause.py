@@ -1,7 +1,8 @@
 """Explains a run's outcome: which nodes failed, and how many validators the network needs.
 
 The explanation uses recorded faults, stopped processes, leaders and resource use. If these don't
-explain an outage, it states only what was observed.
+explain an outage, it states only what was observed. Money is explained separately, because only the
+run without faults can show that an outage is the reason for a loss.
 """
 
 from __future__ import annotations
@@ -11,8 +12,8 @@ from typing import Final
 
 from chainsim.report.names import city_name, first_few
 from chainsim.report.observed import Observed
+from chainsim.report.outages import interruptions
 from chainsim.report.plain_words import listed, sentences, spelled
-from chainsim.results.changes.wording import KINDS
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service import tracker
 from chainsim.results.service.periods import Outage, Period
@@ -30,8 +31,43 @@ SLOW_RETURNS: Final = (tracker.ROUNDS_APART, tracker.NEXT_ROUND, tracker.RECOVER
 
 
 def cause(observed: Observed) -> str:
-    """Why the run turned out as it did, in a few sentences."""
+    """What happened to the network and its users, and why, in a few sentences."""
     return sentences(Causes(observed).clauses())
+
+
+def money_cause(observed: Observed) -> str:
+    """Why money failed to settle, was late or ended elsewhere; empty if there is nothing to say."""
+    return sentences([_part_of_faults(observed), *_own_reasons(observed)])
+
+
+def _part_of_faults(observed: Observed) -> str:
+    """Says what the comparison with the run without faults shows, or that there is none."""
+    summary = observed.summary
+    money, changes = summary.money, summary.changes
+    harmed = money.count("failed") + money.count("late")
+    anyway = money.count("failed_anyway") + money.count("late_anyway")
+    if changes and (changes.balance_count or (money.is_compared and harmed > anyway)):
+        causes = (*money.causes, *(cause for it in changes.balances for cause in it.causes))
+        named = first_few(observed.names.cause(it) for it in causes if it.kind != "unknown")
+        if not named:
+            return "the run without faults ends differently, but the record doesn't show why"
+        return f"cause of what the faults changed: {'; '.join(named)}"
+    if not harmed or not summary.effective_faults:
+        return ""
+    if money.is_compared:
+        return "the faults made no settlement fail or miss its deadline"
+    return "no amount is attributed to a fault: settlements were not compared with a fault-free run"
+
+
+def _own_reasons(observed: Observed) -> Iterator[str]:
+    """Gives the reasons that the largest failed settlements have on record."""
+    worst, planned = observed.summary.money.details.worst, {it.type for it, _ in observed.plan}
+    for kind in dict.fromkeys(it.kind for it in worst if it.outcome == "unpaid"):
+        if planned and kind in PAID_BY and PAID_BY[kind] not in planned:
+            yield f"the scenario has no step that pays a {kind}"
+    reasons = (it.reason.split() for it in worst if it.reason)
+    if failures := first_few(" ".join(map(observed.names.party, words)) for words in reasons):
+        yield f"why settlements failed: {'; '.join(failures)}"
 
 
 class Causes:
@@ -51,27 +87,6 @@ class Causes:
         else:
             found = [*self._overload(), *self._outage(), *self._absent(), *self._untrusted()]
         yield from found or [self._without_cause(outcome)]
-        yield from self._own_reasons()
-
-    def _own_reasons(self) -> Iterator[str]:
-        """Explains the payment obligations that failed for a reason other than an outage."""
-        worst, planned = self._summary.obligations.worst, {it.type for it, _ in self._observed.plan}
-        for kind in dict.fromkeys(it.kind for it in worst if it.outcome == "unpaid"):
-            if planned and kind in PAID_BY and PAID_BY[kind] not in planned:
-                yield f"the scenario has no step that pays a {kind}"
-        reasons = (it.reason.split() for it in worst if it.reason)
-        if failures := first_few(" ".join(map(self._names.party, words)) for words in reasons):
-            yield f"why obligations failed: {'; '.join(failures)}"
-        receipts = self._summary.changes.receipts if self._summary.changes else ()
-        found = (it.cause for it in receipts if it.disturbed == "expired")
-        if causes := first_few(
-            f"the absence of {self._names.party(it.party)}"
-            if it.kind == "absent"
-            else KINDS[it.kind]
-            for it in found
-            if it.kind != "deadline"  # which is what "expired" says
-        ):
-            yield f"trades or payments expired because of {listed(causes)}"
 
     def _without_cause(self, outcome: Outcome) -> str:
         service, starts_us = self._summary.service, (it.from_us for it in self._faults[:MAX_FAULTS])
@@ -106,9 +121,9 @@ class Causes:
             yield "the number of faulty validators does not explain this failure; see the checks"
 
     def _outage(self) -> Iterator[str]:
-        outages, outage = self._summary.service.outages(), self._summary.service.longest_outage()
-        if outage is None:
+        if not (outages := interruptions(self._summary)):
             return
+        outage = max(outages, key=lambda it: it.length_us)
         if outages[1:]:
             yield f"service stopped {len(outages):,} times; the longest outage was {outage.length}"
         elif "outage" not in outcome_of(self._summary).concerns:

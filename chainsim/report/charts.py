@@ -13,6 +13,7 @@ from bokeh.models import Range1d, Span
 
 from chainsim.report import backdrop, style
 from chainsim.report.observed import Observed
+from chainsim.report.outages import is_start_up
 from chainsim.report.style import seconds
 from chainsim.results.service.periods import OUTAGE_STATES, State
 
@@ -52,6 +53,8 @@ def waits(observed: Observed) -> Any:
     top = 1.4 * longest_us / unit_us  # with room for the faults' names
     drawn = style.timed(230, f"wait ({unit})", summary, y_range=(-top / 30, top), name="waits")
     impaired, _ = summary.service.longest_impaired(style.MAX_BOXES)
+    start_up = [it for it in summary.service.outages() if is_start_up(summary, it)]
+    impaired = [it for it in impaired if not any(it in one.periods for one in start_up)]
     for label, states in IMPAIRMENTS.items():
         if spans := [(it.from_us, it.until_us) for it in impaired if it.state in states]:
             left, right, colour = *(np.array(spans).T / 1e6), style.STATES[states[-1]]

@@ -12,11 +12,18 @@ from chainsim.results import run_folder
 from chainsim.text.amounts import OUNCES, amount
 from nodes.ledger.currencies import CURRENCIES
 from scenarios.genesis import decimals_of, home_currency, merged, series_currency
+from scenarios.plan.probe import PROBE_EXPIRY
 from scenarios.schema import Scenario
 from scenarios.units import Decimals
 
 MAX_ROWS = 300
 """Limit on the balances that the report lists."""
+
+RECEIPTS = (
+    "SELECT receipts.type, code, count(*) FROM receipts LEFT JOIN transactions"
+    " USING (height, position) WHERE NOT instr(coalesce(body, ''), ?) GROUP BY 1, 2 ORDER BY 1, 2"
+)
+"""Counts the receipts by type and code, except those of the probes before an auction's close."""
 
 DEFINED = (
     "SELECT json_extract(body, '$.body.id'), json_extract(body, '$.body.metal'),"
@@ -47,14 +54,12 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     decimals = decimals_of(scenario)
     try:
         with opened(folder / run_folder.CHAIN) as chain:
-            receipts = chain.execute(
-                "SELECT type, code, count(*) FROM receipts GROUP BY type, code ORDER BY type, code"
-            ).fetchall()
+            receipts = chain.execute(RECEIPTS, (str(PROBE_EXPIRY),)).fetchall()
             rows = chain.execute(
                 "SELECT account, asset, partition, amount FROM balances"
                 " ORDER BY account, asset, partition"
             ).fetchall()
-            units = units_of(scenario, chain)
+            units = _units(scenario, chain)
     except Unreadable:
         return None
     totals: dict[str, tuple[int, set[str]]] = {}
@@ -75,7 +80,7 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     )
 
 
-def units_of(scenario: Scenario, chain: Connection) -> dict[str, str]:
+def _units(scenario: Scenario, chain: Connection) -> dict[str, str]:
     """The unit of each series: the currency of its face value, or ``OUNCES``."""
     spec = merged(scenario)
     home = home_currency(spec)

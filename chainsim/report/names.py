@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from chainsim.report.plain_words import ROLES, listed
 from chainsim.results.changes import wording
 from chainsim.results.changes.values import Cause
+from chainsim.results.settlement_values import Auction
 from chainsim.results.summary import FaultLine, RunSummary
 from scenarios.faults import traits_of
 
@@ -60,6 +61,15 @@ class Names:
     def cause(self, found: Cause) -> str:
         """Describes why a result differs from the run without faults."""
         return wording.cause(replace(found, party=self.party(found.party)))
+
+    def causes(self, found: Iterable[Cause]) -> list[str]:
+        """Describes several causes; those that read alike are given once."""
+        return list(dict.fromkeys(map(self.cause, found)))
+
+    def remarks(self, auction: Auction) -> list[str]:
+        """Describes an auction's extension, and the bids that came too late."""
+        bids = tuple(replace(it, bidder=self.party(it.bidder)) for it in auction.late_bids or ())
+        return list(replace(auction, late_bids=bids).remarks())
 
     def fault(self, fault: FaultLine) -> str:
         """Describe a fault and its targets, such as ``Manila and Cebu were down``."""

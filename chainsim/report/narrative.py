@@ -14,12 +14,11 @@ from msgspec.structs import astuple, replace
 
 from chainsim.report.names import MAX_NAMED, Names, city_name, first_few
 from chainsim.report.plain_words import BROKEN, DOUBTFUL, FORMAL, MISSED, STALLS, listed, sentences
-from chainsim.results.changes.wording import headline
-from chainsim.results.obligations import wording
-from chainsim.results.obligations.values import BREACHES
+from chainsim.results.obligations.wording import still_due
 from chainsim.results.outcome import Outcome, idle_faults, outcome_of
+from chainsim.results.settlements import wording
 from chainsim.results.summary import CheckLine, FaultLine, RunSummary
-from chainsim.results.verdict import dropped, held, short_outages
+from chainsim.results.verdict import dropped, held, recorded_losses, short_outages
 from chainsim.text.quantities import plural, seconds
 
 SOUND: Final = "no money was misplaced"
@@ -50,10 +49,10 @@ def narrative(summary: RunSummary, parties: Mapping[str, str] | None = None) -> 
     """The opening of a report. ``parties`` has the full names of parties, by id."""
     names = Names(summary, parties)
     return Narrative(
-        happened=sentences(_happened(summary)),
+        happened=sentences(_happened(summary, names)),
         tried=sentences(_tried(summary, names)),
-        answered=sentences([*_answered(summary), *wording.breaches(summary.obligations)]),
-        money=sentences(_money(summary)) if summary.has_assets else "",
+        answered=sentences(_answered(summary)),
+        money=sentences(_money(summary, names)) if summary.has_assets else "",
         setting=sentences([_setting(summary)]),
         assumed=ASSUMED[summary.world],
     )
@@ -94,7 +93,7 @@ def _merged(faults: Iterable[FaultLine]) -> Iterable[FaultLine]:
 # Outcome
 
 
-def _happened(summary: RunSummary) -> Iterator[str]:
+def _happened(summary: RunSummary, names: Names) -> Iterator[str]:
     outcome = outcome_of(summary)
     if summary.ended == "interrupted":
         yield "the run was interrupted, so this report covers only the part that ran"
@@ -102,6 +101,7 @@ def _happened(summary: RunSummary) -> Iterator[str]:
         yield "the simulator failed before the end, so this report covers only the part that ran"
     yield from (f"the ledger split for a time: {it.repair}" for it in summary.checks if it.repair)
     yield from _broken(summary)
+    yield from _harms(summary, outcome, names)
     yield from _concerns(summary, outcome)
     if not outcome.judged:
         yield "nothing could be judged, so the run proves nothing"
@@ -109,7 +109,19 @@ def _happened(summary: RunSummary) -> Iterator[str]:
         yield "no check failed, and the run meets its expectations"
     if summary.ended != "interrupted":
         yield from _expected(summary, outcome)
-    yield from _auctions(summary)
+
+
+def _harms(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
+    """Gives the money that failed to settle, was late or ended elsewhere."""
+    yield wording.failed(summary.money)
+    if "late" in outcome.concerns:
+        yield wording.late(summary.money)
+    if changes := summary.changes:
+        costs = tuple(replace(it, party=names.party(it.party)) for it in changes.costs)
+        yield wording.changed(replace(changes, costs=costs))
+    if summary.money.source == "obligations":  # its totals leave these out
+        yield from recorded_losses(summary)
+        yield from _auctions(summary)
 
 
 def _concerns(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
@@ -120,10 +132,6 @@ def _concerns(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
     if "short-outages" in outcome.concerns:
         yield short_outages(summary.service)
     yield from (check.doubt for check in summary.checks)
-    counts = ((summary.obligations.count(it), wording.LABELS[it]) for it in BREACHES)
-    yield listed([f"{plural(count, 'obligation')} {label}" for count, label in counts if count])
-    yield from wording.missed_days(summary.settlement, summary.clock)
-    yield from wording.expired_trades(summary.settlement)
     if "dropped" in outcome.concerns:
         yield dropped(summary.transactions)
     if "held" in outcome.concerns:
@@ -220,7 +228,7 @@ def _answered(summary: RunSummary) -> Iterator[str]:
     if not offered:
         yield "no transaction was requested"
         return
-    refused = f" ({work.failed:,} of them a refusal by the ledger's rules)" if work.failed else ""
+    refused = f" ({work.failed:,} of them refused by the ledger's rules)" if work.failed else ""
     parts = [f"{work.final:,} of {plural(offered, 'transaction')} got a final answer{refused}"]
     parts += [f"{waiting:,} still waited at the end"] if waiting else []
     parts += [f"{lost:,} will never get one"] if lost else []
@@ -249,21 +257,22 @@ def holdings(summary: RunSummary) -> str:
         return "whether holdings are correct could not be judged"
     if wrong:
         return "all holdings add up, though a rule for them was broken"
-    if summary.obligations.count("unpaid", "failed"):
-        return "not everything that was owed was paid"
+    if summary.money.count("failed"):
+        return "the books add up, but not everything that was due settled"
+    if summary.changes and summary.changes.balance_count:
+        return "the books add up, but the faults changed who holds what"
     return SOUND
 
 
-def _money(summary: RunSummary) -> Iterator[str]:
-    owed, state = summary.obligations, holdings(summary)
+def _money(summary: RunSummary, names: Names) -> Iterator[str]:
+    state = holdings(summary)
     is_cut_short = summary.ended in ("interrupted", "failed")
     yield f"{state} until then" if state == SOUND and is_cut_short else state
-    if summary.changes:
-        yield headline(summary.changes)
-    if waiting := owed.count("open"):
-        yield f"at the end, {plural(waiting, 'obligation')} had not yet reached the deadline"
+    yield still_due(summary.money.details)
+    remarks = [it for auction in summary.settlement.auctions for it in names.remarks(auction)]
+    yield "; ".join(first_few(remarks))
     late = summary.measured.get("late_coupon_days")
-    if late and late.value and not owed.counts:  # an older summary
+    if late and late.value and not summary.money.totals:  # an older summary
         yield f"interest came late, by {plural(late.value, 'business day')} in all"
 
 

@@ -10,6 +10,7 @@ import datetime
 import gzip
 from base64 import b64encode
 from collections.abc import Sequence
+from functools import partial
 from importlib.resources import files
 from itertools import groupby
 from operator import attrgetter
@@ -25,11 +26,12 @@ from chainsim import __version__
 from chainsim.external.commands import flag
 from chainsim.report import charts, differences, ledger, load_charts, spacetime, tables
 from chainsim.report.backdrop import lanes_of
-from chainsim.report.cause import cause
+from chainsim.report.cause import cause, money_cause
 from chainsim.report.differences import Comparison
-from chainsim.report.impact import Impact
+from chainsim.report.money import money_table
 from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed
+from chainsim.report.plain_words import sentences
 from chainsim.report.style import DASHES, STATES, Strokes
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.obligations import wording
@@ -37,8 +39,9 @@ from chainsim.results.obligations.values import BREACHES
 from chainsim.results.outcome import Tone, outcome_of
 from chainsim.results.run_folder import SCENARIO
 from chainsim.results.service.periods import LABELS, Service, State
+from chainsim.results.settlements import wording as money_wording
 from chainsim.results.summary import RunSummary
-from chainsim.results.verdict import counted, verdict
+from chainsim.results.verdict import counted, notes, verdict
 from chainsim.text.foreign import harmless
 from chainsim.text.names import shown_node
 from chainsim.text.quantities import seconds
@@ -103,7 +106,7 @@ def page(observed: Observed) -> str:
     }
     drawn = {name: figure for name, figure in figures.items() if figure is not None}
     document, places = _document(drawn)
-    contents, notes = _contents(observed)
+    contents, omissions = _contents(observed)
     moments, left_out = tables.moments(observed)
     return TEMPLATES.get_template("page.html").render(
         summary=summary,
@@ -112,9 +115,13 @@ def page(observed: Observed) -> str:
         tone=outcome_of(summary).tone,
         tones=TONES,
         verdict=verdict(summary),
+        notes=notes(summary),
         story=narrative(summary, observed.parties),
         cause=cause(observed),
-        impact=Impact(observed),
+        money_cause=money_cause(observed),
+        money=summary.money,
+        money_table=money_table(summary, observed.names),
+        amount=partial(money_wording.money, summary.money),
         meanings=tables.key_figures(summary),
         headline=tables.figures(summary),
         market=tables.market(summary),
@@ -141,7 +148,7 @@ def page(observed: Observed) -> str:
         sized=recording is None or recording.traced,
         version=__version__,
         dotted=recording is not None and bool(recording.marks()),
-        thinning=" ".join((_diagram_note(observed), *notes)),
+        thinning=" ".join((_diagram_note(observed), *omissions)),
         traffic=tables.traffic(observed),
         settlement=tables.settlement(summary),
         wording=wording,
@@ -155,6 +162,7 @@ def page(observed: Observed) -> str:
         command=reproduce(observed),
         figures=drawn.keys(),
         seconds=seconds,
+        sentences=sentences,
         bokeh=Markup("\n").join(Markup(code) for code in _bokeh()),
         document=embedded(document),
         data=embedded(_data(observed, places, diagram.window)),

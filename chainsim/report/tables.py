@@ -11,6 +11,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.report.observed import Observed
+from chainsim.report.outages import Day, days_with_outages, interruptions
 from chainsim.report.plain_words import plain
 from chainsim.report.style import Strokes
 from chainsim.results.measured import Measured
@@ -19,21 +20,19 @@ from chainsim.results.summary import RunSummary
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.queues import queue_rows
 from chainsim.text.names import shown_node
-from chainsim.text.quantities import per_second, percent, seconds
+from chainsim.text.quantities import per_second, percent, ppm_percent, seconds
 from consensus.protocol import known
 
-KEY_FIGURES: Final = (
-    "time_down",
-    "time_slow",
-    "uptime_ppm",
-    "payments_missed_close",
-    "longest_wait",
-    "transactions_final",
-    "transactions_failed",
-    "finality_p50",
-)
+KEY_FIGURES: Final = ("uptime_ppm", "time_down", "time_slow", "longest_wait", "finality_p50")
 """The figures that may appear on the report's first screen, most important first."""
-MAX_KEY_FIGURES: Final = 5
+MAX_KEY_FIGURES: Final = 4
+MAX_DAYS: Final = 2
+"""The number of days with outages whose uptime the first screen gives; it takes the worst."""
+
+PARTIAL_FIGURES: Final = ("payments_missed_close", "obligations_delayed", "obligation_delay_max")
+"""Figures that cover only some kinds of settlement. The table of settlements takes their place."""
+LABELS: Final = {"transactions_failed": "transactions refused"}
+"""Replacements for released labels. In the report, "failed" is said of settlements only."""
 
 MAX_MOMENTS: Final = 150
 """Limit on the rows of the event table."""
@@ -52,20 +51,40 @@ class Number(msgspec.Struct, frozen=True):
     text: str
     value: Any
     path: str
-    """The value's dotted path in ``summary.json``."""
+    """The value's dotted path in ``summary.json``; empty if the report derives the value."""
 
 
 def figures(summary: RunSummary) -> list[Number]:
     """The recorded figures that have a display label."""
     say = known(summary.protocol).say
-    return [_figure(say(it.metric.label), it) for it in summary.shown("label")]
+    return [
+        _figure(LABELS.get(it.name) or say(it.metric.label), it)
+        for it in summary.shown("label")
+        if it.name not in PARTIAL_FIGURES or summary.money.source == "obligations"
+    ]
 
 
 def key_figures(summary: RunSummary) -> list[Number]:
-    """The figures at the top of the report: the first few of ``KEY_FIGURES`` that aren't zero."""
-    measured = summary.measured
-    found = [it for name in KEY_FIGURES if (it := measured.get(name)) and it.value]
-    return [_figure(plain(summary, it.name), it) for it in found[:MAX_KEY_FIGURES]]
+    """The figures at the top of the report. The uptime of the days with outages replaces that of
+    the run, and the length of a single outage is left to the text."""
+    measured, days = summary.measured, sorted(days_with_outages(summary))[:MAX_DAYS]
+    is_shown = {"uptime_ppm": not days, "time_down": len(interruptions(summary)) > 1}
+    found = [_uptime(summary, day) for day in sorted(days, key=lambda it: it.date)]
+    found += (
+        _figure(plain(summary, name), it)
+        for name in KEY_FIGURES
+        if (it := measured.get(name)) and is_shown.get(name, it.value > 0)
+    )
+    return found[:MAX_KEY_FIGURES]
+
+
+def _uptime(summary: RunSummary, day: Day) -> Number:
+    label = f"was the uptime on {day.date}"
+    if hours := summary.service.hours:
+        label += f", within the opening hours ({hours.text})"
+    if not day.is_complete:
+        label += f", up to the run's end at {summary.clock.time(summary.service.length_us)}"
+    return Number(label, ppm_percent(day.uptime_ppm), day.uptime_ppm, "")
 
 
 def market(summary: RunSummary) -> list[Number]:
@@ -149,7 +168,7 @@ def settlement(summary: RunSummary) -> dict[str, list[tuple[str, ...]]]:
     queues, log = summary.settlement.queues, summary.settlement.log
     decimals = summary.obligations.decimals
     return {
-        "Queues and liquidity": [*queue_rows(queues, ", ", decimals)] if queues else [],
+        "Queues": [*queue_rows(queues, ", ", decimals)] if queues else [],
         "Replayed log": [(line,) for line in delay_lines(log, MAX_LOG_ROWS)] if log else [],
     }
 

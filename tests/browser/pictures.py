@@ -29,6 +29,7 @@ def top(visit: Visit) -> None:
 
 def messages(visit: Visit) -> None:
     """Shows a view change in the diagram, and selects the new primary's proposal."""
+    visit.page.click("#engineers summary")
     visit.page.locator("#events tr", has_text="wants view 1").first.locator("button").click()
     visit.page.evaluate("document.getElementById('space-time').scrollIntoView()")
     visit.page.click("#filters summary")
@@ -50,7 +51,7 @@ class Shot(NamedTuple):
 
 
 SHOTS: Final = {
-    "report": Shot((1280, 800), top),
+    "report": Shot((1280, 940), top),
     "report-messages": Shot((1540, 900), messages, ".beside"),
 }
 """The screenshots, by file name."""

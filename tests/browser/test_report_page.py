@@ -47,6 +47,8 @@ def tab(folder: Path) -> Iterator[Visit]:
     with chromium() as browser:
         context = browser.new_context(viewport={"width": 1280, "height": 800}, offline=True)
         found = Visit(context.new_page(), f"file://{folder}/report.html")
+        assert not found.page.locator("#verdict").is_visible()
+        found.page.click("#engineers summary")
         assert "pass the filter" in found.page.locator("#shown").inner_text(), "before any reset"
         yield found
 
@@ -122,6 +124,26 @@ def test_the_button_of_an_event_moves_the_diagram_to_its_time(visit: Visit) -> N
     assert visit.page.locator("#space-time").bounding_box()["y"] < 100
 
 
+def test_links_and_buttons_unfold_the_sections_for_engineers(visit: Visit) -> None:
+    visit.page.click("nav summary")
+    for control, target in (("nav [href='#cpu']", "#cpu"), ("#service .look", "#space-time")):
+        visit.page.click("#engineers summary")
+        assert not visit.page.locator(target).is_visible()
+        visit.page.click(control)
+        assert visit.page.locator(target).is_visible()
+        assert 0 <= visit.page.locator(target).bounding_box()["y"] < 100
+
+
+def test_folded_sections_are_printed_with_their_charts(visit: Visit) -> None:
+    visit.page.click("#engineers summary")
+    chart = visit.page.locator("#figure-heights canvas").first
+    assert not chart.is_visible()
+    visit.page.emulate_media(media="print")
+    is_printed = chart.is_visible()
+    visit.page.emulate_media(media="screen")
+    assert is_printed
+
+
 def test_a_screenshot_of_the_message_diagram_shows_three_line_colours(
     visit: Visit, tmp_path: Path
 ) -> None:
@@ -160,8 +182,8 @@ def test_the_page_fits_the_window_and_shows_all_figures(visit: Visit) -> None:
     shown = visit.page.locator("#answer .story")
     assert shown.inner_text().startswith("✗ The run misses its expectations")
     assert shown.bounding_box()["y"] < 200
-    chart = visit.page.locator("#figure-waits").bounding_box()
-    assert chart["y"] + chart["height"] < 800, "the chart is in the first screen"
+    table = visit.page.locator("#money").bounding_box()
+    assert table["y"] + table["height"] < 800, "the money is in the first screen"
     verdict = visit.page.locator("#verdict .verdict")
     assert verdict.inner_text().startswith("✗ an expectation fails")
     wide = visit.page.evaluate("document.documentElement.scrollWidth - innerWidth")
@@ -196,6 +218,7 @@ def test_axes_and_message_panel_show_calendar_times_that_skip_market_holidays(
         f"{NAMED}('waits').below[0].formatter.doFormat([85800, 86400, 87300, 87310.5], {{}})"
     )
     assert labels == ["23:50\n2027-03-26", "00:00\n2027-03-29", "00:15", "00:15:10.5"]
+    visit.page.click("#engineers summary")
     visit.page.click("button[data-step='1']")
     visit.page.wait_for_selector("#message-text dl")
     text = visit.page.locator("#message-text dl").inner_text()

@@ -35,6 +35,7 @@ INSIDE = """(name) => {
 
 RESET = """() => {
     const filters = document.getElementById("filters");
+    document.getElementById("engineers").open = true;
     filters.reset();
     filters.querySelector("details").open = false;
     filters.dispatchEvent(new Event("change"));
@@ -43,7 +44,7 @@ RESET = """() => {
         data_source.selected.indices = [];
     scrollTo(0, 0);
 }"""
-"""Script that resets filters, selection, zoom and scroll position."""
+"""Script that unfolds the engineers' sections, and resets filters, selection, zoom and position."""
 
 REDRAW = """async () => {
     for (let frame = 0; frame < 2; frame++) await new Promise(requestAnimationFrame);

@@ -195,6 +195,17 @@
     showMessage(name, index, hits.length - 1);
   }
 
+  // The engineers' sections unfold when a link or a button leads into them.
+
+  function reveal(hash) {
+    const target = document.getElementById(hash.slice(1));
+    if (!target?.closest("#technical")) return;
+    $("#engineers").open = true;
+    target.scrollIntoView();
+  }
+  for (const link of $$("nav a")) link.addEventListener("click", () => reveal(link.hash));
+  addEventListener("hashchange", () => reveal(location.hash));
+
   // Start
 
   let all = [];  // the renderers of messages
@@ -227,7 +238,7 @@
       if (at) {
         const width = Math.min(Math.max(data.window[1] - data.window[0], 0.05), 0.3);
         show(at / 1e6 - width * 0.2, at / 1e6 + width * 0.8);
-        $("#space-time").scrollIntoView();
+        reveal("#space-time");
       }
       if (every || none || only) {
         for (const box of $$(`#filters input[name=${only ? "node" : every ?? none}]`))
@@ -238,6 +249,7 @@
     const scenario = $("#scenario-text").textContent;
     $("#save").href = URL.createObjectURL(new Blob([scenario], {type: "text/plain"}));
     filter();
+    reveal(location.hash);
     document.body.dataset.ready = "true";
   }
   start();

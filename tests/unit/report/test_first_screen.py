@@ -2,23 +2,21 @@
 
 from __future__ import annotations
 
-import sqlite3
-from contextlib import closing
 from pathlib import Path
-from shutil import copytree
 from typing import cast
 
 import pytest
-from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.report.cause import cause
-from chainsim.report.impact import Effect, Impact
+from chainsim.report.cause import cause, money_cause
+from chainsim.report.money import money_table
 from chainsim.report.names import city_name
 from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed, observe
-from chainsim.results.changes.values import Cause, ChangedReceipt, Changes
-from chainsim.results.service.periods import ClientDowntime
+from chainsim.report.tables import figures, key_figures
+from chainsim.results.changes.values import Cause, Changes, Cost
+from chainsim.results.service.periods import ClientDowntime, Period
+from chainsim.results.settlements.values import Line, Settlements, Sum
 from chainsim.results.summary import Baseline, Pace
 from chainsim.terminal.service import service_table
 from chainsim.text.moments import Clock
@@ -177,7 +175,7 @@ def test_explanation_of_slow_service_names_the_overloaded_resource(tmp_path: Pat
 def test_a_run_without_faults_says_that_nothing_went_wrong(tmp_path: Path) -> None:
     observed = run(tmp_path, REQUESTS)
     assert cause(observed) == "Nothing went wrong."
-    assert not Impact(observed).parties
+    assert not money_cause(observed)
 
 
 @pytest.fixture(scope="module")
@@ -185,28 +183,83 @@ def market(tmp_path_factory: pytest.TempPathFactory) -> Observed:
     return run(tmp_path_factory.mktemp("runs"), MARKET, "duration=8s")
 
 
-@pytest.mark.slow
-def test_each_party_gets_the_sum_over_its_accounts_and_its_own_late_payments(
-    market: Observed,
-) -> None:
-    impact = Impact(market)
-    assert impact.effects == [Effect.LATE, Effect.MISSED, Effect.WAITED]
-    amounts = {
-        name: [cell and cell[0] for cell in cells] for name, cells in impact.rows(3, impact.effects)
+def table_of(observed: Observed, part: str) -> dict[str, dict[str, str]]:
+    """The cells of the first screen's totals, payers or payees that are not zero."""
+    return {
+        row.name: {
+            column: f"{it.number}: {it.value} {it.remark}".strip()
+            for column, it in row.cells.items()
+            if it.number
+        }
+        for row in getattr(money_table(observed.summary, observed.names), part)
     }
-    assert list(amounts.items()) == [
-        ("East <i>Bank</i>", [["400.00 KES"], ["7.00 KES"], ["7.00 KES"]]),
-        ("west", [["50.00 KES"], None, None]),
-        ("Central Bank", [None, None, []]),
-    ]
 
 
-def test_explanation_gives_the_recorded_reason_of_a_failed_obligation(market: Observed) -> None:
-    owed = market.summary.obligations
-    failed = replace(owed.worst[0], outcome="failed", reason="cancelled by cb")
-    settlement = replace(market.summary.settlement, obligations=replace(owed, worst=(failed,)))
-    words = cause(replace(market, summary=replace(market.summary, settlement=settlement)))
-    assert words.endswith("Why obligations failed: cancelled by Central Bank.")
+def test_totals_and_parties_count_coupons_and_transfers_together(market: Observed) -> None:
+    assert table_of(market, "totals") == {
+        "Total in KES": {"due": "5: 458.00 KES", "on_time": "1: 1.00 KES", "late": "4: 457.00 KES"}
+    }
+    assert list(table_of(market, "payers")) == ["Treasury", "East <i>Bank</i>"]
+    assert table_of(market, "payees") == {
+        "East <i>Bank</i>": {"due": "2: 400.00 KES", "late": "2: 400.00 KES"},
+        "west": {"due": "3: 58.00 KES", "on_time": "1: 1.00 KES", "late": "2: 57.00 KES"},
+    }
+
+
+def test_without_a_comparison_no_money_is_attributed_to_a_fault(market: Observed) -> None:
+    assert money_cause(market).startswith("No amount is attributed to a fault")
+
+
+def test_a_payment_that_fails_in_both_runs_is_not_put_under_the_outage(tmp_path: Path) -> None:
+    text = MARKET.replace('"7.00 KES"', '"7000.00 KES"').replace('until = "6s"', 'for = "200ms"')
+    observed = run(tmp_path, text, "duration=8s", "expect.beside=undisturbed")
+    failed = table_of(observed, "totals")["Total in KES"]["failed"]
+    assert failed == "1: 7,000.00 KES also without the faults"
+    assert money_cause(observed).startswith("The faults made no settlement fail")
+
+
+def test_the_worst_hit_parties_of_any_currency_come_first(market: Observed) -> None:
+    one = Sum(1, 100)
+    lines = [Line(asset="EUR", party=it, due=one, on_time=one) for it in ("a", "b", "c", "")]
+    lines.append(Line(asset="USD", party="d", due=one, failed=one))
+    lines.append(Line(asset="USD", party="e", due=one + one, late=one, on_time=one, delayed=one))
+    summary = replace(market.summary, settlements=Settlements(payers=tuple(lines)))
+    rows = money_table(summary, market.names).payers
+    assert [it.name for it in rows if not it.is_folded] == ["d", "e", "a"]
+    assert rows[-1].name == "all others"
+
+
+def test_uptime_is_that_of_the_opening_hours_of_each_day_with_an_outage(market: Observed) -> None:
+    # The market is open from 3 s to 5 s of each day of 8 s; the first day has no outage.
+    periods = (
+        Period("serving", 0, 12_500_000),
+        Period("no-quorum", 12_500_000, 19_500_000),
+        Period("serving", 19_500_000, 20_000_000),
+    )
+    service = replace(market.summary.service, periods=periods)
+    second, third, *_ = key_figures(replace(market.summary, service=service))
+    assert (second.text, third.text) == ("75.00 %", "50.00 %")
+    assert second.label == "was the uptime on 2027-03-31, within the opening hours (09:00-15:00)"
+    assert third.label.endswith("up to the run's end at 20 s")
+
+
+def test_the_election_at_start_up_is_not_given_as_a_cause(tmp_path: Path) -> None:
+    observed = run(tmp_path, REQUESTS.replace("500ms", "0s"), "consensus.protocol=raft")
+    assert observed.summary.service.outages()
+    assert cause(observed) == "Nothing went wrong."
+
+
+def test_figures_do_not_give_the_words_of_settlements_another_meaning(market: Observed) -> None:
+    labels = " ".join(it.label for it in figures(market.summary))
+    assert [it for it in ("refused", "failed", "delay", "close") if it in labels] == ["refused"]
+
+
+def test_explanation_gives_the_recorded_reason_of_a_failed_settlement(market: Observed) -> None:
+    money = market.summary.money
+    failed = replace(money.details.worst[0], outcome="failed", reason="cancelled by cb")
+    money = replace(money, details=replace(money.details, worst=(failed,)))
+    words = money_cause(replace(market, summary=replace(market.summary, settlements=money)))
+    assert words.endswith("Why settlements failed: cancelled by Central Bank.")
 
 
 def test_a_coupon_that_no_step_pays_is_not_blamed_on_the_outage(
@@ -214,20 +267,13 @@ def test_a_coupon_that_no_step_pays_is_not_blamed_on_the_outage(
 ) -> None:
     before, _, rest = MARKET.partition('kind = "coupons"')
     unpaid = run(tmp_path, before + rest[rest.index('kind = "script"') :], "duration=8s")
-    assert cause(unpaid).endswith("The scenario has no step that pays a coupon.")
-    assert "no step" not in cause(market)
-
-
-def test_parties_beyond_the_row_limit_are_combined_into_one_row(market: Observed) -> None:
-    _, (name, (late, waited)) = Impact(market).rows(1, [Effect.LATE, Effect.WAITED])
-    assert late
-    assert waited
-    assert (name, late[0], waited[1][:9]) == ("2 others", ["50.00 KES"], "1 request")
+    assert money_cause(unpaid).endswith("The scenario has no step that pays a coupon.")
+    assert "no step" not in money_cause(market)
 
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
-def test_first_screen_shows_the_title_five_figures_and_html_escaped_names(market: Observed) -> None:
+def test_first_screen_shows_the_title_the_money_and_html_escaped_names(market: Observed) -> None:
     from chainsim.report.page import page
 
     html = page(market)
@@ -235,9 +281,10 @@ def test_first_screen_shows_the_title_five_figures_and_html_escaped_names(market
     assert opening.strip().startswith("Power <b>fails</b>")
     assert "East <i>Bank</i>" in opening
     assert "4 validators in Nairobi, Mombasa and Kisumu" in opening
-    assert "1 of 2 payments (7.00 KES) missed the close" in opening
-    assert "of the opening hours, the network was in service" in opening
-    assert html[html.index("<header") : html.index("</header>")].count("<data") == 5
+    assert "! 457.00 KES missed the close and settled late (4 of 5 settlements)." in opening
+    assert "Total in KES 458.00 KES (5) 1.00 KES (1) 457.00 KES (4) none" in " ".join(
+        opening.split()
+    )
 
 
 @pytest.mark.slow
@@ -247,22 +294,12 @@ def test_changes_caused_by_faults_are_listed_and_totalled_for_each_party(tmp_pat
 
     settings = ("duration=8s", "expect.beside=undisturbed", "expect.liveness=ignore")
     observed = run(tmp_path, MARKET.replace(', until = "6s"', ""), *settings)
-    impact = Impact(observed)
-    rows = dict(impact.rows(3, [Effect.CHANGED, Effect.UNANSWERED]))
+    text = Reader(page(observed)).ids
     # East misses a coupon of 400 KES and keeps the 7 KES that it could not send to West.
-    changed, unanswered = rows["East <i>Bank</i>"]
-    assert changed == (["-393.00 KES"], "an unfinished step")
-    assert unanswered
-    assert unanswered[0] == ["7.00 KES"], "from the plan, as it is in no block"
-    assert rows["Treasury"][0] == (["+450.00 KES"], "an unfinished step")
-    ((_, (everybody,)),) = impact.rows(0, [Effect.CHANGED])
-    assert everybody
-    assert everybody[0] == ["+450.00 KES", "-450.00 KES"], "gains don't offset losses"
-    listed = Reader(page(observed)).ids["changes"]
-    assert (
-        "Treasuryissuer9,000.00 KES8,550.00 KESCOUPON_PAY of Central Bank is unfinished" in listed
-    )
-    assert "TRANSFER of East <i>Bank</i> is unfinished" in listed
+    assert "East <i>Bank</i> ends with 393.00 KES less" in text["answer"]
+    assert "Treasuryends with 450.00 KES more" in text["changes"]
+    assert "Treasuryissuer9,000.00 KES8,550.00 KES" in text["changes"]
+    assert "Treasury2027-03-300.00 KES450.00 KESnone" in text["liquidity"]
 
 
 def test_the_chart_of_a_market_with_opening_hours_can_be_serialised(market: Observed) -> None:
@@ -273,53 +310,24 @@ def test_the_chart_of_a_market_with_opening_hours_can_be_serialised(market: Obse
     assert pages.embedded([numpy.float64(0.5)]) == "[0.5]"
 
 
-def test_a_holder_is_shown_what_it_received_after_tax(tmp_path: Path, market: Observed) -> None:
-    copytree(market.folder, folder := tmp_path / "run")
-    with closing(sqlite3.connect(folder / "chain.sqlite")) as chain, chain:
-        chain.execute("UPDATE obligations SET tax = amount / 10")
-    rows = dict(Impact(replace(market, folder=folder)).rows(3, [Effect.LATE]))
-    assert rows["west"][0]
-    amounts, note = rows["west"][0]
-    assert amounts == ["45.00 KES"]
-    assert note.startswith("1 coupon, after tax, ")
-    assert "up to" not in note
-
-
-def test_an_expiry_is_explained_by_the_comparison_with_the_run_without_faults(
-    market: Observed,
-) -> None:
-    owed = market.summary.obligations
-    failed = replace(owed.worst[0], kind="payment", outcome="failed", reason="expired")
-    settlement = replace(market.summary.settlement, obligations=replace(owed, worst=(failed,)))
-    summary = replace(market.summary, settlement=settlement)
-    assert cause(replace(market, summary=summary)).endswith("Why obligations failed: expired.")
-    queued = ChangedReceipt(
-        party="east",
-        type="PAYMENT_QUEUE",
-        source="",
-        planned_us=0,
-        undisturbed="settled",
-        disturbed="expired",
-        cause=Cause("absent", "cb", "TRANSFER"),
-    )
-    refused = replace(queued, disturbed="E_FUNDS", cause=Cause("race"))
-    changes = Changes(receipts=(queued, refused, replace(queued, cause=Cause("deadline"))))
+def test_a_changed_balance_leads_the_page_and_is_explained(market: Observed) -> None:
+    changes = Changes(balance_count=2, costs=(Cost(party="mof", asset="KES", difference=-500),))
     pace = cast("Pace", None)  # no cause depends on it
-    beside = Baseline(disturbed=pace, undisturbed=pace, digest="", changes=changes)
-    words = cause(replace(market, summary=replace(summary, beside=beside)))
-    assert words.endswith("Trades or payments expired because of the absence of Central Bank.")
-
-
-def test_the_headline_counts_late_obligations_once_and_names_expired_proposals(
-    market: Observed,
-) -> None:
-    clock = replace(market.summary.clock, day_us=86_400_000_000)
-    found = replace(market.summary.settlement.value_date, missed_close=UNSET)
-    settlement = replace(market.summary.settlement, value_date=found, dvp={"expired": 1})
-    assert narrative(replace(market.summary, settlement=settlement, clock=clock)).happened == (
-        "3 obligations paid late. 1 other payment settled on a later business day. "
-        "1 proposed trade expired before both sides had agreed."
+    summary = replace(
+        market.summary,
+        beside=Baseline(disturbed=pace, undisturbed=pace, digest="", changes=changes),
+        settlements=Settlements(is_compared=True, causes=(Cause("absent", "cb"),)),
     )
+    assert narrative(summary).happened.startswith("Treasury ends with 5.00 KES less")
+    assert "misplaced" not in str(narrative(summary))
+    assert "Central Bank was absent" in money_cause(replace(market, summary=summary))
+
+
+def test_an_older_run_gives_what_it_recorded_and_says_what_is_missing(market: Observed) -> None:
+    older = replace(market, summary=replace(market.summary, settlements=None))
+    assert table_of(older, "totals")["Total in KES"]["late"] == "3: 450.00 KES"
+    assert "counted only obligations" in money_table(older.summary, older.names).note
+    assert "1 of 2 payments (7.00 KES) missed the close" in narrative(older.summary).happened
 
 
 def test_the_summary_names_each_client_that_was_down(market: Observed) -> None:

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from chainsim.report.comparison_words import in_words
 from chainsim.report.narrative import narrative
 from chainsim.results.measures import wait_of
-from chainsim.results.settlement_values import Auction, AuctionRow, Settlement
+from chainsim.results.settlement_values import Auction, AuctionRow, LateBid, Settlement
 from tests.unit.report.test_narrative import FORKED, PASSED, QUIET, STUCK
 
 
@@ -18,6 +18,14 @@ def test_narrative_mentions_unsettled_auctions_and_lapsed_bids() -> None:
     story = narrative(replace(QUIET, settlement=Settlement(auctions=(unsettled, unpaid))))
     assert "An auction of PIB was not settled" in story.happened
     assert "1 winning bid lapsed" in story.happened
+
+
+def test_narrative_gives_the_extension_of_an_auction_and_names_late_bidders() -> None:
+    auction = Auction(series="PIB", title="", state="SETTLED", source="", rows=())
+    late = LateBid(bid="1", bidder="a", accepted=False)
+    auction = replace(auction, extended_us=600_000_000, late_bids=(late,))
+    story = narrative(replace(QUIET, settlement=Settlement(auctions=(auction,))), {"a": "Bank A"})
+    assert "extended by 10 min; 1 bid of Bank A missed the auction of PIB." in story.money
 
 
 def test_narrative_mentions_waits_caused_by_client_outages() -> None:

@@ -103,7 +103,9 @@ def test_the_page_shows_each_declared_figure_under_its_labels(
     reader: Reader, observed: Observed
 ) -> None:
     for figure in observed.summary.shown("label"):
-        assert f"{figure.metric.label}{figure}" in reader.ids["verdict"]
+        assert (
+            f"{figure.metric.label.replace('failed', 'refused')}{figure}" in reader.ids["verdict"]
+        )
     wait = observed.summary.measured["longest_wait"]
     assert f"{wait.metric.plain}{wait}" in reader.ids["answer"]
     assert reader.numbers["figures.longest_wait"]

@@ -1,0 +1,114 @@
+"""Arranges ``summary.money`` for the report's first screen. Nothing is added up here."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from itertools import chain, groupby, zip_longest
+from operator import attrgetter
+from typing import Final, NamedTuple
+
+from chainsim.report.names import Names
+from chainsim.report.plain_words import sentences
+from chainsim.results.obligations.wording import time_scale
+from chainsim.results.settlements import wording
+from chainsim.results.settlements.values import COLUMNS, Column, Line, Settlements, Sum
+from chainsim.results.summary import RunSummary
+from chainsim.text.quantities import long_duration
+
+MAX_UNFOLDED: Final = 3
+"""The number of payers, and of payees, that are visible before the table is unfolded."""
+
+
+class Cell(NamedTuple):
+    """The number and the value of some settlements, with a remark on a part of them."""
+
+    number: int
+    value: str
+    remark: str = ""
+
+
+class Row(NamedTuple):
+    """What was due in one asset, for one party or for all, and what became of it."""
+
+    name: str
+    cells: dict[Column, Cell]
+    is_folded: bool = False
+
+
+class MoneyTable(NamedTuple):
+    """The totals of each asset, followed by the same columns for payers and for payees."""
+
+    headings: dict[Column, str]
+    totals: list[Row]
+    payers: list[Row]
+    payees: list[Row]
+    note: str
+
+
+def money_table(summary: RunSummary, names: Names) -> MoneyTable:
+    """The table of the first screen. It has the column ``open`` only if something is open."""
+    found = summary.money
+    columns = [it for it in COLUMNS if it != "open" or found.count(it)]
+
+    def cells(line: Line) -> dict[Column, Cell]:
+        return {column: _cell(found, line, column) for column in columns}
+
+    def parties(lines: Iterable[Line]) -> list[Row]:
+        return [
+            Row(names.party(it.party) or "all others", cells(it), place >= MAX_UNFOLDED)
+            for place, it in enumerate(_worst_first(found, lines))
+        ]
+
+    return MoneyTable(
+        headings={it: wording.HEADINGS[it].capitalize() for it in columns},
+        totals=[Row(f"Total in {it.asset}", cells(it)) for it in found.totals],
+        payers=parties(found.payers),
+        payees=parties(found.payees),
+        note=sentences(_notes(summary)),
+    )
+
+
+def _worst_first(found: Settlements, lines: Iterable[Line]) -> list[Line]:
+    """Merges the rankings of all assets. Their values can't be compared, so they take turns."""
+    rankings = [list(own) for _, own in groupby(lines, attrgetter("asset"))]
+    return sorted(
+        filter(None, chain.from_iterable(zip_longest(*rankings))),
+        key=lambda it: (not _is_hit(it), not (_is_hit(it) or it.delayed), it.asset in found.units),
+    )
+
+
+def _is_hit(line: Line) -> bool:
+    return bool(line.failed or line.late)
+
+
+def _cell(found: Settlements, line: Line, column: Column) -> Cell:
+    whole, up_to = line.part(column), "up to " if line.delayed.count > 1 else ""
+    # A party's delays are left out beside worse outcomes, to keep the table on the first screen.
+    delayed = Sum() if line.party and _is_hit(line) else line.delayed
+    part, words = {
+        "on_time": (delayed, f"delayed by {up_to}{long_duration(line.longest_delay_us)}"),
+        "late": (line.late_anyway, "also without the faults"),
+        "failed": (line.failed_anyway, "also without the faults"),
+    }.get(column, (Sum(), ""))
+    if part != whole:
+        words = f"of which {wording.value(found, part, line.asset)} ({part.count:,}) {words}"
+    return Cell(whole.count, wording.value(found, whole, line.asset), words if part else "")
+
+
+def _notes(summary: RunSummary) -> Iterator[str]:
+    """Defines the words that the table needs, and says what it leaves out."""
+    found = summary.money
+    if found.source == "obligations" and not found.details.day_us:
+        yield "the version that recorded this run did not count what was due"
+        return
+    yield wording.SOURCES[found.source]
+    if not found.totals:
+        yield f"no {'obligation' if found.source == 'obligations' else 'settlement'} was due"
+    if found.count("delayed"):
+        yield "“Delayed” is later than planned, but before the deadline"
+    if found.count("late"):
+        yield "“Late” is after the deadline"
+        if scale := time_scale(found.details.day_us):
+            yield f"in this run {scale}"
+    if found.count("open"):
+        yield "“Open” had not reached its deadline when the run ended"

@@ -1,0 +1,67 @@
+"""Selects the outages that the report explains, and gives the uptime of their days."""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from chainsim.results.outcome import LONG_OUTAGE_US
+from chainsim.results.service.periods import OUTAGE_STATES, Outage
+from chainsim.results.summary import RunSummary
+from scenarios.rng import PPM
+
+FIRST_ELECTION: Final = "first election"
+"""The cause that summaries store for the time before the first leader. If elections failed or disks
+were slow, further words follow."""
+
+
+class Day(NamedTuple):
+    """The uptime of one business day, within its opening hours if the run has them."""
+
+    uptime_ppm: int
+    date: datetime.date
+    is_complete: bool
+    """Whether the run covers at least 99 % of the day. Uptime counts only the covered part."""
+
+
+def interruptions(summary: RunSummary) -> list[Outage]:
+    """The run's outages, except the ordinary election of its first leader."""
+    return [it for it in summary.service.outages() if not is_start_up(summary, it)]
+
+
+def is_start_up(summary: RunSummary, outage: Outage) -> bool:
+    """Whether an outage is a brief first election that no fault can have prolonged."""
+    causes = {it.cause for it in outage.periods}
+    is_disturbed = any(it.began and it.from_us < outage.until_us for it in summary.effective_faults)
+    return (
+        outage.length_us < LONG_OUTAGE_US
+        and all(it.startswith(FIRST_ELECTION) for it in causes)
+        and (causes == {FIRST_ELECTION} or not is_disturbed)
+    )
+
+
+def days_with_outages(summary: RunSummary) -> Iterator[Day]:
+    """Yields each day with an interruption; none without dates, or if service is partly unknown."""
+    service = summary.service
+    if summary.clock.first is None or service.unknown_us:
+        return
+    days = summary.clock.timetable
+    numbers = {
+        number
+        for it in interruptions(summary)
+        for number in range(days.number_at(it.from_us), days.number_at(it.until_us - 1) + 1)
+    }
+    down = [it for it in service.periods if it.state in OUTAGE_STATES]
+    for number in sorted(numbers):
+        from_us, length_us = days.span_us(number)
+        day_us = service.counted_us(from_us, from_us + length_us)
+        until_us = min(from_us + length_us, service.length_us)
+        if (covered_us := service.counted_us(from_us, until_us)) > 0:
+            down_us = sum(
+                service.counted_us(max(it.from_us, from_us), min(it.until_us, until_us))
+                for it in down
+                if it.from_us < until_us and from_us < it.until_us
+            )
+            uptime_ppm = PPM * (covered_us - down_us) // covered_us
+            yield Day(uptime_ppm, days.date_at(from_us), 100 * covered_us >= 99 * day_us)
