@@ -49,6 +49,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "failed": money.count("failed", "unsold") > 0,
         "late": timed.count("late") > 0,
         "changed": run.changes is not None and run.changes.balance_count > 0,
+        "open": run.ended != "interrupted" and bool(run.value_date.waiting and money.count("open")),
         "outage": is_long,
         "short-outages": not is_long and run.service.time_us(*OUTAGE_STATES) >= LONG_OUTAGE_US,
         "doubt": any(check.doubt for check in checks),

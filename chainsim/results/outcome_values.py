@@ -11,6 +11,7 @@ Concern = Literal[
     "failed",
     "late",
     "changed",
+    "open",
     "dropped",
     "outage",
     "short-outages",
@@ -20,7 +21,8 @@ Concern = Literal[
     "idle-faults",
 ]
 """A fact that leads the verdict although no check fails, most serious first. ``unpaid``, ``failed``
-and ``late`` are outcomes of settlements; ``changed`` means that the faults changed a balance."""
+and ``late`` are outcomes of settlements; ``changed`` means that the faults changed a balance, and
+``open`` that money which was planned to move by the end still waits."""
 Failure = Literal["safety", "liveness"]
 
 

@@ -13,7 +13,7 @@ import msgspec
 from chainsim.checks.base import Stall
 from chainsim.results.changes.values import Changes
 from chainsim.results.measured import Measured, worth_showing
-from chainsim.results.obligations.values import Obligations
+from chainsim.results.obligations.values import Obligations, ValueDate
 from chainsim.results.outcome_values import Outcome
 from chainsim.results.run_folder import FORMAT
 from chainsim.results.service.periods import OUTAGE_STATES, Service
@@ -442,6 +442,10 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def obligations(self) -> Obligations:
         return self.settlement.obligations
+
+    @property
+    def value_date(self) -> ValueDate:
+        return self.settlement.value_date
 
     @property
     def money(self) -> Settlements:

@@ -157,12 +157,13 @@ def money(run: RunResult | RunSummary) -> Iterator[str]:
     """Phrases on the money that failed, was late or went elsewhere, and on the cause."""
     found, totals = outcome_of(run).concerns, run.money
     harms = [wording.failed(totals), wording.late(totals) if "late" in found else ""]
+    waiting = wording.still_open(totals) if "open" in found else ""
     anyway = totals.count("failed_anyway") + totals.count("late_anyway")
     harms_lead = any(harms) and totals.count("failed") + totals.count("late") > anyway
     changed = wording.changed(run.changes, with_party=not harms_lead) if run.changes else ""
     if harms_lead:
-        return filter(None, (*harms, wording.cause(totals), changed))
-    return filter(None, (changed, changed and wording.cause(totals), *harms))
+        return filter(None, (*harms, waiting, wording.cause(totals), changed))
+    return filter(None, (changed, changed and wording.cause(totals), *harms, waiting))
 
 
 def concerns(run: RunResult | RunSummary) -> Iterator[str]:

@@ -80,6 +80,13 @@ def _harm(found: Settlements, part: Part, verb: str, anyway: Part, counted: Iter
     return words
 
 
+def still_open(found: Settlements) -> str:
+    """A phrase on all that is neither settled nor past due; empty if there is none."""
+    if not (count := found.count("open")):
+        return ""
+    return f"{values(found, 'open', MAX_ASSETS)} is still open ({plural(count, 'settlement')})"
+
+
 def delayed(found: Settlements) -> str:
     """A phrase on all that settled in time, but later than planned; empty if there is none."""
     if not (count := found.count("delayed")):
