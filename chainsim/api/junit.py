@@ -15,8 +15,10 @@ from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
 from chainsim.planning.variation import Row
 from chainsim.results.expectations import tolerated
+from chainsim.results.settlements import wording
+from chainsim.results.settlements.values import Settlements
 from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
-from chainsim.results.verdict import verdict
+from chainsim.results.verdict import full_verdict
 from chainsim.text.foreign import harmless
 from scenarios.expect_spec import Expect
 
@@ -59,7 +61,15 @@ def of_run(name: str, summary: RunSummary, expect: Expect) -> Suite:
             for case in cases
         ]
         cases.append(Case("run", "error", "the run was interrupted"))
-    return Suite(name, cases, summary.wall_s, f"{verdict(summary)}\nrun folder: {summary.run_dir}")
+    lines = full_verdict(summary), *_money(summary.money), f"run folder: {summary.run_dir}"
+    return Suite(name, cases, summary.wall_s, "\n".join(lines))
+
+
+def _money(money: Settlements) -> Iterator[str]:
+    """A line for each asset, with what was due and what became of it."""
+    for line in money.totals:
+        outcomes = ", ".join(words for _, words in wording.outcomes(money, line))
+        yield f"{line.due.count:,} due ({wording.value(money, line.due, line.asset)}): {outcomes}"
 
 
 def _check(check: CheckLine, expect: Expect) -> Case:
@@ -85,9 +95,10 @@ def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
     return Case(name, "passed" if line.asked and not is_vacuous else "skipped", message)
 
 
-def of_rows(name: str, rows: Iterable[Row]) -> Suite:
+def of_rows(name: str, rows: Sequence[Row]) -> Suite:
     """A JUnit suite with a case for each run of ``run --vary``."""
-    return Suite(name, [_row(row) for row in rows])
+    harms = (f"{row.title}: {row.money.text}" for row in rows if row.money.text)
+    return Suite(name, [_row(row) for row in rows], output="\n".join(harms))
 
 
 def _row(row: Row) -> Case:

@@ -95,6 +95,33 @@ class Ledger:
         last = ("tax_minor", "tax_major", "net_minor", "net_major", "quantity_major", "unit")
         return Table.of((*head, *middle, *tail, *last), converted())
 
+    def settlements(self) -> Table:
+        """One row per movement of value, and per holder of a payment to many."""
+        stored = self.table("settlements")
+        cash, delivered = stored["currency"], stored["delivery_asset"]
+        valued = [it or series for it, series in zip(cash, stored["series"], strict=True)]
+        return self._with_units(
+            stored, amount=cash, quantity=delivered, tax=cash, baseline_value=valued
+        )
+
+    def liquidity(self) -> Table:
+        """One row per day, party and currency with a net debit."""
+        stored = self.table("liquidity")
+        stored["date"] = [it and _local(it) for it in stored["date"]]
+        return self._with_units(stored, used=stored["currency"], baseline_used=stored["currency"])
+
+    def _with_units(self, stored: Table, **assets: Sequence[str]) -> Table:
+        """Splits the named columns into minor and major units, given the asset of each row."""
+        table = Table()
+        for name, column in stored.items():
+            if name in assets:
+                amounts = list(map(self._amount, column, assets[name]))
+                table[f"{name}_minor"] = [minor for minor, _ in amounts]
+                table[f"{name}_major"] = [major for _, major in amounts]
+            else:
+                table[name] = column
+        return table
+
     def table(self, name: str, columns: Sequence[str] = ()) -> Table:
         """Reads a stored table, or only its ``columns``; a column that an older database lacks is
         empty. Dates and local times become ``datetime`` objects."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
@@ -9,17 +10,19 @@ from typing import Final
 
 from chainsim.api.ledger_tables import Ledger, not_recorded
 from chainsim.api.table import Table, as_html, without_math
-from chainsim.api.varying import cells
+from chainsim.api.varying import csv_lines
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
 from chainsim.planning.medians import by_point, median_figure
+from chainsim.planning.money import PHRASES
 from chainsim.planning.variation import Row
 from chainsim.results import run_folder
 from chainsim.results.complaints import complaints
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
+from chainsim.results.settlements import wording
 from chainsim.results.summary import RunSummary
-from chainsim.results.verdict import counted, verdict
+from chainsim.results.verdict import counted, full_verdict
 from chainsim.terminal.layout import UNICODE
 from chainsim.text.foreign import harmless
 from scenarios.files.summary import FileSummary
@@ -93,7 +96,7 @@ class Run(Outcome):
         """Warnings about the data files, such as columns that were not read."""
         self.digest: Final = summary.digest
         self.exit_code = ExitCode(summary.exit_code)
-        self.verdict = verdict(summary)
+        self.verdict = full_verdict(summary)
         self.failures = tuple(complaints(summary, scenario.expect))
         self._ledger: Final = Ledger(files.absolute() / run_folder.CHAIN, scenario)
 
@@ -111,6 +114,16 @@ class Run(Outcome):
     def balances(self) -> Table:
         """The final balances other than zero."""
         return self._ledger.balances()
+
+    @cached_property
+    def settlements(self) -> Table:
+        """Every planned, owed or executed movement of value, with its legs and its outcome."""
+        return self._ledger.settlements()
+
+    @cached_property
+    def liquidity(self) -> Table:
+        """Each party's largest net debit of each day, with the faults and without them."""
+        return self._ledger.liquidity()
 
     @cached_property
     def obligations(self) -> Table:
@@ -181,7 +194,16 @@ class Run(Outcome):
         return f"{summary.scenario}{title}, seed {summary.seed}: {self.verdict}"
 
     def _details(self) -> Table:
-        rows = [(it.metric.label, str(it)) for it in self.summary.shown("label")]
+        money = self.summary.money
+        rows = [
+            (heading, f"{wording.value(money, part, line.asset)} ({part.count:,})")
+            for line in money.totals
+            for column, heading in wording.HEADINGS.items()
+            if (part := line.part(column))
+        ]
+        if rows and (limit := wording.SOURCES[money.source]):
+            rows.append(("note", limit))
+        rows += [(it.metric.label, str(it)) for it in self.summary.shown("label")]
         return Table.of(("figure", "value"), [*rows, ("digest", self.digest[:16])])
 
 
@@ -192,9 +214,9 @@ class Variation(Outcome):
         """``values`` maps each ``PATH=VALUE`` text in ``rows`` to the caller's Python value."""
         self.rows: Final = tuple(rows)
         lines = []
-        for row in rows:
+        for row, line in zip(rows, csv_lines(rows), strict=True):
             given = {it.partition("=")[0]: values[it] for it in row.point}
-            lines.append({_with_unit(name): given.get(name, it) for name, it in cells(row)})
+            lines.append({_with_unit(name): given.get(name, it) for name, it in line.items()})
         self.table: Final = Table.of(tuple(lines[0]), (tuple(it.values()) for it in lines))
         """One row per run: the varied settings, then the figures of ``run --vary --csv``."""
         medians = [
@@ -205,7 +227,13 @@ class Variation(Outcome):
         """One row per combination of settings: the medians that ``run --vary`` prints and plots."""
         self.exit_code = decisive(ExitCode(row.exit_code) for row in rows)
         self.verdict = f"{sum(row.exit_code != 0 for row in rows)} of {len(rows)} runs fail"
+        harms = Counter(harm for row in rows for harm in row.money.harms)
+        self.verdict += "".join(f"; {PHRASES[it]} in {count}" for it, count in harms.items())
         self.failures = tuple(f"{row.title}: {line}" for row in rows for line in row.failures)
+
+    def _mark(self) -> str:
+        is_harmed = self.ok and any(row.money.harms for row in self.rows)
+        return UNICODE.of("warning") if is_harmed else super()._mark()
 
     def _details(self) -> Table:
         return self.table

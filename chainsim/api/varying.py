@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Executor, wait
 from typing import Final
 
@@ -11,6 +11,7 @@ import msgspec
 from chainsim.exit_codes import Refused
 from chainsim.explore.sweep.pools import Here
 from chainsim.planning.variation import Point, Row, measure, require_small_grid
+from chainsim.results.settlements.values import COLUMNS
 from chainsim.stopping import POLL_S
 from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
@@ -54,8 +55,23 @@ def measure_all(
     return rows
 
 
+def csv_lines(rows: Sequence[Row]) -> list[dict[str, object]]:
+    """The CSV cells of each run by heading. All runs have columns for the assets of any run."""
+    assets = dict.fromkeys(it.asset for row in rows for it in row.money.totals)
+    return [dict((*cells(row), *_money_cells(row, assets))) for row in rows]
+
+
+def _money_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
+    yield "money_harms", " ".join(row.money.harms)
+    for asset in assets:
+        for column in COLUMNS:
+            part = row.money.part(column, asset)
+            yield f"{column}_{asset}_count", part.count
+            yield f"{column}_{asset}_minor", None if part.unknown else part.value
+
+
 def cells(row: Row) -> Iterator[tuple[str, object]]:
-    """The heading and value of each CSV column for one run."""
+    """The heading and value of each setting and figure of one run."""
     for setting in row.point:
         path, _, value = setting.partition("=")
         if path != "seed":  # already one of FIGURES

@@ -16,7 +16,7 @@ from chainsim.results.complaints import complaints
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_folder import as_argument
 from chainsim.results.summary import RunSummary
-from chainsim.results.verdict import verdict
+from chainsim.results.verdict import notes, verdict
 from chainsim.runs.recorded import RunFailed
 from chainsim.terminal.layout import ASCII, COLOURS, UNICODE
 from chainsim.text.quantities import plural
@@ -120,6 +120,8 @@ def _print(name: str, summary: RunSummary, scenario: Scenario) -> None:
     tone = outcome_of(summary).tone
     mark = Text(marks.of(tone), COLOURS[tone])
     console.print(Text.assemble(mark, f" {name}: {verdict(summary)}"), soft_wrap=True)
+    for note in notes(summary):
+        console.print(Text(f"    {note}", "dim"), soft_wrap=True)
     if not summary.ok and summary.ended != "interrupted":
         steps = (f"{purpose}: {line}" for purpose, line in next_steps(summary)[:1])
         for line in (*complaints(summary, scenario.expect), *steps):

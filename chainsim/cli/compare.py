@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 NAME_WIDTH: Final = 30
 """Maximum width of the name column, per 80 terminal columns."""
 
+MAX_ITEMS: Final = 10
+"""If more fields of obligations and value dates differ, only ``--all`` lists them."""
 HASH_ROWS: Final = ("digest", "state root")
 DIGITS: Final = 16
 """Maximum number of hash digits shown on a terminal; HTML and JSON have the full value."""
@@ -32,7 +34,7 @@ DIGITS: Final = 16
 @click.argument(
     "runs", metavar="RUN RUN...", nargs=-1, required=True, shell_complete=options.complete_run
 )
-@click.option("--all", "everything", is_flag=True, help="Show equal values too.")
+@click.option("--all", "everything", is_flag=True, help="Show equal values and all details too.")
 @click.option(
     "--label",
     "labels",
@@ -148,14 +150,24 @@ def _sections(rows: Sequence[Row], runs: Sequence[str], width: int) -> Iterator[
 def _show(compared: Comparison, *, everything: bool) -> None:
     from rich.text import Text
 
-    from chainsim.report.differences import verdict
+    from chainsim.report.differences import MONEY, verdict
 
     console = output.console()
     if compared.words:
         console.print(Text(f"{compared.words}\n"))
-    if rows := compared.rows if everything else compared.differing:
-        for part in _sections(rows, compared.runs, console.width):
+    rows = compared.rows if everything else compared.differing
+    money = [row for row in rows if row.section == MONEY]
+    items = sum(row.itemises_money for row in rows)
+    is_folded = not everything and items > (0 if money else MAX_ITEMS)
+    others = [it for it in rows if it.section != MONEY and not (is_folded and it.itemises_money)]
+    for group in filter(None, (money, others)):  # amounts need wider columns than the rest
+        for part in _sections(group, compared.runs, console.width):
             console.print(part)
+    if is_folded:
+        console.print(
+            f"--all adds the differing fields of obligations and value dates: {items:,}",
+            style="dim",
+        )
     for parting in compared.partings:
         if parting.difference is not None:
             first = compared.runs[0]

@@ -10,14 +10,14 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.api.capacity import Capacity
-from chainsim.api.varying import cells
+from chainsim.api.varying import csv_lines
 from chainsim.planning.capacity import Capacity as OneSeed
 from chainsim.planning.variation import Row
 
 
 def as_csv(rows: Sequence[Row], answer: Capacity | None) -> str:
     """Formats the results of ``run --vary`` as CSV, one row per run."""
-    lines = [dict(cells(row)) for row in rows]
+    lines = csv_lines(rows)
     if answer is not None:
         capacities = {seed.seed: _capacity(seed)["holds_up_to"] for seed in answer.seeds}
         for line, trial in zip(lines, answer.trials, strict=True):

@@ -6,23 +6,27 @@ further tables, which repeat the setting columns.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import accumulate, groupby
-from typing import Final, get_args
+from typing import Final, Literal, get_args
 
 from rich.table import Table
 from rich.text import Text
 
 from chainsim.planning.capacity import Trial
 from chainsim.planning.medians import by_point, median, median_figure
+from chainsim.planning.money import Harm
 from chainsim.planning.setting_labels import headings, labels
-from chainsim.planning.variation import Row, Verdict
+from chainsim.planning.variation import Row
 from chainsim.text.quantities import long_duration
 from scenarios.metrics import METRICS
 
-VERDICTS: Final = get_args(Verdict)
+HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}
+"""The verdicts that replace ``holds`` if money came to harm."""
+VERDICTS: Final = ("holds", "not judged", *HARMS.values(), "unmet", "STALLS", "UNSAFE")
 """All verdicts, from best to worst."""
-
+MONEY: Final[tuple[Literal["failed", "late"], ...]] = ("failed", "late")
+"""The outcomes that get a column for each asset in which they occur."""
 
 MAX_LABEL_SHARE: Final = 2
 """The settings' labels take at most 1 / ``MAX_LABEL_SHARE`` of the table's width."""
@@ -51,7 +55,10 @@ COSTS: Final[dict[str, Callable[[Row], int | None]]] = {
 }
 """The per-block cost columns, in tenths; docs/reference/commands.md describes them."""
 NOTE: Final = "msgs, kB, signed and checked are per block"
-BRIEF: Final = ("verdict", "result", "p99", "p50", "final", "load", "down", "wait", "views", "MB")
+BRIEF: Final = (
+    *("verdict", "result", *MONEY),
+    *("p99", "p50", "final", "load", "down", "wait", "views", "MB"),
+)
 """The columns of the brief table; the last ones are left out first if it is too wide."""
 RESULTS: Final = {"": "passes", "limit": "misses", "backlog": "grows"}
 """The table's word for each ``Trial.failure``."""
@@ -91,11 +98,11 @@ def tables(rows: Sequence[Row], width: int, further: Iterable[Column] = ()) -> I
 def _columns(
     rows: Sequence[Row], width: int, further: Iterable[Column]
 ) -> tuple[list[Column], list[Column]]:
-    """The table's setting columns, and its result columns: verdict, ``further`` and medians."""
+    """The setting columns, and the result columns: verdict, ``further``, money and medians."""
     points = by_point(rows)
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
-    figures = [("verdict", *map(_verdict, groups)), *further]
+    figures = [("verdict", *map(_verdict, groups)), *further, *_money(groups)]
     for name, metric in METRICS.items():
         if metric.column:
             figures.append((metric.column, *(str(median_figure(name, it) or "-") for it in groups)))
@@ -146,6 +153,27 @@ def _cut(text: str, width: int) -> str:
 
 
 def _verdict(runs: Sequence[Row]) -> str:
-    worst = max((row.verdict for row in runs), key=VERDICTS.index)
-    many = sum(row.verdict == worst for row in runs)
+    verdicts = [verdict_of(row) for row in runs]
+    many = verdicts.count(worst := max(verdicts, key=VERDICTS.index))
     return worst if many == len(runs) else f"{worst} in {many} of {len(runs)}"
+
+
+def verdict_of(row: Row) -> str:
+    """The table's verdict on one run: that of its checks, unless its money fared worse."""
+    return max((row.verdict, *(HARMS[it] for it in row.money.harms)), key=VERDICTS.index)
+
+
+def _money(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
+    """The value and count of failed and of late money. Each cell has its setting's worst seed,
+    because a median would hide a rare loss."""
+    for outcome in MONEY:
+        harmed = (row.money for runs in groups for row in runs if outcome in row.money.harms)
+        assets = (line.asset for it in harmed for line in it.totals if line.part(outcome))
+        for asset in dict.fromkeys(assets):
+            yield (outcome, *(_worst(runs, outcome, asset) for runs in groups))
+
+
+def _worst(runs: Sequence[Row], outcome: Literal["failed", "late"], asset: str) -> str:
+    parts = ((row.money.part(outcome, asset), row.money) for row in runs)
+    part, money = max(parts, key=lambda it: (it[0].value, it[0].count))
+    return f"{money.value(outcome, asset)} ({part.count:,})" if part else "0"

@@ -20,10 +20,19 @@ from chainsim.cli.progress import interruptible
 from chainsim.cli.report import needs_extra
 from chainsim.cli.scenario_argument import load
 from chainsim.cli.sweeping import watching
-from chainsim.cli.variation_table import NOTE, brief_table, search_columns, tables
+from chainsim.cli.variation_table import (
+    HARMS,
+    MONEY,
+    NOTE,
+    brief_table,
+    search_columns,
+    tables,
+    verdict_of,
+)
 from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.explore.sweep.pools import executor_for
 from chainsim.planning.medians import by_point
+from chainsim.planning.money import PHRASES
 from chainsim.planning.variation import Point, Row, grid
 from chainsim.terminal import layout
 from scenarios.schema import Scenario
@@ -159,6 +168,11 @@ def _show(rows: Sequence[Row], answer: Capacity | None) -> None:
         is_even = any(len(runs) % 2 == 0 for runs in points.values())
         which = ": the lower of the two middle values" if is_even else ""
         console.print(f"medians of {seeds}{which}", style="dim")
+        if any(harm in MONEY for row in rows for harm in row.money.harms):
+            console.print("late and failed money is that of the worst seed", style="dim")
+    for harm, verdict in HARMS.items():
+        if verdict in map(verdict_of, rows):
+            console.print(f"{verdict}: no violation, but {PHRASES[harm]}", style="yellow")
     if any(row.verdict == "unmet" for row in rows):
         console.print("unmet: no violation, but an expectation of the scenario failed", style="dim")
     if any(row.rising for row in rows):

@@ -1,4 +1,4 @@
-"""Measures a live run's figures and obligations, in the same way as its final summary."""
+"""Measures a live run's figures and settlements, in the same way as its final summary."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from msgspec.structs import replace
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.results.figures import measure
 from chainsim.results.measured import Measured, worth_showing
-from chainsim.results.obligations.totals import summarise
 from chainsim.results.service.periods import Service
+from chainsim.results.settlements.totals import overview
 from chainsim.results.tables import Tables
-from scenarios.genesis import decimals_of
+from chainsim.text.moments import clock_of
 from scenarios.metrics import METRICS
 
 ROWS_PER_FRAME: Final = 1_000
@@ -28,13 +28,17 @@ class Reading:
         result, measurement = run.result, run.simulation.measurement
         tables = result.measures.tables if result else measurement.tables(run.now_us)
         self.requests: Final = tables.requests
-        self.owed: Final = summarise(
-            tables.obligations, run.scenario.calendar.day, decimals_of(run.scenario)
-        )
+        self.money: Final = result.money if result else overview(tables.settlements)
+        self.changes: Final = result.changes if result else None
+        # Even a healthy network carries some transfers past the end of a compressed day.
+        is_real = clock_of(run.scenario).is_real or tables.service.hours
+        timed = tables.settlements.batches if is_real else tables.obligations
+        self.is_late: Final = any(it.outcome == "late" for it in timed)
+        self.is_delayed: Final = any(it.is_delayed for it in timed)
         self._figures: Final = {it: measure(it, tables) for it in METRICS if METRICS[it].row}
         self._place: Final = _place(run)
         size = max(len(self.requests.rows), len(self.requests.planned))
-        self._frames_left = (size + sum(self.owed.counts.values())) // ROWS_PER_FRAME
+        self._frames_left = (size + self.money.count("due")) // ROWS_PER_FRAME
 
     def for_frame(self, run: LiveRun, *, is_idle: bool) -> Reading:
         """Returns the measurement for the next frame: this one if recent enough, else a new one."""

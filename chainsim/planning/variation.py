@@ -19,6 +19,7 @@ import msgspec
 
 from chainsim.exit_codes import Refused
 from chainsim.planning.bottleneck import Bottleneck, identify
+from chainsim.planning.money import Money, money_of
 from chainsim.planning.steady_load import Backlog, SteadyLoad, steady_load
 from chainsim.planning.usage import Meter
 from chainsim.planning.utilisation import Utilisation
@@ -84,6 +85,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Whether requests are open at the end, and liveness has no verdict."""
     at_most: dict[str, int] = {}
     """Upper bounds of the ``rising`` metrics whose requests became final while the run settled."""
+    money: Money = Money()
+    """What was due and what became of it; ``verdict`` covers only checks and expectations."""
 
     def figure(self, name: str) -> Measured | None:
         """The figure with this name; None if it is unknown."""
@@ -196,6 +199,7 @@ def measure(
         failures=tuple(complaints(result, scenario.expect)),
         undecided=outcome.undecided,
         at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
+        money=money_of(result),
     )
     simulation.discard()
     return row

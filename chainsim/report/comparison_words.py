@@ -9,6 +9,8 @@ from typing import Final
 from chainsim.report.narrative import holdings
 from chainsim.report.plain_words import listed, plain
 from chainsim.results.outcome import outcome_of
+from chainsim.results.settlements import wording
+from chainsim.results.settlements.values import Column
 from chainsim.results.summary import RunSummary
 from scenarios.metrics import METRICS
 
@@ -29,8 +31,29 @@ def in_words(
     ``settings`` is a name followed by its value in each run."""
     contrasts = list(_contrasts(summaries))
     clauses = [f"{name}: {', '.join(own)}" for name, *own in zip(names, *contrasts, strict=True)]
-    service = "; ".join(clauses) if contrasts else "Users were served alike"
-    return f"{service}. {_differing_settings(summaries, settings)}."
+    service = "; ".join(clauses) if contrasts else ""
+    if not has_like_money(summaries):
+        limits = (wording.SOURCES[it.money.source] for it in summaries)
+        name, limit = next(it for it in zip(names, limits, strict=True) if it[1])
+        caveat = f"Money is not compared with {name}: {limit}"
+        service = f"{service}. {caveat}" if service else caveat
+    return f"{service or 'Users were served alike'}. {_differing_settings(summaries, settings)}."
+
+
+def has_like_money(summaries: Sequence[RunSummary]) -> bool:
+    """Whether the runs' totals count the same kinds of settlement, so that they can be compared."""
+    return len({it.money.source for it in summaries if it.has_assets}) <= 1
+
+
+def _harms(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
+    """Yields one phrase per run on failed money, and on late money, if the runs differ in it."""
+    verbs: dict[Column, str] = {"failed": "failed to settle"}
+    if any("late" in outcome_of(it).concerns for it in summaries):
+        verbs["late"] = "settled late"
+    for column, verb in verbs.items():
+        values = [wording.values(it.money, column) for it in summaries]
+        if len(set(values)) > 1:
+            yield [f"{it or 'nothing'} {verb}" for it in values]
 
 
 def _safety(summary: RunSummary) -> str:
@@ -42,11 +65,15 @@ def _safety(summary: RunSummary) -> str:
 
 
 def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
-    """For each aspect in which the runs differ (holdings, or a figure that all recorded), yields
-    one phrase per run. A violation of safety is mentioned even if all runs have it."""
-    money = [holdings(it) if it.has_assets else _safety(it) for it in summaries]
-    if len(set(money)) > 1 or any("safety" in outcome_of(it).violated for it in summaries):
-        yield money
+    """For each aspect in which the runs differ (holdings, money, or a figure that all recorded),
+    yields one phrase per run. A violation of safety is mentioned even if all runs have it."""
+    is_like = has_like_money(summaries)
+    harms = list(_harms(summaries)) if is_like else []
+    states = [holdings(it) if it.has_assets else _safety(it) for it in summaries]
+    is_unsafe = any("safety" in outcome_of(it).violated for it in summaries)
+    if is_unsafe or (is_like and not harms and len(set(states)) > 1):
+        yield states
+    yield from harms
     measured = [summary.measured for summary in summaries]
     for name, metric in METRICS.items():
         if metric.plain and all(name in own for own in measured):

@@ -10,16 +10,18 @@ from __future__ import annotations
 import tomllib
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from itertools import zip_longest
+from itertools import product, zip_longest
 from pathlib import Path
 from typing import Any, Final
 
 import msgspec
 
-from chainsim.report.comparison_words import in_words
+from chainsim.report.comparison_words import has_like_money, in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.results.measured import FORMATS
+from chainsim.results.settlements import wording
+from chainsim.results.settlements.values import Line
 from chainsim.results.summary import RunSummary
 from chainsim.runs.replay import Difference, milestones, record_text
 from chainsim.text.quantities import seconds
@@ -29,6 +31,8 @@ ABSENT: Final = "(none)"
 """Placeholder for a value that a run lacks."""
 ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
 """The fields that identify an obligation, auction, bid or log row in a list of the settlement."""
+MONEY: Final = "money"
+"""The section with the totals of the table of settlements."""
 
 
 class Row(msgspec.Struct, frozen=True):
@@ -44,6 +48,11 @@ class Row(msgspec.Struct, frozen=True):
     def equal(self) -> bool:
         """Whether the value is the same in all runs."""
         return len(frozenset(self.values)) == 1
+
+    @property
+    def itemises_money(self) -> bool:
+        """Whether the row is a detail of what the section ``MONEY`` sums up."""
+        return self.section == "settlement" and self.name.startswith(("obligations", "value_date"))
 
 
 class Divergence(msgspec.Struct, frozen=True):
@@ -79,9 +88,11 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     summaries = [read_summary(folder) for folder in folders]
     names = tuple(labels) or names_of(folders)
     settings = _rows("scenario", [_scenario(folder) for folder in folders])
-    rows = list(_figures(summaries))
+    rows = [*_money(summaries), *_figures(summaries)]
     for section, values_of in SECTIONS.items():
         rows += _rows(section, [values_of(summary) for summary in summaries])
+    if len({summary.version for summary in summaries}) > 1:
+        rows = [row for row in rows if not _is_added_check(row)]
     partings = tuple(_divergences(folders, summaries, names))
     compared = Comparison(names, (*settings, *rows), partings)
     if compared.equal:
@@ -127,6 +138,32 @@ def _rows(section: str, found: Sequence[dict[str, str]]) -> list[Row]:
 def _identity(summary: RunSummary) -> dict[str, str]:
     names = ("scenario", "seed", "version", "digest", "state_root", "ended", "exit_code", "world")
     return {name.replace("_", " "): str(getattr(summary, name)) for name in names}
+
+
+def _is_added_check(row: Row) -> bool:
+    """Whether a row is that of a check which some version lacks, and which fails in no run."""
+    has_failed = any(value.startswith("FAILS") for value in row.values)
+    return row.section == "checks" and ABSENT in row.values and not has_failed
+
+
+def _money(summaries: Sequence[RunSummary]) -> Iterator[Row]:
+    """A row for each asset and outcome that any run has, with its value and count."""
+    found = [summary.money for summary in summaries] if has_like_money(summaries) else []
+    lines = [{line.asset: line for line in it.totals} for it in found]
+    for asset, (column, heading) in product(_keys(lines), wording.HEADINGS.items()):
+        parts = [own.get(asset, Line(asset=asset)).part(column) for own in lines]
+        if any(parts):
+            texts = tuple(
+                f"{wording.value(it, part, asset)} ({part.count:,})" if part else "0"
+                for it, part in zip(found, parts, strict=True)
+            )
+            yield Row(MONEY, f"{asset} {heading}", texts)
+
+
+def _settlement(summary: RunSummary) -> dict[str, str]:
+    """The fields of the settlement, except those that describe the run without faults."""
+    fields = _flat(msgspec.to_builtins(summary.settlement), keys=ITEM_KEYS)
+    return {path: value for path, value in fields if "].baseline." not in path}
 
 
 def _figures(summaries: Sequence[RunSummary]) -> Iterator[Row]:
@@ -184,7 +221,7 @@ SECTIONS: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
     "expectations": _expectations,
     "misbehaviour": lambda s: {f"{line.node}: {line.kind}": "proven" for line in s.misbehaviour},
     "validators": _validators,
-    "settlement": lambda s: dict(_flat(msgspec.to_builtins(s.settlement), keys=ITEM_KEYS)),
+    "settlement": _settlement,
     "run": _identity,
 }
 """Extracts each section's values from a summary; shown in order after scenario and figures."""

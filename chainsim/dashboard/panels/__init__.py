@@ -49,7 +49,7 @@ PANELS: Final[dict[str, Panel]] = {
     "views": Panel("View changes", agreement.views, lambda scene: scene.model.moves),
     "network": Panel("Network", network.network, _network_key),
     "money": Panel(
-        "Money", money.money, lambda scene: (scene.model.height, scene.ledger, scene.reading.owed)
+        "Money", money.money, lambda scene: (scene.model.height, scene.ledger, scene.reading.money)
     ),
     "finality": Panel("Finality and throughput", flow.finality, lambda scene: scene.reading),
     "timeline": Panel("Faults", flow.timeline, _faults_key),

@@ -9,17 +9,17 @@ from typing import Final
 
 from chainsim.dashboard.blockers import LABEL, blocker_lines, fitted
 from chainsim.dashboard.probe import NodeProbe
-from chainsim.dashboard.readings import SERVICE
+from chainsim.dashboard.readings import SERVICE, Reading
 from chainsim.dashboard.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.scene import Scene, most_common_view
 from chainsim.dashboard.view_causes import causes, fault_words, why
 from chainsim.dashboard.wording import stamp, with_names
 from chainsim.results.coalitions import Coalition
 from chainsim.results.measured import Measured
-from chainsim.results.obligations import wording
-from chainsim.results.obligations.values import BREACHES, Obligations
 from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, State
-from chainsim.text.quantities import long_duration, plural, seconds
+from chainsim.results.settlements import wording
+from chainsim.results.settlements.values import Column
+from chainsim.text.quantities import plural, seconds
 
 NO_PROPOSALS: Final = "nothing is proposed until the view changes"
 TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗", "alarm")}
@@ -71,7 +71,7 @@ def header(scene: Scene, width: int, _height: int) -> list[Row]:
 
 def answers(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the status lines: primary, quorum margin, faults, money, figures and verdict."""
-    rows = [_leading(scene), _quorum(scene, width), _out(scene, width), _money(scene)]
+    rows = [_leading(scene), _quorum(scene, width), _out(scene, width), _money(scene, width)]
     verdict = verdict_rows(scene, width)
     if height > len(rows) + len(verdict):
         rows[2:2] = _blockers(scene, width)
@@ -268,7 +268,7 @@ def _out(scene: Scene, width: int) -> Row:
     return _answer("OUT", "warn", *fitted("", groups, width - LABEL - 2, 1))
 
 
-def _money(scene: Scene) -> Row:
+def _money(scene: Scene, width: int) -> Row:
     money = scene.model.money
     unequal = money.unequal()
     broken = [p for p in scene.properties if p.breaches and p.kind in ("money", "safety")]
@@ -278,14 +278,10 @@ def _money(scene: Scene) -> Row:
         words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
         words += [f"{p.name} violated" for p in sorted(broken, key=lambda p: p.kind != "money")]
         return _answer("MONEY", "alarm", span("✗ NOT SAFE: " + "; ".join(words), "bad"))
-    owed = scene.reading.owed
-    if owed.count(*BREACHES):
-        return _obligations(owed)
-    if owed.delayed:
-        longest_us = max((it.delayed.longest_us for it in owed.totals if it.delayed), default=0)
-        late = f"! {plural(owed.delayed, 'payment')} made up to {long_duration(longest_us)} later"
-        late += " than planned"
-        return _answer("MONEY", "warn", span(late, "warn"), "; supply equal")
+    if harm := _harm(scene.reading, width - LABEL - 4):
+        if scene.reading.money.details.count("unpaid"):
+            return _answer("MONEY", "alarm", span(f"✗ {harm}", "bad"))
+        return _answer("MONEY", "warn", span(f"! {harm}", "warn"))
     ledger = scene.ledger
     words_ = ": supply equal, no overdrafts"
     if money.dvp["proposed"]:
@@ -298,18 +294,23 @@ def _money(scene: Scene) -> Row:
     return _answer("MONEY", "calm", span("✓ safe", "ok"), words_)
 
 
-def _obligations(owed: Obligations) -> Row:
-    """The status line on payments that are unpaid, failed or late: counts, and the worst case."""
-    worst = owed.totals[0]
-    first, *others = (
-        f"{owed.count(it):,} {wording.LABELS[it]}" for it in BREACHES if owed.count(it)
-    )
-    others += [f"{owed.delayed:,} delayed"] if owed.delayed else []
-    words = f" (also {', '.join(others)})" if others else ""
-    words += f": {wording.money(owed, worst)}, {wording.subject(worst)}, {wording.result(worst)}"
-    if worst.outcome == "unpaid":
-        return _answer("MONEY", "alarm", span(f"✗ {first}", "bad"), words)
-    return _answer("MONEY", "warn", span(f"! {first}", "warn"), words)
+def _harm(reading: Reading, width: int) -> str:
+    """Describes the money that failed or is late, more briefly if ``width`` requires it; without
+    such money, the balances that the faults changed, or else delays. Empty if all is well."""
+    found = reading.money
+    phrases: dict[Column, str] = {
+        "failed": wording.failed(found),
+        "late": wording.late(found) if reading.is_late else "",
+    }
+    words = "; ".join(filter(None, phrases.values()))
+    if len(words) > width:
+        words = "; ".join(
+            f"{found.count(it):,} {it} ({wording.values(found, it, wording.MAX_ASSETS)})"
+            for it in phrases
+            if phrases[it]
+        )
+    changed = wording.changed(reading.changes) if reading.changes else ""
+    return words or changed or (wording.delayed(found) if reading.is_delayed else "")
 
 
 def _service(scene: Scene, width: int) -> Row:

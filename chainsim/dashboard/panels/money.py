@@ -1,7 +1,8 @@
-"""The money panel: overdue obligations, supply, trades, programme cap, coupons and licences."""
+"""The money panel: settlements, supply, trades, programme cap, coupons and licences."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.dashboard.money import LedgerStatus, SeriesStatus
@@ -9,15 +10,18 @@ from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import amount, bar
 from chainsim.results.obligations import wording
-from chainsim.results.obligations.values import BREACHES, Obligations
+from chainsim.results.obligations.values import BREACHES, FAILURES, Obligations, Outcome
+from chainsim.results.settlements.values import Settlements
+from chainsim.results.settlements.wording import outcomes
 
 FREE_TO_TRADE: Final = "LICENSED"
 
 
 def money(scene: Scene, _width: int, height: int) -> list[Row]:
-    """Draws overdue obligations, supply, trades, the cap, series, licences and largest accounts."""
-    books, ledger, owed = scene.model.money, scene.ledger, scene.reading.owed
-    rows = _overdue(owed, max(1, height // 8))
+    """Draws settlements, supply, trades, the cap, series, licences and largest accounts."""
+    books, ledger, found = scene.model.money, scene.ledger, scene.reading.money
+    harms = BREACHES if scene.reading.is_late else FAILURES
+    rows = _overdue(found.details, harms, max(1, height // 8))
     for asset in books.issued:
         balance, issued = books.total.get(asset, 0), books.issued[asset]
         equal, places = balance == issued, ledger.places(asset)
@@ -27,8 +31,7 @@ def money(scene: Scene, _width: int, height: int) -> list[Row]:
             words = f" {amount(balance, places)} held, {amount(issued, places)} issued"
         rows.append(row(f" {cells(asset, 16)}", mark, words))
     rows.append(_dvp(scene))
-    if owed.counts:
-        rows.append(row(f" owed: {wording.counts(owed)}"))
+    rows += _totals(found)
     if ledger.cap_cents:
         rows.append(_cap(ledger))
     rows += [_series(each, ledger) for each in ledger.series]
@@ -48,11 +51,18 @@ def money(scene: Scene, _width: int, height: int) -> list[Row]:
     return rows[:height]
 
 
-def _overdue(owed: Obligations, limit: int) -> list[Row]:
-    """Rows that show up to ``limit`` totals of payments that are unpaid, failed or late."""
+def _totals(found: Settlements) -> Iterator[Row]:
+    """A row for each asset and outcome that has settlements, with their count and value."""
+    for line in found.totals:
+        for _, words in outcomes(found, line):
+            yield row(f" {words}")
+
+
+def _overdue(owed: Obligations, harms: Sequence[Outcome], limit: int) -> list[Row]:
+    """Rows that show up to ``limit`` totals of payments whose outcome is in ``harms``."""
     rows = []
     for total in owed.totals[:limit]:
-        if total.outcome in BREACHES:
+        if total.outcome in harms:
             mark, style = ("!", "warn") if total.outcome == "late" else ("✗", "bad")
             due = span(f", due {total.due}" if total.due_date else "", "dim")
             rows.append(row(span(f" {mark} {wording.subject(total)}", style), due))

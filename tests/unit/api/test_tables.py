@@ -12,7 +12,16 @@ import pytest
 import chainsim
 from tests.unit.cli.conftest import ROOT, SMALL
 
-TABLES = ("transactions", "postings", "balances", "obligations", "outages", "checks")
+TABLES = (
+    "transactions",
+    "postings",
+    "balances",
+    "obligations",
+    "settlements",
+    "liquidity",
+    "outages",
+    "checks",
+)
 
 
 @pytest.mark.slow
@@ -22,7 +31,7 @@ def test_tables_are_equal_when_fresh_stored_and_exported(cli):
     for name in TABLES:
         assert getattr(fresh, name) == getattr(stored, name)
     assert cli("export", "@last", "--format", "csv", "-o", "csv").returncode == 0
-    for name in TABLES[:4]:
+    for name in TABLES[:6]:
         lines = list(csv.DictReader(Path(f"csv/{name}.csv").read_text("utf-8").splitlines()))
         table = {key.removesuffix("_minor"): it for key, it in getattr(fresh, name).items()}
         for column in lines[0].keys() - {"cosigners"}:

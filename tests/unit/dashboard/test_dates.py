@@ -101,7 +101,9 @@ def test_money_line_reports_payments_made_later_than_planned() -> None:
     until(app.run, 800_000_000)
     assert label(screen(app, 80, 24), "MONEY").startswith("✓ safe")
     finish(app.run)
-    assert label(screen(app, 80, 24), "MONEY").startswith("! 1 payment made up to 9 min later")
+    assert label(screen(app, 80, 24), "MONEY") == (
+        "! 31,250.00 PKR settled on time, but 9 min later than planned"
+    )
 
 
 @pytest.mark.slow

@@ -1,0 +1,65 @@
+"""What became of the money in one run of ``run --vary``, from its table of settlements."""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.results import verdict
+from chainsim.results.obligations.values import Obligations
+from chainsim.results.outcome import Concern, outcome_of
+from chainsim.results.run_result import RunResult
+from chainsim.results.settlements import wording
+from chainsim.results.settlements.values import Column, Line, Settlements, Sum
+
+Harm = Literal["failed", "late", "changed"]
+"""Money failed to settle, it settled late, or the faults changed a final balance."""
+
+PHRASES: Final[dict[Harm, str]] = {
+    "failed": "money failed to settle",
+    "late": "money settled late",
+    "changed": "the faults changed a balance",
+}
+
+_HARMS: Final[dict[Concern, Harm]] = {
+    "unpaid": "failed",
+    "failed": "failed",
+    "late": "late",
+    "changed": "changed",
+}
+
+
+class Money(msgspec.Struct, frozen=True, kw_only=True):
+    """The totals of a run's settlements, without the details that a large grid has no room for."""
+
+    harms: tuple[Harm, ...] = ()
+    """The harms that the run's closing line would name, the worst first."""
+    text: str = ""
+    """The closing line's phrases on those harms."""
+    totals: tuple[Line, ...] = ()
+    units: dict[str, str] = {}
+    """For each series in the totals: the currency of its face value, or fine ounces."""
+    decimals: dict[str, int] = {}
+    """The decimal places of the chain's tokens."""
+
+    def part(self, column: Column, asset: str) -> Sum:
+        """The count and value of one outcome in one asset; zero if nothing was due in it."""
+        return next((it.part(column) for it in self.totals if it.asset == asset), Sum())
+
+    def value(self, column: Column, asset: str) -> str:
+        """Format the value of one outcome in one asset."""
+        units = Settlements(units=self.units, details=Obligations(decimals=self.decimals))
+        return wording.value(units, self.part(column, asset), asset)
+
+
+def money_of(result: RunResult) -> Money:
+    """The totals of a finished run."""
+    found, concerns = result.money, outcome_of(result).concerns
+    return Money(
+        harms=tuple(dict.fromkeys(_HARMS[it] for it in concerns if it in _HARMS)),
+        text="; ".join(verdict.money(result)),
+        totals=found.totals,
+        units=found.units,
+        decimals=found.details.decimals,
+    )
