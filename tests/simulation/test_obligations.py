@@ -333,5 +333,5 @@ def test_the_dashboard_names_a_default_once_the_payment_day_is_over() -> None:
     until(run, 15_000_000)
     assert "unpaid" not in screen(app, 80, 24)
     until(run, 16_000_000)
-    assert "MONEY    ✗ 11 unpaid: 166,000,000.00 PKR, coupon 4 of" in screen(app, 80, 24)
+    assert "MONEY    ✗ 1,166,000,000.00 PKR failed to settle (11 of 11" in screen(app, 80, 24)
     assert "✗ redemption of MTB-84D-05MAR2021, due 2021-03-05" in screen(app, 200, 70)

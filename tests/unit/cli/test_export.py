@@ -168,6 +168,8 @@ def test_csv_export_writes_one_file_per_table(
             "obligations",
             "requests",
             "service",
+            "settlements",
+            "liquidity",
         )
     ]
     with (tmp_path / "tables" / "receipts.csv").open(encoding="utf-8", newline="") as file:

@@ -60,7 +60,7 @@ from = "b"
 tx = "PAYMENT_QUEUE"
 body = { id = "p", source = "b/x", target = "a/x", amount = "700 JPY", deadline_us = 53940000000 }
 """
-VARY = ("run", "./close.toml", "--vary", "faults[0].at=10h,895m")
+VARY = ("run", "./close.toml", "--jobs", "1", "--vary", "faults[0].at=10h,895m")
 
 
 @pytest.fixture(autouse=True)
