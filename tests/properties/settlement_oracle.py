@@ -72,8 +72,9 @@ def check_one_row_each(run: Exported) -> None:
     planned = Counter(filter(None, map(_planned_movement, _with_value(run))))
     listed = Counter(filter(None, map(_listed_movement, run.rows)))
     assert planned == listed, f"missing: {planned - listed}; surplus: {listed - planned}"
+    # A seizure can bring securities into a redeemed account, which is then redeemed again.
     paid = Counter(
-        (it["kind"], it["series"], it["reference"], it["cash_to"])
+        (it["kind"], it["series"], it["reference"] or it["settled_us"], it["cash_to"])
         for it in run.rows
         if it["kind"] in ("coupon", "redemption")
     )
