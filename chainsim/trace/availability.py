@@ -95,9 +95,16 @@ class Availability:
         return bool(self.working) and not self.is_changing
 
     def impaired(self) -> frozenset[NodeId]:
-        """The clients whose wait says nothing of the network: down, cut off or hit by a fault."""
-        hit = (node for nodes in self._hit.values() for node in nodes if node in self.clients)
-        return self.cut_off.union(self.down, hit)
+        """The clients whose wait says nothing of the network: those that are down, cut off, or hit
+        by a fault that spares a quorum. Any other fault may be an outage for all."""
+        found = self.cut_off | self.down
+        for index, nodes in self._hit.items():
+            clients = [node for node in nodes if node in self.clients]
+            out = {*self.out, *(node for node in self.links.machines if node in nodes)}
+            links = self.links.by_fault.get(index, ())
+            if clients and voters(self.committee, out, frozenset(links), gossip=self._gossip):
+                found = found.union(clients)
+        return found
 
     def follow(self, record: Record) -> bool:
         """Apply a record; return False if it has certainly changed nothing."""
@@ -110,9 +117,8 @@ class Availability:
                 return self._on_process(record)
             case Hindered():
                 before, self.links = self.links, record
-                if (before.cut, before.flapping) == (record.cut, record.flapping):
-                    return False
-                self._members_changed()
+                if (before.cut, before.flapping) != (record.cut, record.flapping):
+                    self._members_changed()
             case FaultChanged():
                 self._hit[record.index] = record.nodes
                 if not record.active:

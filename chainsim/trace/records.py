@@ -348,6 +348,8 @@ class Hindered(Record, frozen=True, tag="hindered"):
     cut: tuple[tuple[NodeId, NodeId], ...] = ()
     """Links that carry nothing at all, even if no message has tried them yet."""
     flapping: tuple[FlappingLinks, ...] = ()
+    by_fault: dict[int, tuple[tuple[NodeId, NodeId], ...]] = {}
+    """The links on which each fault acts, by its index; only for faults that select a client."""
 
 
 Queue = Literal["cpu", "requests", "link", "downlink", "disk"]

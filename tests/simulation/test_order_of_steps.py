@@ -109,6 +109,14 @@ def test_city_selector_gives_the_same_run_as_its_nodes(effect):
     assert (by_city.digest, by_city.metrics) == (by_name.digest, by_name.metrics)
 
 
+def test_fault_that_slows_a_quorum_along_with_the_clients_makes_nobody_absent():
+    nodes = ["v0", "v1", "v2", "a", "b"]
+    slow = f'{{ kind = "link", from = {nodes}, latency = "2m", at = "539m", until = "545m" }}'
+    result = run(script(pay("9h", "a", "b"), pay("541m", "b", "c")), slow)
+    assert not result.measures.tables.requests.absent
+    assert executed(result, "TRANSFER") == [("a", "OK"), ("b", "OK")]
+
+
 def test_absence_is_recorded_even_if_no_step_waited_for_the_client():
     result = run(script(pay("9h", "a", "c")), down("a", "8h", "15h"))
     requests = result.measures.tables.requests

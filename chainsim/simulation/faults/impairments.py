@@ -37,8 +37,11 @@ def hindered(
     cut: dict[tuple[int, int], None] = {}
     lost: dict[tuple[int, int], int] = {}
     flapping: dict[Flapping, list[tuple[int, int]]] = {}
+    by_fault: dict[int, list[tuple[int, int]]] = {}
     latency_us = 0
     for window in active:
+        if window.links and any(host.kind == "client" for host in window.hosts):
+            by_fault[window.planned.index] = [entry[:2] for entry in window.links]
         for primitive in window.planned.primitives:
             if isinstance(primitive, Slow | SlowDisk) and primitive.factor_ppm > PPM:
                 machines.update((host.id, None) for host in window.hit(primitive.nodes))
@@ -83,6 +86,7 @@ def hindered(
             FlappingLinks(named(links), it.since_us, it.down_us, it.up_us)
             for it, links in flapping.items()
         ),
+        {index: named(links) for index, links in by_fault.items()},
     )
 
 
