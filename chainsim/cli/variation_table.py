@@ -25,7 +25,7 @@ HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}
 """The verdicts that replace ``holds`` if money came to harm."""
 VERDICTS: Final = ("holds", "not judged", *HARMS.values(), "unmet", "STALLS", "UNSAFE")
 """All verdicts, from best to worst."""
-MONEY: Final[tuple[Literal["failed", "late"], ...]] = ("failed", "late")
+MONEY: Final[tuple[Literal["failed", "late", "open"], ...]] = ("failed", "late", "open")
 """The outcomes that get a column for each asset in which they occur."""
 
 MAX_LABEL_SHARE: Final = 2
@@ -164,7 +164,7 @@ def verdict_of(row: Row) -> str:
 
 
 def _money(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
-    """The value and count of failed and of late money. Each cell has its setting's worst seed,
+    """The value and count of failed, late and open money. Each cell has its setting's worst seed,
     because a median would hide a rare loss."""
     for outcome in MONEY:
         harmed = (row.money for runs in groups for row in runs if outcome in row.money.harms)
@@ -173,7 +173,7 @@ def _money(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
             yield (outcome, *(_worst(runs, outcome, asset) for runs in groups))
 
 
-def _worst(runs: Sequence[Row], outcome: Literal["failed", "late"], asset: str) -> str:
+def _worst(runs: Sequence[Row], outcome: Literal["failed", "late", "open"], asset: str) -> str:
     parts = ((row.money.part(outcome, asset), row.money) for row in runs)
     part, money = max(parts, key=lambda it: (it[0].value, it[0].count))
     return f"{money.value(outcome, asset)} ({part.count:,})" if part else "0"

@@ -169,7 +169,7 @@ def _show(rows: Sequence[Row], answer: Capacity | None) -> None:
         which = ": the lower of the two middle values" if is_even else ""
         console.print(f"medians of {seeds}{which}", style="dim")
         if any(harm in MONEY for row in rows for harm in row.money.harms):
-            console.print("late and failed money is that of the worst seed", style="dim")
+            console.print("amounts of money are those of the worst seed", style="dim")
     for harm, verdict in HARMS.items():
         if verdict in map(verdict_of, rows):
             console.print(f"{verdict}: no violation, but {PHRASES[harm]}", style="yellow")

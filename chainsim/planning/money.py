@@ -13,13 +13,14 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.settlements import wording
 from chainsim.results.settlements.values import Column, Line, Settlements, Sum
 
-Harm = Literal["failed", "late", "changed"]
-"""Money failed to settle, it settled late, or the faults changed a final balance."""
+Harm = Literal["failed", "late", "changed", "open"]
+"""The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""
 
 PHRASES: Final[dict[Harm, str]] = {
     "failed": "money failed to settle",
     "late": "money settled late",
     "changed": "the faults changed a balance",
+    "open": "money still waited at the end",
 }
 
 _HARMS: Final[dict[Concern, Harm]] = {
@@ -27,6 +28,7 @@ _HARMS: Final[dict[Concern, Harm]] = {
     "failed": "failed",
     "late": "late",
     "changed": "changed",
+    "open": "open",
 }
 
 

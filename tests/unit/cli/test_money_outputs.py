@@ -85,6 +85,13 @@ def test_vary_table_and_junit_show_failed_and_late_money(chainsim):
     assert "700 JPY failed to settle" in Path("out.xml").read_text()
 
 
+def test_vary_table_shows_money_that_still_waits_at_the_end(chainsim):
+    halted = MARKET.replace('beside = "undisturbed", ', "")
+    Path("close.toml").write_text(halted)
+    row = lines_of(chainsim(*VARY[:-1], "duration=898m"))[1]
+    assert row.startswith("898m money open 950.25 EUR (1) 700 JPY (1)")
+
+
 def test_vary_csv_and_json_give_money_beside_the_verdict_of_the_checks(chainsim):
     rows = csv.DictReader(chainsim(*VARY, "--csv").stdout.splitlines())
     names = ("verdict", "money_harms", "late_EUR_minor", "failed_JPY_count")
