@@ -247,6 +247,8 @@ class Measurement:
 
     def _compared(self, tables: Tables, baseline: RunResult) -> tuple[Tables, Changes]:
         """Join the tables with those of the run without faults, and list the differences."""
+        if baseline.digest == self._world.recorder.digest():  # no fault has begun
+            return tables, Changes(decimals=dict(tables.settlements.decimals))
         other = baseline.measures.tables
         runs = Outcomes(other.requests, baseline.chain), Outcomes(tables.requests, self._chain)
         causes = Causes(*runs, self._context, self.service.late_us)

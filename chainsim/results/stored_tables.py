@@ -94,7 +94,7 @@ def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
         times = batch.planned_us, batch.due_us, batch.settled_us
         result = (
             batch.outcome,
-            batch.reason,
+            batch.reason or batch.refusal,
             *times,
             batch.late_us,
             batch.delay_us,
@@ -129,7 +129,7 @@ def obligation_rows(batches: Iterable[Batch], day_us: int, stamp: Stamp) -> Iter
     for batch in batches:
         hours = round(business_minutes(batch.late_us, day_us) / 60, 2)
         due = (batch.due_date and batch.due_date.isoformat(), batch.due_us)
-        end = (batch.outcome, batch.ended_us, batch.late_us, hours, batch.reason)
+        end = (batch.outcome, batch.ended_us, batch.late_us, hours, batch.reason or batch.refusal)
         stamps = stamp(batch.planned_us), stamp(batch.ended_us)
         head = (batch.kind, batch.series, batch.reference)
         tail = (*due, *end, batch.planned_us, batch.delay_us, *stamps)

@@ -14,8 +14,8 @@ from chainsim.exit_codes import ExitCode
 from chainsim.export.tables import write_tables
 from chainsim.report.narrative import narrative
 from chainsim.results import run_folder
-from chainsim.results.obligations.wording import breaches
 from chainsim.results.run_result import RunResult, receipts_of
+from chainsim.results.settlements.wording import failed
 from chainsim.results.summary import from_json, to_json
 from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
@@ -287,9 +287,7 @@ def test_a_floating_coupon_is_owed_in_its_currency_at_the_latest_rate(
     settings = ("workload[0].count=2", 'genesis.currencies=["PKR","JPY"]')
     result = build(scenario(*settings, more=YEN_FLOATER + fixing)).run()
     assert result.ok
-    assert [*breaches(result.obligations)] == [
-        f"unpaid: coupon 1 of FRN ({amount}, due 2021-03-04)"
-    ]
+    assert failed(result.money) == f"{amount} failed to settle (coupon 1 of FRN)"
 
 
 DEFINITION = """

@@ -224,10 +224,18 @@ def test_unpaid_coupon_is_late_until_the_last_day_closes_or_ends(settings, hours
     assert (coupon.outcome, coupon.amount, coupon.late_minutes) == ("unpaid", 9_000, hours * 60)
 
 
+def test_unpaid_coupon_names_the_refusal_of_its_payment_and_no_fault_if_there_is_none():
+    summary = run(
+        '[[workload]]\nkind = "coupons"\nstart = "0s"', "duration=2027-03-15T23:00:00", BESIDE
+    )
+    assert [it.reason for it in summary.money.details.worst] == ["E_FUNDS"]
+    assert "faults" not in verdict(summary)
+
+
 def test_payment_that_still_waits_before_the_close_makes_the_closing_line_amber():
     summary = run(pay(10, 7), down("alder", 9), 'duration="15h"')
     assert (euros(summary), summary.outcome.tone) == ({"open": 7}, "warning")
-    assert verdict(summary).startswith("7.00 EUR is still open (1 settlement)")
+    assert verdict(summary).startswith("7.00 EUR remained open (1 settlement)")
 
 
 def test_liquidity_counts_a_reservation_on_its_own_day_and_nets_earlier_receipts():

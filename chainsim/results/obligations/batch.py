@@ -76,6 +76,8 @@ class Batch(msgspec.Struct, kw_only=True, gc=False):
     """The ledger's business date at ``ended_us``."""
     reason: str = ""
     """Why the rows will never settle; empty if they have settled or still can."""
+    refusal: str = ""
+    """For rows that can still settle: the code with which an attempt to pay them was refused."""
     outcome: Outcome = "open"
     late_us: int = 0
     """The time from the due time until settlement or, if unpaid, until the end of the run."""

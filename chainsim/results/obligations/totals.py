@@ -173,7 +173,7 @@ def _row(batch: Batch, account: str, day_us: int) -> Obligation:
         ended_us=batch.ended_us,
         late_us=batch.late_us,
         late_minutes=business_minutes(batch.late_us, day_us),
-        reason=batch.reason,
+        reason=batch.reason or batch.refusal,
         planned_us=batch.planned_us,
         delay_us=batch.delay_us,
         tax=tax,

@@ -2,23 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
 from chainsim.results.changes.wording import cause
 from chainsim.results.obligations.values import (
-    BREACHES,
     MINUTES_PER_DAY,
     Delayed,
-    MissedClose,
     Obligation,
     Obligations,
     Outcome,
     Total,
-    ValueDate,
 )
-from chainsim.results.settlement_values import Settlement
 from chainsim.text.amounts import OUNCES, amount
 from chainsim.text.moments import Clock
 from chainsim.text.quantities import long_duration, plural, seconds
@@ -104,15 +100,14 @@ def result(item: Obligation | Total, day_us: int = 0) -> str:
     if item.outcome == "late" and item.late_minutes:
         several = isinstance(item, Total) and item.count > 1
         return f"{'up to ' if several else ''}{delay} late"
+    reason = f" ({item.reason})" if isinstance(item, Obligation) and item.reason else ""
     if item.outcome == "unpaid" and item.late_minutes:
-        return f"unpaid for {delay}"
-    if item.outcome == "failed" and isinstance(item, Obligation):
-        return f"failed ({item.reason})"
+        return f"unpaid for {delay}{reason}"
     if isinstance(item, Total) and item.delayed:
         return f"on time, {item.delayed.count:,} delayed"
     if isinstance(item, Obligation) and item.outcome == "on-time" and item.delay_us:
         return f"delayed {long_duration(item.delay_us)}"
-    return LABELS[item.outcome]
+    return LABELS[item.outcome] + reason
 
 
 def attribution(row: Obligation) -> str:
@@ -150,19 +145,6 @@ def time_scale(day_us: int) -> str:
     return f"a business day lasts {seconds(day_us)} (calendar.day), which delays count as 24 h"
 
 
-def breaches(owed: Obligations) -> Iterator[str]:
-    """One phrase each for the unpaid, failed and late obligations, with amounts and due dates."""
-    for outcome in BREACHES:
-        named = [total for total in owed.totals if total.outcome == outcome][:MAX_NAMED]
-        words = [_named(owed, total) for total in named]
-        if rest := owed.count(outcome) - sum(total.count for total in named):
-            words.append(plural(rest, "more obligation" if named else "obligation"))
-        if words:
-            yield f"{LABELS[outcome]}: {', '.join(words)}"
-    if due := payable(owed):
-        yield f"due and not yet paid: {', '.join(_named(owed, it) for it in due[:MAX_NAMED])}"
-
-
 def still_due(owed: Obligations) -> str:
     """A phrase on the coupons and redemptions that are ``payable``; empty if there are none."""
     named = ", ".join(_named(owed, it) for it in payable(owed)[:MAX_NAMED])
@@ -178,71 +160,4 @@ def _named(owed: Obligations, total: Total) -> str:
     facts = amounts(owed, total)
     if total.due_date:
         facts.append(f"due {total.due}")
-    if total.outcome == "late":
-        facts.append(result(total))
     return f"{subject(total)} ({', '.join(facts)})"
-
-
-def value_date_causes(found: ValueDate) -> str:
-    """Explain why not all payments settled by their value date; empty if all did."""
-    causes = {
-        "settled after the close" if found.missed_close else "settled on a later day": found.late,
-        "refused or failed": found.refused,
-        "left unpaid": found.unsettled,
-        "still waiting": found.waiting,
-    }
-    words = ", ".join(f"{count:,} {cause}" for cause, count in causes.items() if count)
-    if not words:
-        return ""
-    words = f"of {found.total + found.waiting:,} payments and obligations, {words}"
-    if found.late and found.day_us < FULL_DAY_US:
-        words += f"; a business day lasts only {seconds(found.day_us)} here (calendar.day)"
-    return words
-
-
-def missed_days(settlement: Settlement, clock: Clock) -> Iterator[str]:
-    """Yields a phrase on the payments that missed the close or their value date. The value date is
-    mentioned only with real days, because a healthy chain often misses a compressed one. Late
-    obligations are left out: they have their own phrase."""
-    found, owed = settlement.value_date, settlement.obligations
-    if missed := found.missed_close:
-        if missed.count:
-            yield _share(missed, " missed the close")
-    elif clock.is_real and (others := found.late - owed.count("late")) > 0:
-        noun = "other payment" if owed.count("late") else "payment"
-        yield f"{plural(others, noun)} settled on a later business day"
-
-
-def expired_trades(settlement: Settlement) -> Iterator[str]:
-    """Yields a phrase that counts the trades that expired before both sides had agreed. If the
-    summary can't tell them from agreed trades that expired, it counts both."""
-    dvp, owed = settlement.dvp, settlement.obligations
-    failed = sum(it.count for it in owed.totals if (it.kind, it.outcome) == ("trade", "failed"))
-    is_unknown = not owed.day_us or (owed.count("failed") and owed.totals_left_out)
-    if (expired := dvp.get("expired", 0)) and (is_unknown or (failed and "cancelled" in dvp)):
-        yield f"{plural(expired, 'trade')} expired"
-    elif expired > failed:
-        yield f"{plural(expired - failed, 'proposed trade')} expired before both sides had agreed"
-
-
-def missed_close(missed: MissedClose) -> Iterator[str]:
-    """Describe the count and value of payments that missed the close, overall and by sender."""
-    yield _share(missed)
-    named = missed.payers[:MAX_NAMED]
-    for payer in named:
-        yield f"{payer.count:,} from {payer.party}{_cash(missed, payer.amounts)}"
-    if rest := missed.count - sum(payer.count for payer in named):
-        yield f"{rest:,} from other parties"
-
-
-def _share(missed: MissedClose, verb: str = "") -> str:
-    total = f"{missed.count:,} of {plural(missed.requested, 'payment')}"
-    never = (
-        f", of which {missed.unsettled:,}{_cash(missed, missed.unsettled_amounts)} never settled"
-    )
-    return total + _cash(missed, missed.amounts) + verb + (never if missed.unsettled else "")
-
-
-def _cash(missed: MissedClose, by_currency: Mapping[str, int]) -> str:
-    sums = (amount(minor, code, decimals=missed.decimals) for code, minor in by_currency.items())
-    return f" ({' and '.join(sums)})" if by_currency else ""

@@ -84,7 +84,7 @@ def still_open(found: Settlements) -> str:
     """A phrase on all that is neither settled nor past due; empty if there is none."""
     if not (count := found.count("open")):
         return ""
-    return f"{values(found, 'open', MAX_ASSETS)} is still open ({plural(count, 'settlement')})"
+    return f"{values(found, 'open', MAX_ASSETS)} remained open ({plural(count, 'settlement')})"
 
 
 def delayed(found: Settlements) -> str:
