@@ -22,6 +22,7 @@ from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.kinds import DAY, PARTY, PROGRAMME, SERIES, UPCOMING
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Series
+from scenarios.plan.probe import user_receipts
 from scenarios.units import places_of
 
 
@@ -61,9 +62,9 @@ class Money:
 
     def on_block(self, block: Block) -> None:
         """Applies the receipts of a new block."""
+        self.refused += sum(receipt.code != "OK" for receipt in user_receipts(block))
         for receipt in all_receipts(block):
             if receipt.code != "OK":
-                self.refused += 1
                 continue
             if receipt.postings or receipt.minted:
                 self._post(receipt)

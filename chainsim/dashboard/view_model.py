@@ -26,6 +26,7 @@ from chainsim.trace.records import (
     Violation,
 )
 from consensus.types import Committee, NodeId, Sequence
+from scenarios.plan.probe import user_receipts
 
 BLOCKS_KEPT: Final = 64
 SLOTS_KEPT: Final = 64
@@ -183,7 +184,7 @@ class ViewModel:
         view = refused = 0
         if block is not None:
             view = block.certificate.view
-            refused = sum(receipt.code != "OK" for receipt in block.receipts)
+            refused = sum(receipt.code != "OK" for receipt in user_receipts(block))
             self.money.on_block(block)
         row = BlockRow(
             record.sequence, record.at_us, view, record.header_hash, record.transactions, refused
