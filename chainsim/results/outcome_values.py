@@ -12,6 +12,7 @@ Concern = Literal[
     "late",
     "changed",
     "open",
+    "missed-bids",
     "dropped",
     "outage",
     "short-outages",

@@ -106,7 +106,7 @@ def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
             tax, leg = batch.taxes.get(account, 0), batch.delivery(account) or _NO_DELIVERY
             yield (
                 *head,
-                *(table.owner(payer), table.owner(payee), payer, payee, amount, batch.currency),
+                *(*map(table.owner, batch.sides(account)), payer, payee, amount, batch.currency),
                 *(*leg, tax, batch.tax_account if tax else "", *result, source),
                 *_comparison(batch.comparisons.get(account)),
             )

@@ -161,9 +161,10 @@ def money(run: RunResult | RunSummary) -> Iterator[str]:
     anyway = totals.count("failed_anyway") + totals.count("late_anyway")
     harms_lead = any(harms) and totals.count("failed") + totals.count("late") > anyway
     changed = wording.changed(run.changes, with_party=not harms_lead) if run.changes else ""
+    others = wording.missed_bids(totals), wording.extra(totals)
     if harms_lead:
-        return filter(None, (*harms, waiting, wording.cause(totals), changed))
-    return filter(None, (changed, changed and wording.cause(totals), *harms, waiting))
+        return filter(None, (*harms, waiting, wording.cause(totals), changed, *others))
+    return filter(None, (changed, changed and wording.cause(totals), *harms, waiting, *others))
 
 
 def concerns(run: RunResult | RunSummary) -> Iterator[str]:

@@ -187,11 +187,37 @@ def test_auction_that_allots_nothing_is_unsold_with_its_face_value(fault):
 
 @pytest.mark.parametrize(
     ("absent", "found", "tone"),
-    [("alder", {"on_time": 1880, "failed": 1900}, "warning"), ("birch", {"on_time": 1900}, "good")],
+    [("alder", {"on_time": 1880}, "warning"), ("birch", {"on_time": 1900}, "good")],
 )
-def test_bid_that_misses_its_auction_fails_only_if_it_would_have_won(absent, found, tone):
+def test_bid_that_misses_its_auction_is_amber_only_if_it_would_have_won(absent, found, tone):
     summary = run(AUCTION, down(absent, 9, 14), BESIDE, 'expect.obligations="on-time"')
     assert (euros(summary), summary.outcome.tone) == (found, tone)
+
+
+def test_face_value_that_no_other_bid_takes_from_an_absent_winner_is_unsold():
+    summary = run(AUCTION, down("alder", 9, 14), 'workload[1].target="3000.00 EUR"')
+    assert euros(summary) == {"on_time": 1880, "failed": 1000}
+
+
+def test_closing_line_names_the_issuer_that_lost_money_and_not_the_bank_that_bought_bills():
+    assert verdict(run(AUCTION, down("alder", 9, 14), BESIDE)).startswith(
+        "treasury ends with 20.00 EUR less"
+    )
+
+
+def test_lost_exchange_counts_once_and_in_both_currencies():
+    exchange = TRADE.replace("1000.00 EUR BOND", "1100.00 USD")
+    money = run(exchange, down("birch", 9, 13), 'genesis.currencies=["EUR", "USD"]').money
+    payers = [(it.party, it.asset, it.failed.value) for it in money.payers]
+    assert payers == [("birch", "EUR", 99_000), ("alder", "USD", 110_000)]
+    assert (money.count("due"), money.count("failed")) == (1, 1)
+
+
+def test_wait_for_funds_in_both_runs_is_not_attributed_to_the_outage():
+    funds = step(11, "cb", "CASH_MINT", 'account = "alder/a", amount = "2000.00 EUR"')
+    summary = run(pay(10, 6000, "PAYMENT_QUEUE") + funds + pay(13, 5), down(QUORUM, 12, 14), BESIDE)
+    [line] = summary.money.totals
+    assert (line.delayed.value, line.delayed_anyway.value) == (600_500, 600_000)
 
 
 def test_order_that_misses_its_offer_fails_with_the_absence_as_its_cause():
@@ -213,6 +239,7 @@ def test_money_that_moves_only_because_of_a_fault_leads_an_amber_closing_line():
     summary = run(freeze + pay(11, 1500), down("cb", 9, 12), BESIDE)
     assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("changed",))
     assert verdict(summary).startswith("alder ends with 1,500.00 EUR less")
+    assert "1,500.00 EUR settled only because of the faults" in verdict(summary)
     assert [(it.used, it.baseline_used) for it in summary.money.liquidity] == [(150_000, 0)]
 
 

@@ -76,7 +76,9 @@ def subject(item: Obligation | Total) -> str:
         several = isinstance(item, Total) and plural(item.count, "queued payment")
         return several or f"payment {item.reference}"
     if item.kind == "auction":
-        return f"face value of auction {item.reference}"
+        return f"unsold face value of auction {item.reference}"
+    if isinstance(item, Total) and is_exchange(item):
+        return f"{plural(item.count, 'exchange')} of {item.series} for {item.currency}"
     if item.kind in _REQUESTED:
         name = plural(item.count, item.kind) if isinstance(item, Total) else item.kind
         return f"{name} of {item.series}" if item.series else name
@@ -97,9 +99,11 @@ def result(item: Obligation | Total, day_us: int = 0) -> str:
     delay = hours(item.late_minutes)
     if isinstance(item, Obligation) and day_us == FULL_DAY_US and item.late_minutes == 1:
         delay = seconds(item.late_us)
+    is_uniform = item.outcome == "unpaid" and item.kind in _ISSUERS
+    if isinstance(item, Total) and item.count > 1 and not is_uniform:
+        delay = f"up to {delay}"
     if item.outcome == "late" and item.late_minutes:
-        several = isinstance(item, Total) and item.count > 1
-        return f"{'up to ' if several else ''}{delay} late"
+        return f"{delay} late"
     reason = f" ({item.reason})" if isinstance(item, Obligation) and item.reason else ""
     if item.outcome == "unpaid" and item.late_minutes:
         return f"unpaid for {delay}{reason}"

@@ -13,9 +13,8 @@ from typing import Final
 
 from msgspec.structs import asdict, replace
 
-from chainsim.checks.money import auctions, offers, terms
+from chainsim.checks.money import offers, terms
 from chainsim.checks.money.books import Books, Unknown
-from chainsim.checks.money.entries import Entry
 from chainsim.results.obligations import deals
 from chainsim.results.obligations.batch import Batch, Leg
 from chainsim.results.obligations.clock import BusinessClock
@@ -28,6 +27,7 @@ from nodes.ledger.records import Series
 from scenarios.plan.order import body_of
 
 NOT_ALLOTTED: Final = "not allotted"
+MISSED_AUCTION: Final = "planned to win, but missed the auction"
 
 _OPERATORS_STEPS: Final = frozenset(
     {"SERIES_DEFINE", "AUCTION_OPEN", "AUCTION_CLOSE", "AUCTION_ALLOT", "OFFER_OPEN", "OFFER_CLOSE"}
@@ -89,17 +89,7 @@ class Sales:
             step, opening = self._openings.get(id_, (None, None))
             face = auction.target if auction else opening.target if opening else 0
             face = close.amount if close and close.amount else face
-            batch = Batch(
-                kind="auction",
-                series=series.id,
-                reference=id_,
-                amounts={series.issuer_account: face},
-                currency=series.currency,
-                due_date=auction.due if auction else None,
-                origin=step,
-                step=self._allotting.get(id_),
-                is_binding=False,
-            )
+            batch = self._unsold(id_, series, face)
             if auction and auction.status in ("allotted", "settled"):
                 batch.reason = "no bid was accepted"
             elif not auction and step and opening:
@@ -114,6 +104,21 @@ class Sales:
             batch.is_owed = bool(self._winners.get(id_)) and not batch.is_void
             yield batch
 
+    def _unsold(self, id_: str, series: Series, face: int) -> Batch:
+        auction = self._books.auctions.get(id_)
+        return Batch(
+            kind="auction",
+            series=series.id,
+            reference=id_,
+            amounts={series.issuer_account: face},
+            currency=series.currency,
+            due_date=auction.due if auction else None,
+            origin=self._openings[id_][0] if id_ in self._openings else None,
+            step=self._allotting.get(id_),
+            is_owed=False,
+            is_binding=False,
+        )
+
     def _series_of(self, auction: str) -> Series | None:
         if auction in self._books.auctions:
             return self._books.auctions[auction].security.terms
@@ -121,46 +126,37 @@ class Sales:
         return self._series.get(opening[1].series) if opening else None
 
     def bids(self, known: Mapping[Digest, Batch]) -> Iterator[Batch]:
-        """Link the ``known`` allotments to their planned bids, and yield rows for other bids."""
+        """Link the ``known`` allotments to their planned bids, and yield void rows for other bids.
+
+        If planned winners missed an auction, the face value that no other bid took is unsold.
+        """
+        missed: dict[str, Series] = {}
         for step in self._steps:
-            if step.type not in ("BID", "BID_REVEAL") or step.plan is None:
+            bid = step.type in ("BID", "BID_REVEAL") and step.plan and body_of(step.plan)
+            if step.plan is None or not isinstance(bid, tx.Bid | tx.BidReveal):
                 continue
             if step.digest in known:
                 known[step.digest].origin = step
-                continue
-            bid = body_of(step.plan)
-            if isinstance(bid, tx.Bid | tx.BidReveal) and (series := self._series_of(bid.auction)):
-                yield self._bid(step, (step.plan.party, bid.reference), bid, series)
+            elif series := self._series_of(bid.auction):
+                reason = self._intentions.excuse(step)
+                if not reason and self._has_missed(bid.auction, (step.plan.party, bid.reference)):
+                    reason, missed[bid.auction] = MISSED_AUCTION, series
+                batch = replace(
+                    deals.allotment(series, bid, bid.amount, 0), origin=step, is_owed=False
+                )
+                void(batch, reason or NOT_ALLOTTED)
+                yield batch
+        for id_, series in missed.items():
+            sold = sum(it.allotted for it in self._books.auctions[id_].entries.values())
+            if (face := sum(self._winners[id_].values()) - sold) > 0:
+                yield replace(self._unsold(id_, series, face), reason="winning bids were missing")
 
-    def _bid(
-        self, step: RequestRow, name: tuple[str, int], bid: tx.Bid | tx.BidReveal, series: Series
-    ) -> Batch:
-        """The row of a bid without an allotment. It failed if it was planned to win, and missed an
-        auction that went ahead; the row of an unsold auction already counts all its bids."""
-        face = self._winners.get(bid.auction, {}).get(name, 0)
-        excuse = self._intentions.excuse(step)
-        if face and bid.auction in self._sold and not excuse and not self._is_allotted(bid, name):
-            batch = deals.allotment(series, bid, face, self._planned_cost(bid, face))
-            batch.reason = refusal_of(step) or "missed the auction's close"
-            batch.due_date = self._books.auctions[bid.auction].due
-        else:
-            batch = deals.allotment(series, bid, bid.amount, 0)
-            void(batch, excuse or NOT_ALLOTTED)
-        batch.origin, batch.is_owed = step, False
-        return batch
-
-    def _is_allotted(self, bid: tx.Bid | tx.BidReveal, name: tuple[str, int]) -> bool:
-        entry = self._books.auctions[bid.auction].entries.get(name)
-        return entry is not None and entry.allotted > 0
-
-    def _planned_cost(self, bid: tx.Bid | tx.BidReveal, face: int) -> int | None:
-        """The price that a bid would have paid at the planned cut-off; None if it is unknown."""
-        auction, close = self._books.auctions[bid.auction], self._closes.get(bid.auction)
-        worth = bid.price_e4 if bid.rate_e4 is None else -bid.rate_e4
-        if close is None or worth is None:
-            return None
-        planned = replace(auction, cutoff_e4=close.cutoff_e4)
-        return auctions.cost_of(self._books, planned, Entry(0, "", "", bid, worth, face))
+    def _has_missed(self, auction: str, bid: tuple[str, int]) -> bool:
+        """Whether a bid was planned to win, and its auction sold only to others."""
+        if auction not in self._sold or bid not in self._winners.get(auction, ()):
+            return False
+        entry = self._books.auctions[auction].entries.get(bid)
+        return entry is None or not entry.allotted
 
     def orders(self, owed: Iterable[Batch]) -> Iterator[Batch]:
         """Yield a row for each planned order in an offer that has none among ``owed``."""

@@ -36,6 +36,7 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     batches: Sequence[Batch] = ()
     clock: BusinessClock = BusinessClock({}, 0)
     accounts: Mapping[str, Account] = {}
+    currencies: Sequence[str] = ()
     units: Mapping[str, str] = {}
     """For each series: the currency of its face value, or fine ounces."""
     decimals: Mapping[str, int] = {}
@@ -114,6 +115,7 @@ class SettlementLog:
             batches=rows,
             clock=clock,
             accounts=books.accounts,
+            currencies=books.genesis.currencies,
             units={id_: unit_of(it.terms) for id_, it in books.securities.items()},
             decimals=dict(tokens_of(books.genesis)),
             liquidity=dict(self._liquidity.peaks),

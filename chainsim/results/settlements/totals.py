@@ -9,12 +9,14 @@ from heapq import nlargest
 from itertools import chain, zip_longest
 from typing import Final
 
+import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.changes import wording
 from chainsim.results.changes.values import MAX_CAUSES, Cause
 from chainsim.results.obligations.batch import Batch
 from chainsim.results.obligations.totals import summarise
+from chainsim.results.settlements.sales import MISSED_AUCTION
 from chainsim.results.settlements.table import SettlementTable
 from chainsim.results.settlements.values import (
     COLUMN_OF,
@@ -30,6 +32,19 @@ MAX_PARTIES: Final = 30
 """The number of parties that a list names for each asset."""
 
 
+class _Entry(msgspec.Struct, gc=False):
+    """What one row adds to the lines of one asset."""
+
+    asset: str
+    value: int | None
+    accounts: tuple[str, str]
+    """The debtor and the creditor."""
+    parts: tuple[Part, ...]
+    """The row's column, and the parts of that column to which it belongs."""
+    delay_us: int
+    is_second_leg: bool = False
+
+
 class _Tally:
     """The values of the rows that make up one ``Line``."""
 
@@ -39,10 +54,10 @@ class _Tally:
         self.values: Final = defaultdict[Part, list[int | None]](list)
         self.longest_delay_us = 0
 
-    def add(self, parts: Iterable[Part], value: int | None, delay_us: int) -> None:
-        for part in parts:
-            self.values[part].append(value)
-        self.longest_delay_us = max(self.longest_delay_us, delay_us)
+    def add(self, entry: _Entry) -> None:
+        for part in entry.parts:
+            self.values[part].append(entry.value)
+        self.longest_delay_us = max(self.longest_delay_us, entry.delay_us)
 
     def line(self, asset: str, party: str = "") -> Line:
         sums: dict[str, Sum] = {
@@ -67,8 +82,11 @@ def overview(table: SettlementTable) -> Settlements:
     """The summary of a table without its lists of parties, which take the longest."""
     is_compared = table.baseline_liquidity is not None
     totals: dict[str, _Tally] = defaultdict(_Tally)
-    for batch, account, parts, delay_us in _due(table):
-        totals[batch.asset].add(parts, batch.value(account), delay_us)
+    exchanges = Counter[Part]()
+    for entry in _entries(table):
+        totals[entry.asset].add(entry)
+        if entry.is_second_leg:
+            exchanges.update(("due", *entry.parts))
     assets = sorted(totals, key=lambda it: (it in table.units, it))
     due = [it for it in table.batches if it.outcome in COLUMN_OF]
     return Settlements(
@@ -79,46 +97,59 @@ def overview(table: SettlementTable) -> Settlements:
         missed_close=_has_missed_close(table),
         causes=_causes(table),
         units={it: table.units[it] for it in assets if it in table.units},
+        exchanges=dict(exchanges),
+        missed_bids=sum(it.reason == MISSED_AUCTION for it in table.batches),
     )
 
 
-def _due(table: SettlementTable) -> Iterator[tuple[Batch, str, tuple[Part, ...], int]]:
-    """Yield each row that was due, with the parts of a line in which it counts, and its delay."""
+def _entries(table: SettlementTable) -> Iterator[_Entry]:
+    """Yield an entry for each row that was due, and one for the second currency of an exchange."""
+    is_compared = table.baseline_liquidity is not None
     for batch in table.batches:
-        if column := COLUMN_OF.get(batch.outcome):
-            parts: tuple[Part, ...] = (column, "delayed") if batch.is_delayed else (column,)
-            delay_us = (batch.delay_us or 0) if batch.is_delayed else 0
-            for account in batch.amounts:
-                other = batch.comparisons.get(account)
-                if other and other.shares(batch.outcome):
-                    anyway: Part = "late_anyway" if column == "late" else "failed_anyway"
-                    yield batch, account, (column, anyway), 0
-                else:
-                    yield batch, account, parts, delay_us
+        if not (column := COLUMN_OF.get(batch.outcome)):
+            continue
+        own: tuple[Part, ...] = (column, "delayed") if batch.is_delayed else (column,)
+        delay_us = (batch.delay_us or 0) if batch.is_delayed else 0
+        for account in batch.amounts:
+            parts = (*own, *_attribution(batch, account)) if is_compared else own
+            yield _Entry(batch.asset, batch.value(account), batch.sides(account), parts, delay_us)
+            if batch.kind == "trade" and batch.series in table.currencies:
+                leg = batch.deliveries[account]
+                yield _Entry(leg.asset, leg.amount, leg[:2], parts, delay_us, is_second_leg=True)
+
+
+def _attribution(batch: Batch, account: str) -> Iterator[Part]:
+    """Yield the parts that compare a row with the run without faults."""
+    other = batch.comparisons.get(account)
+    if other is None:
+        if batch.is_delayed:
+            yield "delayed_anyway"
+    elif other.effect == "extra":
+        yield "extra"
+    elif other.shares(batch.outcome):
+        yield "late_anyway" if batch.outcome == "late" else "failed_anyway"
 
 
 def _by_party(table: SettlementTable, assets: Iterable[str], side: int) -> tuple[Line, ...]:
     """The lines of the payers (side 0) or payees (side 1) that are worst hit, followed by a line
     for the others. A row with only one account, such as a mint, counts for it on both sides."""
 
-    def party_of(batch: Batch, account: str) -> str:
-        accounts = batch.accounts(account)
-        return table.owner(accounts[side] or accounts[1 - side])
+    def party_of(entry: _Entry) -> str:
+        return table.owner(entry.accounts[side] or entry.accounts[1 - side])
 
     ranks: dict[str, dict[str, list[int]]] = {
         asset: defaultdict(lambda: [0, 0, 0]) for asset in assets
     }
-    for batch, account, parts, delay_us in _due(table):
-        gravity = 0 if parts[0] in ("late", "failed") else 1 if delay_us else 2
-        ranks[batch.asset][party_of(batch, account)][gravity] += batch.value(account) or 1
+    for entry in _entries(table):
+        gravity = 0 if entry.parts[0] in ("late", "failed") else 1 if entry.delay_us else 2
+        ranks[entry.asset][party_of(entry)][gravity] += entry.value or 1
     tallies = {
         asset: {it: _Tally() for it in (*nlargest(MAX_PARTIES, own, key=own.__getitem__), "")}
         for asset, own in ranks.items()
     }
-    for batch, account, parts, delay_us in _due(table):
-        named = tallies[batch.asset]
-        tally = named.get(party_of(batch, account)) or named[""]
-        tally.add(parts, batch.value(account), delay_us)
+    for entry in _entries(table):
+        named = tallies[entry.asset]
+        (named.get(party_of(entry)) or named[""]).add(entry)
     return tuple(
         it.line(asset, party)
         for asset, own in tallies.items()

@@ -20,7 +20,7 @@ COLUMN_OF: Final[dict[Outcome, Column]] = {
 }
 """The column in which each outcome counts. Rows with other outcomes were not due."""
 
-Part = Literal[Column, "delayed", "late_anyway", "failed_anyway"]
+Part = Literal[Column, "delayed", "late_anyway", "failed_anyway", "delayed_anyway", "extra"]
 
 
 class Sum(msgspec.Struct, frozen=True, gc=False):
@@ -58,6 +58,10 @@ class Line(msgspec.Struct, frozen=True, kw_only=True):
     """The part of ``late`` that is also late without faults."""
     failed_anyway: Sum = Sum()
     """The part of ``failed`` that also fails without faults."""
+    delayed_anyway: Sum = Sum()
+    """The part of ``delayed`` that settles no sooner without faults."""
+    extra: Sum = Sum()
+    """The part of ``on_time`` and ``late`` that settles only with the faults."""
 
     def part(self, name: Part) -> Sum:
         found: Sum = getattr(self, name)
@@ -104,9 +108,14 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The largest extra needs of liquidity, and then the largest needs."""
     units: dict[str, str] = {}
     """For each series in the lines: the currency of its face value, or fine ounces."""
+    exchanges: dict[Part, int] = {}
+    """For each part, the trades of two currencies; each counts in the lines of both."""
+    missed_bids: int = 0
+    """The number of bids that were planned to win, and missed an auction that went ahead."""
 
     def count(self, part: Part) -> int:
-        return sum(line.part(part).count for line in self.totals)
+        """The number of rows of one part, in all assets."""
+        return sum(line.part(part).count for line in self.totals) - self.exchanges.get(part, 0)
 
 
 def of_obligations(owed: Obligations) -> Settlements:

@@ -73,7 +73,12 @@ def _harm(found: Settlements, part: Part, verb: str, anyway: Part, counted: Iter
         subject(totals[0]) if is_one else f"{count:,} of {plural(found.count('due'), 'settlement')}"
     )
     words = f"{values(found, part, MAX_ASSETS)} {verb} ({what})"
-    if found.count(anyway) == count:
+    return _attributed(found, words, part, anyway)
+
+
+def _attributed(found: Settlements, words: str, part: Part, anyway: Part) -> str:
+    """Complete a phrase on ``part`` with the share that the faults have not caused."""
+    if found.count(anyway) == found.count(part):
         return f"{words}, also without the faults"
     if found.count(anyway):
         return f"{words}, {values(found, anyway, MAX_ASSETS)} of it also without the faults"
@@ -93,19 +98,34 @@ def delayed(found: Settlements) -> str:
         return ""
     longest = long_duration(max(it.longest_delay_us for it in found.totals))
     delay = f"up to {longest}" if count > 1 else longest
-    return f"{values(found, 'delayed', MAX_ASSETS)} settled on time, but {delay} later than planned"
+    sums = values(found, "delayed", MAX_ASSETS)
+    words = f"{sums} settled on time, but {delay} later than planned"
+    return _attributed(found, words, "delayed", "delayed_anyway")
+
+
+def extra(found: Settlements) -> str:
+    """A phrase on all that would not have settled without the faults; empty if there is none."""
+    sums = values(found, "extra", MAX_ASSETS)
+    return sums and f"{sums} settled only because of the faults"
+
+
+def missed_bids(found: Settlements) -> str:
+    """A phrase on the planned winners that missed their auctions; empty if there is none."""
+    count = found.missed_bids
+    return f"{plural(count, 'bid')} that would have won missed the auction" if count else ""
 
 
 def changed(changes: Changes, *, with_party: bool = True) -> str:
     """A phrase on the final balances that the faults changed, and on the party that has lost the
-    most cash, with what it holds in return."""
+    most cash; a party that holds something else in return comes second."""
     if not changes.balance_count:
         return ""
     count = f"the faults changed {plural(changes.balance_count, 'balance')}"
     costs = [it for it in changes.costs if it.difference]
     if not costs or not with_party:
         return count
-    costs.sort(key=lambda it: (it.asset in changes.units, it.difference > 0))
+    gainers = {it.party for it in costs if it.difference > 0}
+    costs.sort(key=lambda it: (it.party in gainers, it.asset in changes.units, it.difference > 0))
     words = [
         changes_wording.money(changes, abs(it.difference), it.asset)
         + (" more" if it.difference > 0 else " less")
