@@ -226,6 +226,11 @@ def test_order_that_misses_its_offer_fails_with_the_absence_as_its_cause():
     assert list(map(wording.cause, summary.money.causes)) == ["birch was absent"]
 
 
+def test_order_that_misses_an_oversubscribed_offer_fails_with_its_planned_share():
+    summary = run(OFFER, down("birch", 9, 14), 'workload[1].min_order="2000.00 EUR"')
+    assert euros(summary) == {"on_time": 1900, "failed": 950}
+
+
 def test_payment_that_fails_in_both_runs_is_not_attributed_to_the_outage():
     summary = run(pay(10, 9000) + pay(12, 10), down(QUORUM, 11, 13), BESIDE)
     assert verdict(summary).startswith(

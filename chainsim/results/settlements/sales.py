@@ -23,8 +23,10 @@ from chainsim.results.settlements.intentions import Intentions, refusal_of, void
 from chainsim.text.amounts import unit_of
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
+from nodes.ledger.codes import OK
 from nodes.ledger.records import Series
 from scenarios.plan.order import body_of
+from scenarios.plan.remedies import TOO_LATE
 
 NOT_ALLOTTED: Final = "not allotted"
 MISSED_AUCTION: Final = "planned to win, but missed the auction"
@@ -166,19 +168,26 @@ class Sales:
             if batch.kind in ("allotment", "buy-back")
             for account in batch.amounts
         )
+        demand, unfilled = Counter[str](), []
         for step in self._steps:
             order = step.type in ("SUBSCRIBE", "TENDER") and step.plan and body_of(step.plan)
             if not isinstance(order, tx.Subscribe | tx.Tender):
                 continue
+            if step.code in ("", OK, *TOO_LATE) and not self._intentions.expected_refusal(step):
+                demand[order.offer] += order.amount.amount
             if step.succeeded and filled[order.offer, order.cash_account]:
                 filled[order.offer, order.cash_account] -= 1
             elif series := self._series.get(order.amount.asset):
-                yield self._judged_order(step, order, self._order(order, series))
+                unfilled.append((step, order, series))
+        for step, order, series in unfilled:
+            yield self._judged_order(step, order, self._order(order, series, demand[order.offer]))
 
-    def _order(self, order: tx.Subscribe | tx.Tender, series: Series) -> Batch:
-        """The row of an order, at its full size."""
+    def _order(self, order: tx.Subscribe | tx.Tender, series: Series, demand: int) -> Batch:
+        """The row of an order, scaled pro rata if the planned ``demand`` exceeds the offer."""
         opening, sells = self._offers.get(order.offer), isinstance(order, tx.Tender)
         account, face, cash = order.cash_account, order.amount.amount, None
+        if opening and demand > opening.amount.amount:
+            face = face * opening.amount.amount // demand
         if opening and opening.settlement_date < series.maturity_date:
             with suppress(Unknown):  # the ledger never defined the series
                 price = offers.unit_price(self._books, opening, opening.settlement_date)

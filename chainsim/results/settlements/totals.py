@@ -112,10 +112,16 @@ def _entries(table: SettlementTable) -> Iterator[_Entry]:
         delay_us = (batch.delay_us or 0) if batch.is_delayed else 0
         for account in batch.amounts:
             parts = (*own, *_attribution(batch, account)) if is_compared else own
-            yield _Entry(batch.asset, batch.value(account), batch.sides(account), parts, delay_us)
+            yield _Entry(batch.asset, batch.value(account), _sides(batch, account), parts, delay_us)
             if batch.kind == "trade" and batch.series in table.currencies:
                 leg = batch.deliveries[account]
                 yield _Entry(leg.asset, leg.amount, leg[:2], parts, delay_us, is_second_leg=True)
+
+
+def _sides(batch: Batch, account: str) -> tuple[str, str]:
+    """A mint or burn counts for its one account on both sides; unsold securities have no payer."""
+    debtor, creditor = batch.sides(account)
+    return debtor or (creditor if batch.kind == "mint" else ""), creditor or debtor
 
 
 def _attribution(batch: Batch, account: str) -> Iterator[Part]:
@@ -132,24 +138,24 @@ def _attribution(batch: Batch, account: str) -> Iterator[Part]:
 
 def _by_party(table: SettlementTable, assets: Iterable[str], side: int) -> tuple[Line, ...]:
     """The lines of the payers (side 0) or payees (side 1) that are worst hit, followed by a line
-    for the others. A row with only one account, such as a mint, counts for it on both sides."""
-
-    def party_of(entry: _Entry) -> str:
-        return table.owner(entry.accounts[side] or entry.accounts[1 - side])
+    for the others."""
 
     ranks: dict[str, dict[str, list[int]]] = {
         asset: defaultdict(lambda: [0, 0, 0]) for asset in assets
     }
     for entry in _entries(table):
         gravity = 0 if entry.parts[0] in ("late", "failed") else 1 if entry.delay_us else 2
-        ranks[entry.asset][party_of(entry)][gravity] += entry.value or 1
+        ranks[entry.asset][table.owner(entry.accounts[side])][gravity] += entry.value or 1
     tallies = {
-        asset: {it: _Tally() for it in (*nlargest(MAX_PARTIES, own, key=own.__getitem__), "")}
+        asset: {
+            it: _Tally()
+            for it in (*nlargest(MAX_PARTIES, filter(None, own), key=own.__getitem__), "")
+        }
         for asset, own in ranks.items()
     }
     for entry in _entries(table):
         named = tallies[entry.asset]
-        (named.get(party_of(entry)) or named[""]).add(entry)
+        (named.get(table.owner(entry.accounts[side])) or named[""]).add(entry)
     return tuple(
         it.line(asset, party)
         for asset, own in tallies.items()
