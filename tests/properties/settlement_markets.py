@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import date
+from datetime import date, datetime, time, timedelta
 from typing import Any
 
 from scenarios.rng import Stream
@@ -11,6 +11,7 @@ from scenarios.rng import Stream
 Table = dict[str, Any]
 
 BANKS = ("alder", "birch", "cedar")
+CURRENCIES = ("EUR", "JPY")
 START = date(2027, 3, 8)
 """A Monday, so that all simulated days are business days."""
 HOUR, DAY = 60, 24 * 60
@@ -19,7 +20,7 @@ HOUR, DAY = 60, 24 * 60
 
 def market(seed: int) -> Table:
     """Three days of payments, trades, sales and coupons; for every fourth seed, five days of the
-    ``market`` workload. Some banks are short of cash."""
+    ``market`` workload. Both have exchanges of currencies. Some banks are short of cash."""
     draw = Stream(seed, "market")
     days = 5 if seed % 4 == 3 else 3
     found = _base(seed, draw, days, cash=(3_000, 40_000, 2_000_000, 2_000_000))
@@ -30,6 +31,7 @@ def market(seed: int) -> Table:
     found["faults"] = [_fault(draw, day) for day in range(3) if draw.below(4)]
     if draw.below(2):
         found["expect"]["beside"] = "undisturbed"
+    found["workload"].append({"kind": "script", "steps": list(_exchanges(draw))})
     return found
 
 
@@ -80,7 +82,7 @@ def _genesis(draw: Stream, cash: tuple[int, ...]) -> Table:
     bond = {"coupon": 5.37, "terms": {"tax": {"account": "treasury/tax", "rate": 15}}}
     return {
         "include": "none",
-        "currencies": ["EUR", "JPY"],
+        "currencies": list(CURRENCIES),
         "parties": [{"id": id_, "role": role} for id_, role in roles.items()],
         "accounts": [
             {"id": id_, "owner": id_.partition("/")[0], "balance": balance}
@@ -127,6 +129,24 @@ def _payments(draw: Stream) -> Iterator[Table]:
         "cancel_one_in": draw.pick((0, 4)),
         "queue": not draw.below(2),
     }
+
+
+def _exchanges(draw: Stream) -> Iterator[Table]:
+    """The steps of trades of one currency against the other, in either direction."""
+    for number in range(draw.between(1, 4)):
+        seller, buyer = draw.sample(BANKS, 2)
+        euros, at = draw.between(10, 4000), draw.below(2) * DAY + draw.between(9 * HOUR, 15 * HOUR)
+        sold, paid = draw.sample((f"{euros}.00 EUR", f"{160 * euros} JPY"), 2)
+        deadline = timedelta(minutes=at + draw.pick((20, 3 * HOUR, 30 * HOUR)))
+        trade = {"id": f"exchange-{number}"}
+        terms = {
+            "counterparty": buyer,
+            "delivery": {"source": f"{seller}/cash", "target": f"{buyer}/cash", "amount": sold},
+            "payment": {"source": f"{buyer}/cash", "target": f"{seller}/cash", "amount": paid},
+            "deadline": datetime.combine(START, time()) + deadline,
+        }
+        yield {"at": f"{at}m", "from": seller, "tx": "DVP_PROPOSE", "body": trade | terms}
+        yield {"at": f"{at + 5}m", "from": buyer, "tx": "DVP_MATCH", "body": trade}
 
 
 def _issues(draw: Stream) -> Iterator[Table]:

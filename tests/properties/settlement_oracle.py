@@ -20,6 +20,7 @@ from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
+from tests.properties.settlement_markets import CURRENCIES
 
 Row = dict[str, Any]
 Totals = dict[tuple[str, str], tuple[int, int]]
@@ -51,13 +52,16 @@ class Exported:
 
 
 def totals(rows: Iterable[Row]) -> Totals:
-    """Sums up rows that have the columns of the export."""
+    """Sums up rows that have the columns of the export. An exchange counts in both currencies."""
     values = defaultdict(list)
     for row in rows:
         if column := COLUMNS[row["outcome"]]:
-            asset, value = _value(row)
-            values[asset, column].append(value)
-            values[asset, "due"].append(value)
+            legs = [_value(row)]
+            if row["kind"] == "trade" and row["delivery_asset"] in CURRENCIES:
+                legs.append((row["delivery_asset"], int(row["quantity"])))
+            for asset, value in legs:
+                values[asset, column].append(value)
+                values[asset, "due"].append(value)
     return {key: (len(own), sum(own)) for key, own in values.items()}
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections import Counter
 from itertools import combinations
 
@@ -14,6 +15,7 @@ from chainsim.api import junit
 from chainsim.dashboard.app import App
 from chainsim.export.workbook import write_workbook
 from chainsim.report.differences import compare
+from chainsim.report.observed import observe
 from tests.cases import sized
 from tests.properties import settlement_oracle as oracle
 from tests.properties.settlement_markets import market, nested_outages
@@ -37,6 +39,18 @@ def of_lines(lines):
             assert sum(line[it][field] for it in OUTCOMES) == line["due"][field]
             sums.update({(line["asset"], it): line[it][field] for it in ("due", *OUTCOMES)})
     return {key: (count, values[key]) for key, count in counts.items() if count}
+
+
+def first_screen(run):
+    """The totals on the report's first screen, as (value, count) by (asset, column)."""
+    pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")
+    html = pages.page(observe(run.scenario, run.folder))
+    cell = r'class="(\w+)"><span>(.*?)</span> <small>\((.*?)\)'
+    return {
+        (asset, column): (value, count)
+        for asset, row in re.findall(r">Total in (\S+)</th>(.*?)</tr>", html, re.DOTALL)
+        for column, value, count in re.findall(cell, row)
+    }
 
 
 @pytest.mark.parametrize("seed", sized(range(4), range(300)))
@@ -74,12 +88,15 @@ def test_all_outputs_give_the_totals_of_the_exported_table(seed, tmp_path):
     app = App(live(run.scenario), None)
     finish(app.run)
     dashboard = screen(app, 240, 200)
+    report = first_screen(run)
+    assert report.keys() == totals.keys()
     for (asset, column), (count, value) in totals.items():
         assert varied[f"{column}_{asset}_count"] == count
         assert varied[f"{column}_{asset}_minor"] == value
         if asset in ("EUR", "JPY"):
             heading = column.replace("_", " ")
             text = f"{value / 100:,.2f} EUR" if asset == "EUR" else f"{value:,} JPY"
+            assert report[asset, column] == (text, f"{count:,}")
             assert compared[f"{asset} {heading}"] == f"{text} ({count})"
             assert f"{count} {heading} ({text})" in suite
             assert column == "due" or f"{count} {heading} ({text})" in dashboard
