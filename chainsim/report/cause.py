@@ -13,10 +13,11 @@ from typing import Final
 from chainsim.report.names import city_name, first_few
 from chainsim.report.observed import Observed
 from chainsim.report.outages import interruptions
-from chainsim.report.plain_words import listed, sentences, spelled
+from chainsim.report.plain_words import listed, refusal, sentences, spelled
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service import tracker
-from chainsim.results.service.periods import Outage, Period
+from chainsim.results.service.periods import ClientDowntime, Outage, Period
+from chainsim.results.settlements import wording
 from chainsim.results.summary import FaultLine, NodeLine
 from chainsim.results.verdict import RESOURCES
 from chainsim.text.quantities import long_duration
@@ -25,6 +26,8 @@ from scenarios.schema import conduct
 
 MAX_FAULTS: Final = 20
 """Limit on the faults that are searched for the worst moment of a run without an outage."""
+MAX_ABSENCES: Final = 2
+"""The number of different outages of users whose times are given."""
 PAID_BY: Final = {"coupon": "COUPON_PAY", "redemption": "REDEEM"}
 SLOW_RETURNS: Final = (tracker.ROUNDS_APART, tracker.NEXT_ROUND, tracker.RECOVERING)
 """The reasons for which service does not resume as soon as enough validators are back."""
@@ -36,8 +39,9 @@ def cause(observed: Observed) -> str:
 
 
 def money_cause(observed: Observed) -> str:
-    """Why money failed to settle, was late or ended elsewhere; empty if there is nothing to say."""
-    return sentences([_part_of_faults(observed), *_own_reasons(observed)])
+    """Why money failed to settle, was late or ended elsewhere, and what liquidity the faults cost;
+    empty if there is nothing to say."""
+    return sentences([_part_of_faults(observed), *_own_reasons(observed), _liquidity(observed)])
 
 
 def _part_of_faults(observed: Observed) -> str:
@@ -65,9 +69,24 @@ def _own_reasons(observed: Observed) -> Iterator[str]:
     for kind in dict.fromkeys(it.kind for it in worst if it.outcome == "unpaid"):
         if planned and kind in PAID_BY and PAID_BY[kind] not in planned:
             yield f"the scenario has no step that pays a {kind}"
-    reasons = (it.reason.split() for it in worst if it.reason)
-    if failures := first_few(" ".join(map(observed.names.party, words)) for words in reasons):
+
+    def plain(word: str) -> str:
+        return refusal(word) if word.startswith("E_") else observed.names.party(word)
+
+    if failures := first_few(" ".join(map(plain, it.reason.split())) for it in worst if it.reason):
         yield f"why settlements failed: {'; '.join(failures)}"
+
+
+def _liquidity(observed: Observed) -> str:
+    """Gives the largest rise in a party's daily need of liquidity, for each currency."""
+    money, rises = observed.summary.money, dict[str, str]()
+    for it in money.liquidity:  # the largest rises come first
+        if it.extra and it.currency not in rises:
+            extra, used = (wording.money(money, own, it.currency) for own in (it.extra, it.used))
+            day = f" on {it.date}" if it.date else ""
+            rises[it.currency] = f"{observed.names.party(it.party)}, by {extra} to {used}{day}"
+    words = "; ".join(first_few(rises.values()))
+    return words and f"the faults raised the need for liquidity most for {words}"
 
 
 class Causes:
@@ -187,9 +206,29 @@ class Causes:
         """Names the users whose waits were caused by their own machines, not by an outage."""
         table, late_us = self._observed.requests, self._observed.late_us
         late = {it.client for it in table.rows if table.wait_us(it) - table.outage_us(it) > late_us}
-        if absent := [it for it in self._summary.service.clients if it.id in late]:
-            how = " or ".join(sorted({"down" if it.down_us else "cut off" for it in absent}))
-            yield f"the machines of {self._names.of(it.id for it in absent)} were {how} for a time"
+        alike: dict[str, list[str]] = {}
+        for client in self._summary.service.clients:
+            if client.id in late:
+                alike.setdefault(self._absence(client), []).append(client.id)
+        groups = [*alike.items()]  # the longest absences come first
+        for how, ids in groups[:MAX_ABSENCES]:
+            yield f"the machines of {self._names.of(ids)} were {how}"
+        if groups[MAX_ABSENCES:]:
+            yield "other users' machines were also unavailable, but not for longer"
+
+    def _absence(self, client: ClientDowntime) -> str:
+        """Says how long a client was down, and when. Of lost links, only the length is recorded."""
+        down = f"down for {long_duration(client.down_us)}"
+        end_us = self._summary.virtual_time_us
+        stops = self._history.stops.get(client.id, ())
+        if stops := [it for it in stops if it.from_us < min(it.until_us, end_us)]:
+            until_us = stops[-1].until_us if stops[-1].until_us <= end_us else None
+            down += f" in {spelled(len(stops))} periods" if stops[1:] else ""
+            down += f", from {self._summary.clock.span(stops[0].from_us, until_us)}"
+        cut_off = f"cut off for {long_duration(client.cut_off_us)}"
+        return listed(
+            [it for it, us in ((cut_off, client.cut_off_us), (down, client.down_us)) if us]
+        )
 
     def _during(self, period: Period) -> str:
         faults = first_few(map(self._names.fault, self._active(period.from_us, period.until_us)))

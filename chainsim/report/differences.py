@@ -209,7 +209,7 @@ def _verdict(ok: bool, detail: str) -> str:
 def _validators(summary: RunSummary) -> dict[str, str]:
     return {
         node.id: (f"height {node.height}, view {node.view}" if node.up else "")
-        + ("unknown" if node.untraced else "" if node.up else "down")
+        + ("unknown" if node.untraced else "" if node.up else node.standing or "down")
         + ("" if node.active or not node.up else ", changing view")
         + (f", {node.came_and_went}" if node.came_and_went else "")
         for node in (*summary.nodes, *summary.observers)

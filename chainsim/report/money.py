@@ -15,6 +15,7 @@ from chainsim.results.settlements.values import COLUMNS, Column, Line, Settlemen
 from chainsim.results.summary import RunSummary
 from chainsim.text.quantities import long_duration
 
+ANYWAY: Final = "also without the faults"
 MAX_UNFOLDED: Final = 3
 """The number of payers, and of payees, that are visible before the table is unfolded."""
 
@@ -83,12 +84,15 @@ def _is_hit(line: Line) -> bool:
 
 def _cell(found: Settlements, line: Line, column: Column) -> Cell:
     whole, up_to = line.part(column), "up to " if line.delayed.count > 1 else ""
-    # A party's delays are left out beside worse outcomes, to keep the table on the first screen.
-    delayed = Sum() if line.party and _is_hit(line) else line.delayed
+    delay = f"delayed by {up_to}{long_duration(line.longest_delay_us)}"
+    if line.delayed_anyway == line.delayed:
+        delay += f", {ANYWAY}"
+    elif line.delayed_anyway:
+        delay += f", {wording.value(found, line.delayed_anyway, line.asset)} of it {ANYWAY}"
     part, words = {
-        "on_time": (delayed, f"delayed by {up_to}{long_duration(line.longest_delay_us)}"),
-        "late": (line.late_anyway, "also without the faults"),
-        "failed": (line.failed_anyway, "also without the faults"),
+        "on_time": (line.delayed, delay),
+        "late": (line.late_anyway, ANYWAY),
+        "failed": (line.failed_anyway, ANYWAY),
     }.get(column, (Sum(), ""))
     if part != whole:
         words = f"of which {wording.value(found, part, line.asset)} ({part.count:,}) {words}"
@@ -104,6 +108,8 @@ def _notes(summary: RunSummary) -> Iterator[str]:
     yield wording.SOURCES[found.source]
     if not found.totals:
         yield f"no {'obligation' if found.source == 'obligations' else 'settlement'} was due"
+    if found.exchanges:
+        yield "an exchange of two currencies counts in both"
     if found.count("delayed"):
         yield "“Delayed” is later than planned, but before the deadline"
     if found.count("late"):

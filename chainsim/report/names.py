@@ -38,14 +38,19 @@ def city_name(city: str) -> str:
     return re.sub("[_-]", " ", city).title() if is_id else city
 
 
+def unique_roles(roles: Mapping[str, str | None]) -> dict[str, str]:
+    """Given the role of each institution, returns a phrase for those that their role identifies."""
+    counts = Counter(roles.values())
+    return {id_: ROLES[role] for id_, role in roles.items() if role in ROLES and counts[role] == 1}
+
+
 class Names:
     """Names a run's institutions and faults in the terms of its scenario."""
 
     def __init__(self, summary: RunSummary, parties: Mapping[str, str] | None = None) -> None:
-        roles = Counter(node.role for node in summary.nodes)
         self._members: Final = {node.id for node in summary.nodes}
         self._names: Final = {
-            **{n.id: ROLES[n.role] for n in summary.nodes if n.role in ROLES and roles[n.role] < 2},
+            **unique_roles({node.id: node.role for node in summary.nodes}),
             **(parties or {}),
             **{node.id: node.name for node in (*summary.nodes, *summary.observers) if node.name},
         }

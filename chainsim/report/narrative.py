@@ -16,6 +16,7 @@ from chainsim.report.names import MAX_NAMED, Names, city_name, first_few
 from chainsim.report.plain_words import BROKEN, DOUBTFUL, FORMAL, MISSED, STALLS, listed, sentences
 from chainsim.results.obligations.wording import still_due
 from chainsim.results.outcome import Outcome, idle_faults, outcome_of
+from chainsim.results.requests import Requests
 from chainsim.results.settlements import wording
 from chainsim.results.summary import CheckLine, FaultLine, RunSummary
 from chainsim.results.verdict import dropped, held, recorded_losses, short_outages
@@ -45,13 +46,15 @@ class Narrative(msgspec.Struct, frozen=True, kw_only=True):
         return " ".join(filter(None, astuple(self)))
 
 
-def narrative(summary: RunSummary, parties: Mapping[str, str] | None = None) -> Narrative:
-    """The opening of a report. ``parties`` has the full names of parties, by id."""
+def narrative(
+    summary: RunSummary, parties: Mapping[str, str] | None = None, requests: Requests | None = None
+) -> Narrative:
+    """The opening of a report. ``parties`` has the names of parties, by id."""
     names = Names(summary, parties)
     return Narrative(
         happened=sentences(_happened(summary, names)),
         tried=sentences(_tried(summary, names)),
-        answered=sentences(_answered(summary)),
+        answered=sentences([*_answered(summary), _own_downtime(requests) if requests else ""]),
         money=sentences(_money(summary, names)) if summary.has_assets else "",
         setting=sentences([_setting(summary)]),
         assumed=ASSUMED[summary.world],
@@ -112,10 +115,13 @@ def _happened(summary: RunSummary, names: Names) -> Iterator[str]:
 
 
 def _harms(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
-    """Gives the money that failed to settle, was late or ended elsewhere."""
+    """Gives the money that failed to settle, was late, remained open or ended elsewhere."""
     yield wording.failed(summary.money)
     if "late" in outcome.concerns:
         yield wording.late(summary.money)
+    if "open" in outcome.concerns:
+        yield wording.still_open(summary.money)
+    yield wording.missed_bids(summary.money)
     if changes := summary.changes:
         costs = tuple(replace(it, party=names.party(it.party)) for it in changes.costs)
         yield wording.changed(replace(changes, costs=costs))
@@ -237,9 +243,15 @@ def _answered(summary: RunSummary) -> Iterator[str]:
     is_sent = not summary.figures.get("transactions_never_sent")
     if waiting and served and is_sent and summary.settling_us:
         yield f"the waiting ones were answered within another {seconds(summary.settling_us)}"
-    if own := summary.load.waits_us.get("client-down"):
-        count = plural(own.requests, "transaction")
-        yield f"{count} waited up to {seconds(own.max)} while users' own machines were down"
+
+
+def _own_downtime(requests: Requests) -> str:
+    """Counts the requests that waited while their client was down, also behind an earlier step."""
+    if not (waits_us := [*filter(None, map(requests.client_down_us, requests.rows))]):
+        return ""
+    count, longest = plural(len(waits_us), "transaction"), seconds(max(waits_us))
+    up_to = "up to " if waits_us[1:] else ""
+    return f"{count} waited {up_to}{longest} while users' own machines were down"
 
 
 # Money
@@ -268,6 +280,7 @@ def _money(summary: RunSummary, names: Names) -> Iterator[str]:
     state = holdings(summary)
     is_cut_short = summary.ended in ("interrupted", "failed")
     yield f"{state} until then" if state == SOUND and is_cut_short else state
+    yield wording.extra(summary.money)
     yield still_due(summary.money.details)
     remarks = [it for auction in summary.settlement.auctions for it in names.remarks(auction)]
     yield "; ".join(first_few(remarks))

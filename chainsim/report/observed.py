@@ -16,7 +16,7 @@ import msgspec
 from chainsim.exit_codes import Interrupted, Refused
 from chainsim.external.commands import flag, may_run
 from chainsim.report.messages import MessageLog
-from chainsim.report.names import Names
+from chainsim.report.names import Names, unique_roles
 from chainsim.report.recording import Recording, recording_of
 from chainsim.report.timeline import Timeline
 from chainsim.report.workload import Workload
@@ -87,8 +87,10 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def parties(self) -> dict[str, str]:
-        """The full names of the parties that have one, by id."""
-        return {party.id: party.name for party in merged(self.scenario).parties if party.name}
+        """The names of the parties that have a full name or a unique role, by id."""
+        parties = merged(self.scenario).parties
+        roles = {it.id: it.role for it in self.summary.nodes} | {it.id: it.role for it in parties}
+        return unique_roles(roles) | {it.id: it.name for it in parties if it.name}
 
     @lazy
     def late_us(self) -> int:

@@ -116,7 +116,7 @@ def page(observed: Observed) -> str:
         tones=TONES,
         verdict=verdict(summary),
         notes=notes(summary),
-        story=narrative(summary, observed.parties),
+        story=narrative(summary, observed.parties, observed.requests),
         cause=cause(observed),
         money_cause=money_cause(observed),
         money=summary.money,

@@ -7,6 +7,7 @@ from typing import Final
 
 from chainsim.checks import RANKS
 from chainsim.results.summary import RunSummary, Subject
+from nodes.ledger import codes
 from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
 
@@ -27,6 +28,26 @@ BROKEN: Final = {it.name: it.phrase for it in sorted(RANKS, key=RANKS.__getitem_
 """Phrase for each violated property, most severe first."""
 DOUBTFUL: Final = frozenset(check.name for check in RANKS if check.doubts_ownership)
 FORMAL: Final = frozenset(check.name for check in RANKS if check.formal)
+
+REFUSALS: Final = {
+    codes.E_CAP: "the limit of the issue was reached",
+    codes.E_COUNTRY: "the holder's country was not allowed",
+    codes.E_DEADLINE: "the deadline had passed",
+    codes.E_DENOM: "the amount was no multiple of the denomination",
+    codes.E_EXPIRED: "the request had expired",
+    codes.E_FREE_BAL: "the available balance was too low",
+    codes.E_FROZEN: "the holdings were frozen",
+    codes.E_FUNDS: "the payer had too little cash",
+    codes.E_FX_STALE: "there was no current exchange rate",
+    codes.E_LATE: "the request came after the close",
+    codes.E_LICENCE: "a licence was missing",
+    codes.E_MAXBAL: "the holder's limit was reached",
+    codes.E_PAUSED: "the ledger was paused",
+    codes.E_ROLE: "the sender was not authorised",
+    codes.E_STATE: "a step did not fit the state of the ledger",
+    codes.E_UNVERIFIED: "a holder's identity was not verified",
+}
+"""Phrases for the receipt codes with which settlements commonly fail."""
 
 STALLS: Final = {
     "lost-state": "the network stood still, as too many validators were not to be relied on",
@@ -81,6 +102,11 @@ IN_HOURS: Final = {
 def plain(summary: RunSummary, name: str) -> str:
     """The plain-language description of the figure ``name``, shown after its value."""
     return (IN_HOURS.get(name) if summary.service.hours else None) or METRICS[name].plain
+
+
+def refusal(code: str) -> str:
+    """Says in words why the ledger refused a settlement."""
+    return REFUSALS.get(code, f"a rule of the ledger forbade it ({code})")
 
 
 def listed(words: list[str]) -> str:

@@ -16,7 +16,7 @@ from chainsim.report.observed import Observed, observe
 from chainsim.report.tables import figures, key_figures
 from chainsim.results.changes.values import Cause, Changes, Cost
 from chainsim.results.service.periods import ClientDowntime, Period
-from chainsim.results.settlements.values import Line, Settlements, Sum
+from chainsim.results.settlements.values import Line, Settlements, Sum, Usage
 from chainsim.results.summary import Baseline, Pace
 from chainsim.terminal.service import service_table
 from chainsim.text.moments import Clock
@@ -254,12 +254,68 @@ def test_figures_do_not_give_the_words_of_settlements_another_meaning(market: Ob
     assert [it for it in ("refused", "failed", "delay", "close") if it in labels] == ["refused"]
 
 
-def test_explanation_gives_the_recorded_reason_of_a_failed_settlement(market: Observed) -> None:
+@pytest.mark.parametrize(
+    ("reason", "shown"),
+    [
+        ("cancelled by cb", "cancelled by Central Bank"),
+        ("E_DEADLINE", "the deadline had passed"),
+        ("E_TRAVEL", "a rule of the ledger forbade it (E_TRAVEL)"),
+    ],
+)
+def test_explanation_gives_the_recorded_reason_of_a_failed_settlement(
+    market: Observed, reason: str, shown: str
+) -> None:
     money = market.summary.money
-    failed = replace(money.details.worst[0], outcome="failed", reason="cancelled by cb")
+    failed = replace(money.details.worst[0], outcome="failed", reason=reason)
     money = replace(money, details=replace(money.details, worst=(failed,)))
     words = money_cause(replace(market, summary=replace(market.summary, settlements=money)))
-    assert words.endswith("Why settlements failed: cancelled by Central Bank.")
+    assert words.endswith(f"Why settlements failed: {shown}.")
+
+
+def test_an_outage_of_a_party_has_its_times_and_all_requests_that_waited(tmp_path: Path) -> None:
+    text = MARKET.replace('["mof", "west"], at = "3200ms"', '["fund"], at = "1500ms"')
+    text = text.replace('"east"', '"fund"').replace(
+        '"west", role = "bank"', '"court", role = "licensor"'
+    )
+    observed = run(tmp_path, text.replace('"west"', '"court"'), "duration=8s")
+    assert "The machines of fund were down for 4.5 s, from 1.5 s to 6 s" in cause(observed)
+    story = narrative(observed.summary, requests=observed.requests)
+    assert "2 transactions waited up to 4 s while" in story.answered
+    assert "the licensing authority" in table_of(observed, "payees"), "though it is no validator"
+
+
+def test_first_screen_gives_what_the_run_without_faults_shows(market: Observed) -> None:
+    one, two = Sum(1, 100), Sum(2, 300)
+    line = Line(asset="KES", party="a", late=one, on_time=two, delayed=two, extra=one)
+    lines = (replace(line, delayed_anyway=one, longest_delay_us=2_000_000),)
+    need = Usage(date=None, party="cb", currency="KES", used=900, baseline_used=200)
+    needs = need, replace(need, party="mof", used=300)
+    money = Settlements(totals=lines, payees=lines, liquidity=needs, missed_bids=1)
+    observed = replace(market, summary=replace(market.summary, settlements=money))
+    assert table_of(observed, "payees")["a"]["on_time"] == (
+        "2: 3.00 KES delayed by up to 2 s, 1.00 KES of it also without the faults"
+    )
+    assert money_cause(observed).endswith("most for Central Bank, by 7.00 KES to 9.00 KES.")
+    story = narrative(observed.summary)
+    assert "1 bid that would have won missed the auction." in story.happened
+    assert "1.00 KES settled only because of the faults." in story.money
+
+
+def test_headline_gives_the_money_that_remained_open(tmp_path: Path) -> None:
+    text = MARKET.replace(', until = "6s"', "")
+    observed = run(tmp_path, text, "duration=4500ms", "expect.liveness=ignore")
+    assert "457.00 KES remained open" in narrative(observed.summary).happened
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("no_figures")
+def test_a_validator_that_was_stopped_cleanly_is_not_called_down(market: Observed) -> None:
+    from chainsim.report.page import page
+
+    nodes = tuple(replace(it, up=False, standing="stopped") for it in market.summary.nodes)
+    html = page(replace(market, summary=replace(market.summary, nodes=nodes)))
+    assert "○ stopped" in html
+    assert "✗ down" not in html
 
 
 def test_a_coupon_that_no_step_pays_is_not_blamed_on_the_outage(

@@ -1,4 +1,4 @@
-"""The opening paragraph mentions unsettled auctions, client outages and late answers."""
+"""The opening paragraph mentions unsettled auctions and late answers."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ from msgspec.structs import replace
 
 from chainsim.report.comparison_words import in_words
 from chainsim.report.narrative import narrative
-from chainsim.results.measures import wait_of
 from chainsim.results.settlement_values import Auction, AuctionRow, LateBid, Settlement
 from tests.unit.report.test_narrative import FORKED, PASSED, QUIET, STUCK
 
@@ -26,11 +25,6 @@ def test_narrative_gives_the_extension_of_an_auction_and_names_late_bidders() ->
     auction = replace(auction, extended_us=600_000_000, late_bids=(late,))
     story = narrative(replace(QUIET, settlement=Settlement(auctions=(auction,))), {"a": "Bank A"})
     assert "extended by 10 min; 1 bid of Bank A missed the auction of PIB." in story.money
-
-
-def test_narrative_mentions_waits_caused_by_client_outages() -> None:
-    load = replace(QUIET.load, waits_us={"client-down": wait_of([21_600_000_000] * 15)})
-    assert "15 transactions waited up to 6 h" in narrative(replace(QUIET, load=load)).answered
 
 
 def test_narrative_mentions_answers_after_the_end_only_if_liveness_passed() -> None:
