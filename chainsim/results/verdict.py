@@ -164,7 +164,8 @@ def money(run: RunResult | RunSummary) -> Iterator[str]:
     others = wording.missed_bids(totals), wording.extra(totals)
     if harms_lead:
         return filter(None, (*harms, waiting, wording.cause(totals), changed, *others))
-    return filter(None, (changed, changed and wording.cause(totals), *harms, waiting, *others))
+    cause = wording.cause_of_balances(run.changes) if run.changes else ""
+    return filter(None, (changed, cause, *harms, waiting, *others))
 
 
 def concerns(run: RunResult | RunSummary) -> Iterator[str]:

@@ -218,6 +218,14 @@ def test_wait_for_funds_in_both_runs_is_not_attributed_to_the_outage():
     summary = run(pay(10, 6000, "PAYMENT_QUEUE") + funds + pay(13, 5), down(QUORUM, 12, 14), BESIDE)
     [line] = summary.money.totals
     assert (line.delayed.value, line.delayed_anyway.value) == (600_500, 600_000)
+    assert "only 5.00 EUR of it because of the faults" in full_verdict(summary)
+
+
+def test_changed_balance_is_not_blamed_on_an_outage_that_only_delayed_a_payment():
+    """Without an exchange rate the offer never settles, so only birch's reservation differs."""
+    faults = down("birch", 9, 14)[:-1] + "," + down(QUORUM, 35, 37).removeprefix("faults=[")
+    summary = run(OFFER + pay(36, 5), faults, BESIDE, "workload[0].per_usd={}")
+    assert "2 balances; cause: birch was absent" in verdict(summary)
 
 
 def test_order_that_misses_its_offer_fails_with_the_absence_as_its_cause():

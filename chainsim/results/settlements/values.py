@@ -37,6 +37,9 @@ class Sum(msgspec.Struct, frozen=True, gc=False):
     def __add__(self, other: Sum) -> Sum:
         return Sum(self.count + other.count, self.value + other.value, self.unknown + other.unknown)
 
+    def __sub__(self, other: Sum) -> Sum:
+        return Sum(self.count - other.count, self.value - other.value, self.unknown - other.unknown)
+
 
 class Line(msgspec.Struct, frozen=True, kw_only=True):
     """What was due in one asset, and what became of it. The four outcomes add up to ``due``."""

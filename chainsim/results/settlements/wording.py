@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from chainsim.results.changes import wording as changes_wording
@@ -40,7 +41,11 @@ def value(found: Settlements, part: Sum, asset: str) -> str:
 
 def values(found: Settlements, part: Part, limit: int | None = None) -> str:
     """The value of one part in each asset, or in the first ``limit`` ones; empty without rows."""
-    words = [value(found, it.part(part), it.asset) for it in found.totals if it.part(part)]
+    return _listed(found, {it.asset: it.part(part) for it in found.totals}, limit)
+
+
+def _listed(found: Settlements, sums: Mapping[str, Sum], limit: int | None) -> str:
+    words = [value(found, part, asset) for asset, part in sums.items() if part]
     if limit is not None and words[limit:]:
         words[limit:] = [plural(len(words) - limit, "other asset")]
     return " and ".join(filter(None, (", ".join(words[:-1]), *words[-1:])))
@@ -77,11 +82,12 @@ def _harm(found: Settlements, part: Part, verb: str, anyway: Part, counted: Iter
 
 
 def _attributed(found: Settlements, words: str, part: Part, anyway: Part) -> str:
-    """Complete a phrase on ``part`` with the share that the faults have not caused."""
+    """Complete a phrase on ``part`` with the faults' share in it, unless they caused all."""
     if found.count(anyway) == found.count(part):
         return f"{words}, also without the faults"
     if found.count(anyway):
-        return f"{words}, {values(found, anyway, MAX_ASSETS)} of it also without the faults"
+        caused = {it.asset: it.part(part) - it.part(anyway) for it in found.totals}
+        return f"{words}, only {_listed(found, caused, MAX_ASSETS)} of it because of the faults"
     return words
 
 
@@ -138,8 +144,18 @@ def changed(changes: Changes, *, with_party: bool = True) -> str:
 
 def cause(found: Settlements) -> str:
     """A phrase on the most frequent cause of what the faults did; empty if they did nothing."""
-    label = "most frequent cause" if found.causes[1:] else "cause"
-    return f"{label}: {changes_wording.cause(found.causes[0])}" if found.causes else ""
+    return _first_cause([changes_wording.cause(it) for it in found.causes])
+
+
+def cause_of_balances(changes: Changes) -> str:
+    """A phrase on the most frequent cause of the changed balances; empty if there are none."""
+    causes = Counter(changes_wording.cause(it.causes[0]) for it in changes.balances if it.causes)
+    return _first_cause([text for text, _ in causes.most_common()])
+
+
+def _first_cause(causes: Sequence[str]) -> str:
+    label = "most frequent cause" if causes[1:] else "cause"
+    return f"{label}: {causes[0]}" if causes else ""
 
 
 def liquidity(found: Settlements, it: Usage) -> str:
