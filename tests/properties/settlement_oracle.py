@@ -57,7 +57,7 @@ def totals(rows: Iterable[Row]) -> Totals:
     for row in rows:
         if column := COLUMNS[row["outcome"]]:
             legs = [_value(row)]
-            if row["kind"] == "trade" and row["delivery_asset"] in CURRENCIES:
+            if row["kind"] == "trade" and row["delivery_asset"] in {*CURRENCIES} - {legs[0][0]}:
                 legs.append((row["delivery_asset"], int(row["quantity"])))
             for asset, value in legs:
                 values[asset, column].append(value)
