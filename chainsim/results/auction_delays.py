@@ -1,4 +1,4 @@
-"""Finds the auctions that were extended, and the bids that came too late to count."""
+"""Finds the auctions that were extended or closed late, and the bids that came too late."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from nodes.ledger import transactions as tx
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE
 
-_TYPES: Final = ("AUCTION_CLOSE", "BID", "BID_COMMIT", "BID_REVEAL")
+_TYPES: Final = ("AUCTION_OPEN", "AUCTION_CLOSE", "BID", "BID_COMMIT", "BID_REVEAL")
 
 
 class AuctionDelays:
@@ -26,6 +26,8 @@ class AuctionDelays:
         self._absent: Final = requests.absent if requests else {}
         self._late_us: Final = late_us
         self._closes: Final[dict[str, RequestRow]] = {}
+        self._ends_us: Final[dict[str, int]] = {}
+        """The ``closes_at`` of each auction that has one."""
         self._bids: Final[dict[str, list[tuple[RequestRow, str, str]]]] = defaultdict(list)
         """By auction: (request, bidder, reference) of each bid that was delayed."""
         for row in requests.planned if requests else ():
@@ -34,6 +36,8 @@ class AuctionDelays:
             body = body_of(row.plan)
             if isinstance(body, tx.AuctionClose) and row.succeeded:
                 self._closes[body.auction] = row
+            elif isinstance(body, tx.AuctionOpen) and row.succeeded and body.closes_at_us:
+                self._ends_us[body.id] = body.closes_at_us
             elif isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal) and self._is_delayed(row):
                 self._bids[body.auction].append((row, row.plan.party, str(body.reference)))
 
@@ -53,8 +57,12 @@ class AuctionDelays:
                 late[bidder, bid] = LateBid(bid=bid, bidder=bidder, accepted=True)
             elif row.succeeded and row.executed_us > close.due_us:
                 is_extended = True  # however briefly, since it let this bid in
-        extended_us = close.executed_us - close.due_us if is_extended else UNSET
-        return replace(auction, extended_us=extended_us, late_bids=tuple(late.values()) or UNSET)
+        end_us = min(close.executed_us, self._ends_us.get(id_, close.executed_us))
+        if is_extended and end_us > close.due_us:
+            auction = replace(auction, extended_us=end_us - close.due_us)
+        if is_extended and end_us < close.executed_us:
+            auction = replace(auction, close_delay_us=close.executed_us - close.due_us)
+        return replace(auction, late_bids=tuple(late.values()) or UNSET)
 
     def _is_delayed(self, row: RequestRow) -> bool:
         if row.executed_us is None or row.executed_us - row.due_us > self._late_us:

@@ -119,7 +119,7 @@ def _auction(report: AuctionReport, log: str, settled_on: date | None) -> Auctio
         source=f"the central bank's published log ({log})" if log else "",
         rows=(
             *(_row(row, published.get(row.bid_no, {}), report.places) for row in report.rows),
-            *(_unpriced(bid, report.places) for bid in report.without_price),
+            *(_unpriced(bid, report) for bid in report.without_price),
         ),
         totals=_totals(report),
         unsold=report.unsold,
@@ -132,6 +132,8 @@ def _standing(report: AuctionReport, settled_on: date | None) -> str:
     due = report.settlement_date
     if report.status != "SETTLED":
         return f"{report.status.lower()}, not settled (due {due})"
+    if not report.settled:
+        return f"nothing sold (due {due})"
     return f"settled {due}" if settled_on in (None, due) else f"settled {settled_on} (due {due})"
 
 
@@ -168,12 +170,13 @@ def _row(row: Row, published: dict[str, str], places: int) -> AuctionRow:
     )
 
 
-def _unpriced(bid: NonCompetitive, places: int) -> AuctionRow:
-    """The row of a non-competitive bid, which pays the average price."""
+def _unpriced(bid: NonCompetitive, report: AuctionReport) -> AuctionRow:
+    """The row of a non-competitive bid, which pays the average or the uniform price."""
+    places = report.places
     return AuctionRow(
         bid=str(bid.bid_no),
         bidder=bid.dealer,
-        price="average",
+        price="cut-off" if report.uniform_price else "average",
         amount=millions(bid.amount, places),
         allotted=millions(bid.allotted, places),
         figures={},
@@ -199,7 +202,7 @@ def _totals(report: AuctionReport) -> dict[str, str]:
         totals["lapsed"] = millions(lapsed, places)
     if report.paid:
         totals["paid"] = millions(report.paid, places)
-    if report.cutoff_e4:
+    if report.cutoff_e4 and report.accepted:
         quote = "yield" if report.by_yield else "rate" if report.by_rate else "price"
         totals[f"cut-off {quote}"] = f"{report.cutoff_e4 // 10_000}.{report.cutoff_e4 % 10_000:04d}"
     return totals

@@ -63,12 +63,22 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
     extended_us: int | msgspec.UnsetType = msgspec.UNSET
     """How long the auction stayed open after its planned close, if it was extended."""
     late_bids: tuple[LateBid, ...] | msgspec.UnsetType = msgspec.UNSET
+    close_delay_us: int | msgspec.UnsetType = msgspec.UNSET
+    """How late the close was, if ``closes_at`` had ended the bidding before it."""
+
+    @property
+    def standing(self) -> str:
+        """The state for display. The ledger also marks an auction that sold nothing as settled."""
+        is_unsold = all(row.outcome in ("rejected", "lapsed") for row in self.rows)
+        return "unsold" if self.state == "SETTLED" and is_unsold else self.state.lower()
 
     def remarks(self) -> Iterator[str]:
-        """Clauses on the auction's extension and its late bids; none if it went as planned."""
+        """Clauses on the auction's delay and its late bids; none if it went as planned."""
         subject = f"the auction of {self.series}"
         if self.extended_us:
             yield f"{subject} was extended by {long_duration(self.extended_us)}"
+        if self.close_delay_us:
+            yield f"the close of {subject} was {long_duration(self.close_delay_us)} late"
         for accepted in (False, True):
             if bids := [it for it in self.late_bids or () if it.accepted is accepted]:
                 bidders = names(dict.fromkeys(it.bidder for it in bids))

@@ -28,6 +28,10 @@ class Spans:
     def __and__(self, other: Spans) -> Spans:
         return Spans(part for span in self._spans for part in other._clipped(*span))
 
+    def __invert__(self) -> Spans:
+        ends = [0, *(until_us for _, until_us in self._spans)]
+        return Spans(zip(ends, [*self._starts, NEVER_US], strict=True))
+
     def within(self, from_us: int, until_us: int) -> int:
         """The total time that the intervals cover between ``from_us`` and ``until_us``."""
         return self._before(until_us) - self._before(from_us) if self._spans else 0

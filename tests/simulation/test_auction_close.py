@@ -25,12 +25,16 @@ def sell(workload, *faults, settings=()):
 
 def allotted(result):
     """The face value in EUR that each dealer was allotted."""
-    return {it.debtor[0]: sum(it.quantities.values()) // 100 for it in result.owed}
+    return {it.debtor[0]: sum(it.quantities.values()) // 100 for it in result.owed if it.debtor}
+
+
+def table(result):
+    [found] = settlement(result.scenario, result.chain, result.measures.tables.requests).auctions
+    return found
 
 
 def remarks(result):
-    [found] = settlement(result.scenario, result.chain, result.measures.tables.requests).auctions
-    return list(found.remarks())
+    return list(table(result).remarks())
 
 
 def extended(by):
@@ -79,6 +83,40 @@ def test_dealers_get_time_to_send_again_if_an_outage_ends_just_before_the_close(
 def test_close_does_not_wait_for_a_censored_bid():
     result = sell(auction(*BIDS, first_bid=near_close(-1_000)), censor("a"))
     assert (allotted(result), remarks(result)) == (WITHOUT_A, [MISSED])
+
+
+def scripted(bid_at, more=""):
+    """An auction that closes at 11:00, with one bid of ``a``."""
+    terms = 'auction = "x", amount = "300.00 EUR"'
+    accounts = 'cash_account = "a/main", securities_account = "a/main"'
+    return script(
+        step("9h", "cb", "AUCTION_OPEN", f'id = "x", series = "B", target = "500.00 EUR"{more}'),
+        step(bid_at, "a", "BID", f"{terms}, reference = 1, price = 90, {accounts}"),
+        step("11h", "cb", "AUCTION_CLOSE", f"{terms}, cutoff = 90"),
+    )
+
+
+@pytest.mark.parametrize(("end", "extension"), [("655m", []), ("665m", [extended("5 min")])])
+def test_late_close_extends_the_bidding_only_until_its_stated_end(end, extension):
+    result = sell(scripted("10h", f', closes_at = "{end}"'), outage("590m", "680m"))
+    assert remarks(result) == [*extension, "the close of the auction of B was 20 min late", MISSED]
+
+
+def test_auction_that_sold_nothing_shows_neither_a_settlement_nor_a_cut_off():
+    found = table(sell(auction(*BIDS, more=", cut_off = 89.5"), down("a", "8h", "13h")))
+    assert (found.title, found.standing) == ("x, nothing sold (due 2027-03-23)", "unsold")
+    assert list(found.totals) == ["target", "accepted"]
+
+
+@pytest.mark.parametrize(("settings", "price"), [([], "average"), ([UNIFORM], "cut-off")])
+def test_row_of_a_non_competitive_bid_names_the_price_that_it_pays(settings, price):
+    bid = '{ dealer = "c", amount = "100.00 EUR", account = "b/main" }'
+    workload = auction(*BIDS).replace("bids = [", f"bids = [{bid}, ").replace('"500.', '"90000.')
+    investor = [
+        'genesis.parties[4]={ id = "b", role = "investor", custodian = "c" }',
+        "genesis.accounts[2].custodian=c",
+    ]
+    assert table(sell(workload, settings=[*investor, *settings])).rows[-1].price == price
 
 
 def overtaken(bid):

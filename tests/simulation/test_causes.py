@@ -6,6 +6,7 @@ from chainsim.results.changes import wording
 from chainsim.results.changes.causes import Causes
 from chainsim.results.changes.outcomes import Outcomes
 from chainsim.runs.build import build
+from tests.properties.sales import censor
 from tests.simulation.market_day import down, leg, outage, pay, run, scenario, script, step, trade
 
 pytestmark = pytest.mark.slow
@@ -30,6 +31,13 @@ def roots(workloads, *faults, **options):
     return {cause for _, cause in changed(workloads, *faults, **options)}
 
 
+def causes_of(steps, fault):
+    simulations = [build(scenario(steps, *it, duration="20m")) for it in ((), (fault,))]
+    results = [it.run() for it in simulations]
+    runs = (Outcomes(it.measures.tables.requests, it.chain) for it in results)
+    return Causes(*runs, simulations[1].context, 2_100_000)
+
+
 def queued(at, source, target, more=""):
     return step(at, source, "PAYMENT_QUEUE", leg(source, target, "100.00 EUR") + more)
 
@@ -45,6 +53,11 @@ def test_a_trade_lost_to_an_unopened_day_names_the_central_bank(kind):
     [
         ((down("c", "8m", "14m"), outage("13m", "20m")), "c was absent"),
         ((down("c", "8m", "14m"), outage("10m", "610s")), "c was absent"),
+        ((down("c", "8m", "14m"), outage("690s", "13m")), "c was absent"),
+        (
+            (down("c", "8m", "700s"), outage("690s", "13m")),
+            f"c was absent, and then the network was out {NO_QUORUM}",
+        ),
         (
             (down("c", "8m", "620s"), outage("615s", "13m")),
             f"a deadline passed in an outage {NO_QUORUM}",
@@ -82,9 +95,34 @@ def test_a_refusal_for_funds_names_the_missing_payer_and_not_a_later_difference_
     assert changed(steps, down("a c", "8m"))[-1] == ("TRANSFER", "c was absent")
 
 
-def test_a_censored_bidder_is_absent():
-    censor = '{ kind = "byzantine", node = "v0", behaviour = "censor", clients = ["a"] }'
-    assert changed(AUCTION, censor) == [("BID", "a was absent"), ("AUCTION_SETTLE", "a was absent")]
+def test_a_censored_bid_names_the_censor():
+    root = "v0 censored a"
+    assert changed(AUCTION, censor("a")) == [("BID", root), ("AUCTION_SETTLE", root)]
+
+
+@pytest.mark.parametrize("aim", ['clients = ["c"]', 'transactions = ["DVP_MATCH"]', 'at = "10m"'])
+def test_a_deadline_that_passes_before_a_censor_is_replaced_names_the_censor(aim):
+    fault = f'{{ kind = "byzantine", node = "v0", behaviour = "censor", {aim} }}'
+    assert roots(script(*trade("9m", "719s", "12m")), fault) == {"v0 censored c"}
+
+
+@pytest.mark.parametrize(
+    ("fault", "root"),
+    [
+        (down("c", "8m", "14m").replace("crash", "isolate"), "c was absent"),
+        (outage("570s", "14m"), f"a deadline passed in an outage {NO_QUORUM}"),
+    ],
+)
+def test_a_censor_is_not_blamed_for_a_request_that_no_leader_could_have_served(fault, root):
+    assert roots(TRADE, censor("c"), fault) == {root}
+
+
+def test_payments_that_wait_for_the_money_of_a_failed_trade_have_its_cause():
+    large = step("15m", "a", "PAYMENT_QUEUE", leg("a", "b", "500.00 EUR"))
+    onward = queued("16m", "b", "c", ', deadline = "17m"'), queued("18m", "b", "c")
+    steps = script(*trade("9m", "10m", "12m"), large, *onward, pay("19m", "c", "a", "400.00 EUR"))
+    causes = causes_of(steps, down("c", "8m", "14m"))
+    assert [wording.cause(causes.of_step(it)) for it in (4, 5, 6)] == ["c was absent"] * 3
 
 
 def test_a_bid_that_is_accepted_too_late_to_count_names_its_absent_dealer():
@@ -120,9 +158,6 @@ def test_the_late_bid_of_an_absent_dealer_fails_only_if_refusals_must_be_named(r
 )
 def test_a_mere_delay_passes_its_root_on_to_the_payment_that_waits_for_the_money(fault, root):
     steps = script(queued("7m", "b", "c"), pay("9m", "a", "b"), pay("16m", "c", "a"))
-    simulations = [build(scenario(steps, *it, duration="20m")) for it in ((), (fault,))]
-    results = [it.run() for it in simulations]
-    runs = (Outcomes(it.measures.tables.requests, it.chain) for it in results)
-    causes = Causes(*runs, simulations[1].context, 2_100_000)
+    causes = causes_of(steps, fault)
     found = [it and wording.cause(it) for it in map(causes.of_step, range(5))]
     assert (causes.differences, found) == ([], [None, None, root, root, None])

@@ -21,8 +21,11 @@ from chainsim.results.changes.outcomes import NEVER, Outcomes
 from chainsim.results.changes.overtaking import Overtaking
 from chainsim.results.changes.pairs import Pair, pairs
 from chainsim.results.changes.relations import Needs
+from chainsim.results.changes.shortfalls import Shortfalls
 from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind
 from nodes.ledger.codes import E_LATE
+from nodes.ledger.transactions import AuctionOpen
+from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE, Key
 from scenarios.workload import Submission
 
@@ -40,7 +43,10 @@ class Causes:
         self._run: Final = disturbed
         self._funds: Final = Overtaking(self.pairs, relations.funds_moved)
         self._related: Final = Overtaking(self.pairs, relations.affected)
-        self._delays: Final = Delays(self.pairs, disturbed.requests, self._funds, late_us)
+        self._delays: Final = Delays(
+            self.pairs, disturbed.requests, context.faults, self._funds, late_us
+        )
+        self._shortfalls: Final = Shortfalls(self._funds)
         self._changed: Final[dict[Key, tuple[int, Cause]]] = {}
         """For each key, such as an account: the number and the cause of its latest difference."""
         self.differences: Final[list[tuple[Pair, Cause]]] = []
@@ -56,6 +62,7 @@ class Causes:
                 continue
             cause = self._own_cause(pair) or self._cause_elsewhere(pair)
             self.differences.append((pair, cause))
+            self._shortfalls.note(pair, cause)
             moved = relations.funds(pair.disturbed.postings, pair.undisturbed.postings)
             self._note((*relations.affected(pair), *moved), cause)
 
@@ -68,7 +75,10 @@ class Causes:
         if changed := self._first_causes.get(step.deal):
             return changed
         late = [it for it in self._deals[step.deal] if self._delays.is_late(it)]
-        return (self._delays.root(late[-1]) or _cause("unknown", step)) if late else None
+        if not late:
+            return None
+        root = self._delays.root(late[-1]) or self._shortfalls.behind(late[-1])
+        return root or _cause("unknown", step)
 
     def of_holdings(self) -> dict[tuple[str, str], tuple[Cause, ...]]:
         """Map each (account, asset) to the causes of its changes, the largest effect first. Of the
@@ -84,7 +94,8 @@ class Causes:
             for sign, postings in ((-1, one - other), (1, other - one)):
                 for it in postings.elements():
                     key = it.account, it.asset, own.kind, own.outage
-                    cause = in_outage.setdefault(key, own) if own.outage else own
+                    is_shared = own.outage and own.kind != "absent"
+                    cause = in_outage.setdefault(key, own) if is_shared else own
                     effects[it.account, it.asset][cause] += sign * it.delta
         return {
             holding: tuple(
@@ -136,7 +147,8 @@ class Causes:
         close = self._close_of(pair) if code == E_LATE else None
         if close and close.disturbed.position > pair.disturbed.position:
             close = None  # it came after a stated time, and not after the close
-        root = self._delays.root(pair, close.disturbed.at_us if close else self._deadline_us(pair))
+        until_us = close.disturbed.at_us if close else self._deadline_us(pair)
+        root = self._delays.root(pair, min(until_us, self._end_of_bidding_us(pair)))
         if pair.is_deal and not root:
             found = self._lack_of_funds(pair) or self._through(pair, relations.named(pair))
         kind: Kind = "race" if close else "deadline" if code else "unfinished"
@@ -152,6 +164,18 @@ class Causes:
         return {
             key: it for it in closes if it.disturbed.succeeded for key in relations.sale_of(it.step)
         }
+
+    def _end_of_bidding_us(self, pair: Pair) -> int:
+        """The ``closes_at`` of a bid's auction, if it was met without faults; else ``NEVER``."""
+        keys = relations.sale_of(pair.step) if pair.step.type in ("BID", "BID_COMMIT") else ()
+        end_us = next((self._closing_times_us.get(name) for _, name in keys), None)
+        return end_us if end_us and end_us > pair.undisturbed.at_us else NEVER
+
+    @cached_property
+    def _closing_times_us(self) -> dict[str, int | None]:
+        openings = (it for it in self.pairs if it.step.type == "AUCTION_OPEN")
+        bodies = (body_of(it.step) for it in openings if it.disturbed.succeeded)
+        return {it.id: it.closes_at_us for it in bodies if isinstance(it, AuctionOpen)}
 
     def _deadline_us(self, pair: Pair) -> int:
         """The deadline of a step's trade or queued payment; ``NEVER`` if it has none."""
@@ -187,12 +211,15 @@ class Causes:
         return self._inherited(keys) or self._reordering(pair, Needs(keys, keys), self._related)
 
     def _reordering(self, pair: Pair, needs: Needs, index: Overtaking) -> Cause | None:
-        """The cause of a related step's changing places with this one: the absence that delayed
-        the slower of the two, or else a race. None if no such step did."""
+        """The cause of a related step's changing places with this one: the absence or shortfall
+        that delayed the slower of the two, or else a race. None if no such step did."""
         swaps = [(it, pair) for it in index.fell_behind(pair, needs.missing)]
         swaps += [(pair, it) for it in index.got_ahead(pair, needs.extra)]
         roots = (self._delays.root(slow, fast.disturbed.at_us or NEVER) for slow, fast in swaps)
         root = max(filter(None, roots), key=lambda it: it.kind == "absent", default=None)
+        for slow, _ in () if root else swaps:
+            if self._delays.is_late(slow) and (shortfall := self._shortfalls.behind(slow)):
+                return shortfall
         return _cause("race", pair, root) if swaps else None
 
 

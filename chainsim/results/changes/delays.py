@@ -13,27 +13,36 @@ from functools import cached_property
 from operator import attrgetter, itemgetter
 from typing import Final
 
+from msgspec import UNSET, UnsetType
 from msgspec.structs import replace
 
 from chainsim.results.changes import relations
+from chainsim.results.changes.censorship import Censorship
 from chainsim.results.changes.outcomes import NEVER
 from chainsim.results.changes.overtaking import Overtaking
 from chainsim.results.changes.pairs import Pair
 from chainsim.results.changes.values import Cause
 from chainsim.results.request_log import RequestRow
 from chainsim.results.requests import Requests
-from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.service.periods import OUTAGE_STATES, Period
+from scenarios.faults import Fault
 
 
 class Delays:
     """Explains why steps and deals came later, or never, in the run with faults."""
 
     def __init__(
-        self, pairs: Sequence[Pair], requests: Requests, funds: Overtaking, late_us: int
+        self,
+        pairs: Sequence[Pair],
+        requests: Requests,
+        faults: Sequence[Fault],
+        funds: Overtaking,
+        late_us: int,
     ) -> None:
         """``requests`` belong to the run with faults. A delay of up to ``late_us`` is normal."""
         self._pairs: Final = pairs
         self._requests: Final = requests
+        self._censorship: Final = Censorship(requests, faults)
         self._funds: Final = funds
         self._late_us: Final = late_us
         self._unserved: Final = requests.service.spans(*OUTAGE_STATES)
@@ -71,12 +80,16 @@ class Delays:
         """The outage, or the absence of one of the rows' senders, that explains a wait."""
         if until_us <= from_us:
             return None
+        for row in rows:
+            if censored := self._censored(row, from_us, until_us):
+                return censored
         outage_us = self._unserved.within(from_us, until_us)
         served_us = until_us - from_us - outage_us
-        absences = ((self._absent_us(row, from_us, until_us), row.plan) for row in rows)
-        absent_us, step = max(absences, key=itemgetter(0))
-        if step and absent_us > outage_us and 2 * absent_us >= served_us:
-            return Cause("absent", step.party, step.type)
+        absences = ((self._absent_us(row, from_us, until_us), row) for row in rows)
+        absent_us, row = max(absences, key=itemgetter(0))
+        if row.plan and absent_us > outage_us and 2 * absent_us >= served_us:
+            outage = self._outage_after_absence(row, from_us, until_us)
+            return Cause("absent", row.plan.party, row.plan.type, outage)
         if not outage_us or (outage_us < served_us and from_us not in self._unserved):
             return None
         first = bisect_right(self._outages, from_us, key=attrgetter("until_us"))
@@ -87,11 +100,38 @@ class Delays:
         )
         return Cause("outage", outage=longest)
 
+    def _censored(self, row: RequestRow, from_us: int, until_us: int) -> Cause | None:
+        """The censorship of a step, if that took at least half of a wait. Time in which its client
+        was down or cut off doesn't count."""
+        censors = self._censorship.of(row, from_us, until_us)
+        if not censors or row.plan is None:
+            return None
+        away_us = self._down_us(row, max(from_us, row.sent_us or 0), until_us)
+        away_us += self._cut_off_us.get(row.client, 0)
+        if 2 * (censors.total() - away_us) < until_us - from_us:
+            return None
+        return Cause("absent", row.plan.party, row.plan.type, censor=censors.most_common(1)[0][0])
+
+    def _outage_after_absence(
+        self, row: RequestRow, from_us: int, until_us: int
+    ) -> Period | UnsetType:
+        """The outage that took up the end of an absent party's wait, while its client was up."""
+        begun = bisect_left(self._outages, until_us, key=attrgetter("from_us"))
+        if not begun:
+            return UNSET
+        outage = self._outages[begun - 1]
+        start_us, end_us = max(from_us, outage.from_us), min(until_us, outage.until_us)
+        lost_us = end_us - start_us - self._down_us(row, start_us, end_us)
+        return outage if lost_us > until_us - end_us else UNSET
+
+    def _down_us(self, row: RequestRow, from_us: int, until_us: int) -> int:
+        downtime = self._requests.downtime.get(row.client)
+        return downtime.within(from_us, until_us) if downtime else 0
+
     def _absent_us(self, row: RequestRow, from_us: int, until_us: int) -> int:
         """The part of an interval in which a step's client was down, cut off or censored."""
         until_us = max(from_us, min(until_us, row.final_us or NEVER))
-        downtime = self._requests.downtime.get(row.client)
-        down_us = downtime.within(from_us, until_us) if downtime else 0
+        down_us = self._down_us(row, from_us, until_us)
         if self._origin(row) is not row:
             return down_us
         served_us = until_us - from_us - self._unserved.within(from_us, until_us)

@@ -12,7 +12,7 @@ Kind = Literal["deadline", "absent", "race", "unfinished", "fault", "unknown", "
 """The reason for a difference.
 
 - deadline: a step, a trade or a queued payment missed its deadline.
-- absent: a party was absent, and the others went on without it or had to wait for it.
+- absent: a party was absent or censored, and the others went on without it or had to wait for it.
 - race: related steps that have no order among themselves were executed in another one.
 - unfinished: a step or a deal was not completed by the end of the run.
 - fault: a fault sent transactions of its own, as the revocation of a licence does.
@@ -36,6 +36,8 @@ class Cause(msgspec.Struct, frozen=True):
     """The transaction type of that party's step."""
     outage: Period | msgspec.UnsetType = msgspec.UNSET
     """The outage that delayed that step: its whole length, with its worst state and that cause."""
+    censor: str | msgspec.UnsetType = msgspec.UNSET
+    """The leader whose censorship made the party absent."""
 
 
 class ChangedReceipt(msgspec.Struct, frozen=True, kw_only=True):

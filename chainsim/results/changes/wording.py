@@ -38,10 +38,14 @@ _IN_OUTAGE: Final[dict[Kind, str]] = {
 
 def cause(found: Cause) -> str:
     """A cause as a clause: ``bank-a was absent``. Different causes can have the same clause."""
-    clause = _CAUSES[found.kind]
-    if found.outage:
+    clause = "{censor} censored {party}" if found.censor else _CAUSES[found.kind]
+    if found.outage and found.kind == "absent":
+        clause += ", and then the network was out ({outage})"
+    elif found.outage:
         clause = _IN_OUTAGE.get(found.kind, clause) + " ({outage})"
-    return clause.format(type=found.type, party=found.party, outage=found.outage)
+    return clause.format(
+        type=found.type, party=found.party, outage=found.outage, censor=found.censor
+    )
 
 
 def money(changes: Changes, minor: int, asset: str) -> str:

@@ -108,6 +108,8 @@ class AuctionReport(msgspec.Struct, frozen=True, kw_only=True):
     """Whether bids and ``cutoff_e4`` are yields."""
     by_rate: bool = False
     """Whether bids are rates of any kind: yields, or the coupon that the auction sets."""
+    uniform_price: bool = False
+    """Whether all winners pay the cut-off price."""
 
 
 class _Bid(msgspec.Struct):
@@ -196,6 +198,7 @@ class _Auction:
             currency=series.currency,
             by_yield=auction_rules(series).by_yield,
             by_rate=any(bid.rate_e4 is not None for bid in self.bids.values()),
+            uniform_price=auction_rules(series).uniform_price,
             without_price=without_price,
         )
 

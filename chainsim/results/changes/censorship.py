@@ -1,0 +1,66 @@
+"""Finds the leader that kept a request waiting by censoring it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from chainsim.results.request_log import RequestRow
+from chainsim.results.requests import Requests
+from chainsim.results.spans import NEVER_US, Spans
+from consensus.types import NodeId
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
+
+
+class _Censor(NamedTuple):
+    """A validator, the requests that it drops, and the times at which it did so as the leader."""
+
+    node: NodeId
+    parties: Sequence[str]
+    types: Sequence[str]
+    leading: Spans
+
+
+class Censorship:
+    """The periods of a run in which a censoring validator led a quorum."""
+
+    def __init__(self, requests: Requests, faults: Sequence[Fault]) -> None:
+        self._censors: Final = list(_censors(requests, faults))
+
+    def of(self, row: RequestRow, from_us: int, until_us: int) -> Counter[NodeId]:
+        """For each leader, the part of an interval in which it censored a request. That includes
+        the change of view that replaced it."""
+        found = Counter[NodeId]()
+        if row.plan and row.sent_us is not None:
+            wait = max(from_us, row.sent_us), min(until_us, row.executed_us or NEVER_US)
+            for it in self._censors:
+                if row.plan.party in it.parties or row.type in it.types:
+                    found[it.node] += it.leading.within(*wait)
+        return +found
+
+
+def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
+    history, by_index = requests.history, dict(enumerate(faults))
+    for period in history.faults:
+        fault = by_index.get(period.index)
+        if not isinstance(fault, ByzantineFault) or fault.behaviour != "censor":
+            continue
+        is_aimed = fault.clients or fault.transactions
+        parties = fault.clients if is_aimed else _first_sender(requests, period.from_us)
+        active = Spans([(period.from_us, period.until_us or NEVER_US)])
+        active &= ~requests.service.spans("no-quorum")
+        ends = [*(it.at_us for it in history.leads[1:]), NEVER_US]
+        for node in period.nodes:
+            terms = zip(history.leads, ends, strict=True)
+            leading = Spans((it.at_us, end) for it, end in terms if it.node == node)
+            leading &= active & ~history.downtime(node)
+            yield _Censor(node, parties, fault.transactions, leading)
+
+
+def _first_sender(requests: Requests, from_us: int) -> list[str]:
+    """The party that a censor without a filter picks: the first, if any, to send a request."""
+    sent = ((it.sent_us, it.plan.party) for it in requests.rows if it.plan and it.sent_us)
+    first = min((it for it in sent if it[0] >= from_us), default=None)
+    return [first[1]] if first else []
