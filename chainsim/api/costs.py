@@ -149,7 +149,7 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
             day = long_duration(scenario.calendar.day)
             yield "calendar", f"a business day lasts {day} here, so these hours hold many of them"
     yield "business days", costs.horizon.basis
-    if costs.idle.virtual_time_us:
+    if costs.horizon.whole.idle_us:
         hourly = byte_count(sum(costs.traffic(Period(0, HOUR_US)).values()))
         idle = f"the network is idle and sends {hourly} an hour"
         yield "other hours", f"{idle}; CPU busy and traffic per transaction leave them out"
@@ -172,6 +172,6 @@ def _storage(costs: Figures) -> Iterator[tuple[str, str]]:
     each = byte_count(costs.years[0].state_bytes // entries)
     yield "snapshot", f"the whole state: after a year, {entries:,} entries of {each} on average"
     every_us = disk.blocks_per_compaction * costs.virtual_time_us // costs.blocks
-    load = " of load" if costs.idle.virtual_time_us else ""
+    load = " of load" if costs.horizon.whole.idle_us else ""
     when = f"about every {long_duration(every_us)}{load} after a year"
     yield "pruning", f"writes a new snapshot, so it gets rarer as the state grows: {when}"

@@ -21,7 +21,7 @@ class Idle(msgspec.Struct, frozen=True, kw_only=True):
     """Resource use without load: status messages, heartbeats and any empty blocks."""
 
     virtual_time_us: int = 0
-    """The duration of the idle run; 0 if the horizon has no idle time."""
+    """The duration of the idle run; 0 if none was needed."""
     lines: dict[str, int] = {}
     work: dict[NodeId, Work] = {}
     archive_bytes: int = 0
@@ -48,7 +48,7 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     """Resource use in the measured period. Traffic excludes TLS and TCP overhead."""
 
     virtual_time_us: int
-    """The measured time: the run, its opening hours, or a sample of trades after its warm-up."""
+    """The measured time: the run's window, its opening hours, or a sample of trades."""
     final: int
     """The number of transactions that became final."""
     blocks: int
@@ -113,12 +113,13 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
         return self._with_idle_work(partial(self.scaled, period))
 
     def without_idle(self, closed_us: int) -> Costs:
-        """These costs without the share of ``closed_us``, a time in which the network was idle."""
-        less = partial(self.idle.deduct, closed_us)
+        """These costs without the share of ``closed_us``, a time in which the network was idle.
+        A negative time adds its share."""
+        less, busy, idle = partial(self.idle.deduct, closed_us), self.lines, self.idle.lines
         return replace(
             self,
             virtual_time_us=self.virtual_time_us - closed_us,
-            lines={it: less(size, self.idle.lines.get(it, 0)) for it, size in self.lines.items()},
+            lines={it: less(busy.get(it, 0), idle.get(it, 0)) for it in busy | idle},
             work=self._with_idle_work(less),
         )
 

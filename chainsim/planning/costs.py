@@ -2,7 +2,8 @@
 
 Costs are measured in a run and extrapolated to the market hours of the projected years. A second
 run, without load, stands for all other hours. Both use Ed25519, because the simulator's fast
-signatures are shorter. If the first run includes closed hours, their idle cost is deducted.
+signatures are shorter. If the first run includes closed hours, their idle cost is deducted. If it
+stops before the end of its window (``results.window``), the idle cost of the rest is added.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from chainsim.planning.trades import Trades
 from chainsim.planning.usage import Meter, Work
 from chainsim.planning.utilisation import Utilisation
 from chainsim.results.requests import Requests
+from chainsim.results.window import has_real_days
 from chainsim.runs.build import build
 from chainsim.runs.forecast import Watch
 from chainsim.trace.records import Executed
@@ -32,7 +34,6 @@ from nodes.block import Block
 from nodes.state_tree import StateTree
 from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
-from scenarios.plan.openings import hours_of
 from scenarios.plan.probe import user_receipts
 from scenarios.schema import Scenario, conduct
 from scenarios.workload.base import HOUR_US
@@ -75,7 +76,7 @@ def measure_trades(
 
 def _idle(scenario: Scenario, horizon: Horizon) -> Idle:
     """Measures the network's resource use without workload and faults, excluding start-up."""
-    if not (horizon.whole.idle_us or scenario.calendar.hours):
+    if not (horizon.whole.idle_us or scenario.calendar.hours or has_real_days(scenario)):
         return Idle()
     settings = scenario.consensus
     empty_us = conduct(scenario).empty_block_us or 0
@@ -160,11 +161,12 @@ class _Sample:
         growth = State(max(0, ledger.entries - self._before.entries), max(0, costs.grown_bytes))
         files = (self._scenario, self._block_file(), self._log_bytes)
         self.simulation.discard()
-        stored, hours = sum(map(stored_size, blocks)), hours_of(self._scenario)
-        if hours and (open_us := hours.within(since_us, requests.end_us)):
-            closed_us = costs.virtual_time_us - open_us
-            stored = idle.deduct(closed_us, stored, idle.archive_bytes)
-            costs = costs.without_idle(closed_us)
+        stored, service = sum(map(stored_size, blocks)), requests.service
+        has_days = service.hours or has_real_days(self._scenario)
+        if has_days and (window_us := service.counted_us(since_us, service.length_us)):
+            excess_us = costs.virtual_time_us - window_us
+            stored = idle.deduct(excess_us, stored, idle.archive_bytes)
+            costs = costs.without_idle(excess_us)
         return projected(costs, now, growth, stored, partial(peak, *files))
 
     def _is_sustained(self, requests: Requests) -> bool:

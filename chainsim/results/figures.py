@@ -1,12 +1,13 @@
 """The formula of each figure that ``scenarios.metrics`` declares.
 
 A formula is a pure function of a run's ``Tables``. It returns None if the figure is unknown, and
-``AtLeast`` if a wait was not over at the end. All arithmetic is in integers.
+``AtLeast`` if a wait was not over at the end. Arithmetic is exact, and only its result is rounded.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from fractions import Fraction
 from functools import partial
 from itertools import chain
 from operator import attrgetter
@@ -33,16 +34,16 @@ class AtLeast(NamedTuple):
     at_most: int | None = None
 
 
-Value = int | AtLeast | None
+Value = int | Fraction | AtLeast | None
 Formula = Callable[[Tables], Value]
 
 
 def measure(name: str, tables: Tables) -> Measured | None:
-    """One figure of a run; None if it is unknown."""
+    """One figure of a run, rounded half up to a whole number; None if it is unknown."""
     value = FORMULAS[name](tables)
     if isinstance(value, AtLeast):
         return Measured(name, value.value, True, value.at_most)
-    return None if value is None else Measured(name, value)
+    return None if value is None else Measured(name, (2 * value + 1) // 2)
 
 
 def measure_all(tables: Tables) -> dict[str, Measured]:
@@ -120,20 +121,19 @@ def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
     last_us = max(rows[-1].due_us, max(times_us, default=0), requests.end_us * is_behind)
     span_us = tables.service.counted_us(rows[0].due_us, last_us)
     steps = max(0, (sum(at_us in hours for at_us in times_us) if hours else len(times_us)) - 1)
-    return (steps * HOUR_US + span_us // 2) // span_us if span_us > 0 else None
+    return Fraction(steps * HOUR_US, span_us) if span_us > 0 else None
 
 
 def _against_baseline(name: str, tables: Tables) -> Value:
     """The ratio, in ppm, of a workload's figure to the same figure in the run without faults."""
     if tables.baseline is None:
         return None
-    one, other = (measure(name, it.of_workload) for it in (tables, tables.baseline))
-    if one is None or other is None or other.at_least or not other.value:
+    one, other = (FORMULAS[name](it.of_workload) for it in (tables, tables.baseline))
+    if one is None or isinstance(other, AtLeast) or not other:
         return None
-    share = one.value * PPM // other.value
-    if one.at_least:
-        return AtLeast(share, one.at_most and one.at_most * PPM // other.value)
-    return share
+    if isinstance(one, AtLeast):
+        return AtLeast(one.value * PPM // other, one.at_most and one.at_most * PPM // other)
+    return one * PPM // other
 
 
 # Service

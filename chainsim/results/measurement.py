@@ -36,6 +36,7 @@ from chainsim.results.settlements.table import SettlementLog
 from chainsim.results.settlements.value_date import value_date
 from chainsim.results.summary import Baseline, Ending
 from chainsim.results.tables import Tables
+from chainsim.results.window import window_end_us
 from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
@@ -132,24 +133,22 @@ class Measurement:
 
     def _tables(self, ended: Ending, at_us: int) -> Tables:
         """Builds the final tables. If a simulation ended early, its last service state is extended
-        to the end of the workloads and of the last day's opening hours."""
+        to the end of its window."""
         scenario = self._scenario
         self._suite.catch_up()
         if ended == "interrupted" or self._world.KIND != "simulated":
             service = self.service.read(at_us)
         else:
-            stops = (getattr(workload, "stop", None) or 0 for workload in scenario.workload)
-            traffic_us = max(stops, default=0)
-            if (hours := self.service.hours) and self._is_idle(ended):
-                traffic_us = max(traffic_us, hours.of_day_at(max(at_us, traffic_us - 1))[1])
-            service = self.service.read(at_us, scenario.duration, traffic_us)
+            end_us = window_end_us(scenario, self.service.hours, at_us)
+            service = self.service.read(at_us, scenario.duration, end_us)
         requests = self.requests(at_us, service)
         table = self._settlements.read(requests, self._deadlines(ended, requests))
         counts = value_date(table.batches, table.clock, at_us, table.decimals)
         return Tables(requests=requests, settlements=table, value_date=counts)
 
     def _deadlines(self, ended: Ending, requests: Requests) -> Deadlines:
-        """The judge of settlements; what is unpaid stays so until the last day ends or closes."""
+        """The judge of settlements. What is unpaid stays so until the end of the window, and
+        at least until the last day ends or closes."""
         idle_until_us = self._scenario.duration if self._is_idle(ended) else None
         found = self.obligations.deadlines(requests.end_us, idle_until_us)
         end_us = max(requests.end_us, requests.service.length_us)

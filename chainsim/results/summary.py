@@ -24,9 +24,10 @@ from chainsim.simulation.status import WorldKind
 from chainsim.text.json_input import decode_json
 from chainsim.text.moments import Clock
 from chainsim.text.names import shown_node
-from chainsim.text.quantities import seconds
+from chainsim.text.quantities import percent, seconds
 from consensus.protocol import DEFAULT
 from scenarios.metrics import METRICS
+from scenarios.units import PPM
 
 Ending = Literal["settled", "duration", "interrupted", "failed"]
 """Why a run ended: no work was left, its time was up, Ctrl-C, or an internal error."""
@@ -456,6 +457,15 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     def changes(self) -> Changes | None:
         """The differences from the run without faults; None if the runs were not compared."""
         return self.beside.changes if self.beside and self.faults else None
+
+    @property
+    def throughput_ratio(self) -> str:
+        """The throughput against that of the run without faults, as text. Early releases stored
+        only the two rounded rates."""
+        share = self.figures.get("beside_throughput_ppm")
+        if share is None and (it := self.beside):
+            return percent(it.disturbed.throughput_per_hour, it.undisturbed.throughput_per_hour)
+        return percent(share, PPM)
 
     @property
     def measured(self) -> dict[str, Measured]:
