@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from chainsim.checks import SPECIFICATION, CheckResult
 from chainsim.exit_codes import ExitCode
+from chainsim.results.settlements.values import Settlements
 from chainsim.runs.build import build
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.testing.generator import ends_without_quorum
@@ -35,6 +37,10 @@ class Run(NamedTuple):
     """The part of ``messages`` that belongs to skipped idle time."""
     balances: object = None
     finals_us: tuple[int | None, ...] = ()
+    figures: Mapping[str, str] = {}
+    """The value of each known figure, marked if it is only a lower bound."""
+    money: Settlements = Settlements()
+    genesis_hash: bytes = b""
 
     @property
     def safe(self) -> bool:
@@ -72,6 +78,12 @@ def run(scenario: Scenario, max_events: int = MAX_EVENTS) -> Run:
             skipped=world.skipper.skipped_messages,
             balances={node: it.balances for node, it in result.end.ledgers.items()},
             finals_us=tuple(row.final_us for row in result.measures.tables.requests.rows),
+            figures={
+                name: f"{'at least ' * it.at_least}{it.value}"
+                for name, it in result.measures.figures.items()
+            },
+            money=result.money,
+            genesis_hash=simulation.genesis.hash,
         )
     simulation.discard()
     return outcome

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from decimal import Decimal
 from unittest.mock import patch
 
@@ -27,6 +27,7 @@ from scenarios.syntax.toml_writer import to_document, to_toml
 from scenarios.units import UNITS, UnitError
 from scenarios.validation.rules import largest_round_trip_us, problems
 from scenarios.workload.transfers import Transfers
+from tests.properties.figure_relations import FIGURE_RELATIONS, differences, same_elections
 from tests.properties.generated import CAPPED, Run, run
 
 
@@ -169,20 +170,23 @@ RELATIONS = {
     "longer": longer,
     "unskipped": with_idle_time,
 }
+ALL_RELATIONS = RELATIONS | FIGURE_RELATIONS
 
 
 def violation(relation: str, scenario: Scenario, before: Run) -> str | None:
-    """Describe how the verdict changes: empty if it doesn't, None if the runs aren't comparable."""
+    """Describe how the result changes: empty if it doesn't, None if the runs aren't comparable."""
     if before.not_judged == CAPPED:
         return None
-    variant = validated(RELATIONS[relation](scenario))
-    with as_if_long() if relation == "unskipped" else nullcontext():
+    variant = validated(ALL_RELATIONS[relation](scenario))
+    with as_if_long() if relation == "unskipped" else same_elections(before):
         after = run(variant)
     if after.not_judged == CAPPED or (relation == "loss" and after.digest != before.digest):
         return None
     if relation == "unskipped":
         return _skipping_changes(variant, after)
-    if relation == "loss":
+    if relation in FIGURE_RELATIONS and (changed := differences(relation, before, after)):
+        return f"relation/{relation}: {'; '.join(changed)}"
+    if relation == "loss" or relation in FIGURE_RELATIONS:
         kept = _verdict(before) == _verdict(after)
     elif relation == "longer":
         kept = before.safe == after.safe and {before.live, after.live} != {True, False}

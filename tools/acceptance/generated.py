@@ -21,13 +21,17 @@ from pathlib import Path
 from typing import Any
 
 from chainsim.explore.generate.other_nodes import node_kinds_hit
+from chainsim.external import commands
 from chainsim.testing.generator import ends_without_quorum, generate, has_long_fault, is_overloaded
+from consensus.external import command_of
 from scenarios.faults.membership import LASTING
 from scenarios.loader import resolved_toml
 from scenarios.schema import followers, light_observers
 from scenarios.workload.market import Market
+from tests.properties.figure_relations import FIGURE_RELATIONS
 from tests.properties.generated import alarms, run
-from tests.properties.relations import RELATIONS, violation
+from tests.properties.real_days import in_real_days
+from tests.properties.relations import ALL_RELATIONS, RELATIONS, violation
 from tools.acceptance.command import ROOT
 from tools.journal import Journal, source_digest
 
@@ -48,15 +52,29 @@ ADDITIONS = {
         fault.kind == "link" and fault.length_us() is None for fault in it.faults
     ),
 }
+OF_REAL_DAYS = {
+    "with opening hours": lambda it: it.calendar.hours is not None,
+    "beside a run without faults": lambda it: it.expect.beside is not None,
+    "under Raft": lambda it: it.consensus.protocol == "raft",
+    "with a child process": lambda it: command_of(it.consensus.protocol) is not None,
+}
+FAMILIES = {"plain": generate, "besu": partial(generate, besu=True), "days": in_real_days}
 Row = dict[str, Any]
 
 
-def measure(seed: int, relations: list[str], folder: Path, besu: bool) -> Row:
+@commands.temporary_permissions()
+def measure(seed: int, relations: list[str], folder: Path, family: str) -> Row:
     """Run one seed and its variants, and save those that raise an alarm in ``folder``."""
-    started = time.process_time()
-    scenario = generate(seed, besu=besu)
-    traits = [name for name, applies in (TRAITS | ADDITIONS).items() if applies(scenario)]
-    row = {"seed": seed, "protocol": scenario.consensus.protocol, "traits": traits}
+    started = _cpu_s()
+    scenario = FAMILIES[family](seed)
+    traits = [
+        name for name, applies in (TRAITS | ADDITIONS | OF_REAL_DAYS).items() if applies(scenario)
+    ]
+    row = {
+        "seed": seed,
+        "protocol": scenario.consensus.protocol.partition(":")[0],
+        "traits": traits,
+    }
     found = []
     try:
         outcome = run(scenario)
@@ -68,7 +86,7 @@ def measure(seed: int, relations: list[str], folder: Path, besu: bool) -> Row:
                 traits.append(f"compared under relation {name}")
             if line:
                 found.append(line)
-                variant = resolved_toml(RELATIONS[name](scenario))
+                variant = resolved_toml(ALL_RELATIONS[name](scenario))
                 (folder / f"{seed}-{name}.toml").write_text(variant, encoding="utf-8")
     except Exception as error:
         place = traceback.extract_tb(error.__traceback__)[-1]
@@ -76,7 +94,11 @@ def measure(seed: int, relations: list[str], folder: Path, besu: bool) -> Row:
         row.setdefault("not_judged", "internal error")
     if found:
         (folder / f"{seed}.toml").write_text(resolved_toml(scenario), encoding="utf-8")
-    return row | {"alarms": found, "cpu_s": time.process_time() - started}
+    return row | {"alarms": found, "cpu_s": _cpu_s() - started}
+
+
+def _cpu_s() -> float:
+    return time.process_time() + commands.cpu_ns() / 1e9
 
 
 def totals(rows: list[Row]) -> Iterator[str]:
@@ -134,14 +156,22 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
     add = parser.add_argument
     add("--seeds", type=_seeds, default="0:300", help="A:B (without B), or a list like 7,19")
     add("--jobs", type=int, default=1, help="number of worker processes")
-    add("--relations", nargs="*", choices=RELATIONS, help="also test these relations, or all")
+    add("--relations", nargs="*", choices=ALL_RELATIONS, help="also test these relations, or all")
     add("--toml", type=int, metavar="SEED", help="print the scenario of a seed, and exit")
-    add("--besu", action="store_true", help="put every scenario under the preset besu")
+    family = partial(parser.add_mutually_exclusive_group().add_argument, action="store_const")
+    family("--besu", dest="family", const="besu", help="put every scenario under the preset besu")
+    family("--days", dest="family", const="days", help="draw markets in real days")
+    parser.set_defaults(family="plain")
     add("--fresh", action="store_true", help="discard the journal first")
     add("--out", type=Path, default=ROOT / ".acceptance" / "generated", help="the output folder")
     arguments = parser.parse_args(argv)
     if arguments.jobs < 1:
         parser.error("--jobs must be at least 1")
+    known = FIGURE_RELATIONS if arguments.family == "days" else RELATIONS
+    chosen = [] if arguments.relations is None else sorted(arguments.relations or known)
+    if not set(chosen) <= set(known):
+        parser.error(f"the relations of these scenarios are {', '.join(known)}")
+    arguments.relations = chosen
     return arguments
 
 
@@ -150,23 +180,21 @@ def _print_alarms(row: Row) -> None:
         print(f"seed {row['seed']} {row['protocol']} {line}", flush=True)
 
 
+@commands.temporary_permissions()
 def main(argv: list[str] | None = None) -> int:
     """Run the seeds that the journal lacks, and print the totals of all requested seeds."""
     arguments = _arguments(argv)
     if arguments.toml is not None:
-        print(resolved_toml(generate(arguments.toml, besu=arguments.besu)), end="")
+        print(resolved_toml(FAMILIES[arguments.family](arguments.toml)), end="")
         return 0
-    folder, seeds = arguments.out, arguments.seeds
-    relations = [] if arguments.relations is None else sorted(arguments.relations or RELATIONS)
-    name = "-".join(
-        [source_digest(ROOT, "tests/properties"), *["besu"] * arguments.besu, *relations]
-    )
+    folder, seeds, relations = arguments.out, arguments.seeds, arguments.relations
+    name = "-".join([source_digest(ROOT, "tests/properties"), arguments.family, *relations])
     journal = Journal(folder / f"{name}.jsonl", fresh=arguments.fresh)
     for seed in seeds:
         if str(seed) in journal:
             _print_alarms(journal[str(seed)])
     missing = [seed for seed in seeds if str(seed) not in journal]
-    task = partial(measure, relations=relations, folder=folder, besu=arguments.besu)
+    task = partial(measure, relations=relations, folder=folder, family=arguments.family)
     try:
         for row in _measured(task, missing, arguments.jobs):
             journal.add(str(row["seed"]), row)

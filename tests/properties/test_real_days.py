@@ -1,0 +1,47 @@
+"""Generated scenarios in real days keep their figures and money under the metamorphic relations."""
+
+from __future__ import annotations
+
+import pytest
+from msgspec.structs import replace
+
+from chainsim.external import commands
+from scenarios.faults.process import Crash
+from tests.properties.figure_relations import FIGURE_RELATIONS
+from tests.properties.generated import alarms, run
+from tests.properties.real_days import in_real_days
+from tests.properties.relations import ALL_RELATIONS, violation
+from tools.acceptance.generated import OF_REAL_DAYS
+
+SEEDS = (3, 4, 5, 6)
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _child_process():
+    with commands.temporary_permissions():
+        yield
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_figures_and_money_are_unchanged_under_all_relations(seed):
+    scenario = in_real_days(seed)
+    before = run(scenario)
+    assert (alarms(scenario, before), before.live) == ([], True)
+    assert before.money.count("due") > 0
+    for relation, change in FIGURE_RELATIONS.items():
+        assert change(scenario) != scenario
+        assert violation(relation, scenario, before) == ""
+
+
+def test_seeds_cover_opening_hours_a_baseline_raft_and_a_child_process():
+    scenarios = list(map(in_real_days, SEEDS))
+    assert [name for name, has in OF_REAL_DAYS.items() if not any(map(has, scenarios))] == []
+
+
+def test_relation_reports_the_figures_and_money_that_a_real_outage_changes(monkeypatch):
+    calm = replace(in_real_days(4), faults=())
+    outage = Crash(nodes=("v0", "v1"), at=1, for_=20 * 3600 * 10**6)
+    monkeypatch.setitem(ALL_RELATIONS, "idle-period", lambda it: replace(it, faults=(outage,)))
+    found = violation("idle-period", calm, run(calm))
+    assert "uptime_ppm 1000000 becomes" in found
+    assert "totals" in found
