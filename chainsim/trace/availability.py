@@ -7,11 +7,11 @@ measuring a run can't steer it.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final
 
 from chainsim.trace.epochs import Epochs
-from chainsim.trace.quorums import voters
+from chainsim.trace.quorums import Link, voters
 from chainsim.trace.recorder import Recorder, Subscriber
 from chainsim.trace.records import (
     Executed,
@@ -74,6 +74,15 @@ class Availability:
         """The clients that are down or paused."""
         self.cut_off: frozenset[NodeId] = frozenset()
         """The clients that can't reach enough of the working members."""
+        self.blocked: frozenset[NodeId] = frozenset()
+        """The clients that can get no result: they are cut off, or their messages are filtered."""
+        self.unheard: frozenset[NodeId] = frozenset()
+        """The blocked clients that lose their requests, and not only the replies."""
+        self.singled_out: frozenset[NodeId] = frozenset()
+        """The clients that are blocked, or whose own links or machines are degraded. What happens
+        to all clients singles out none."""
+        self.sound: frozenset[NodeId] = frozenset()
+        """The honest members that form a quorum without slow machines and unreliable links."""
         self.revision = 0
         """Grows whenever the members, their processes or their links change."""
 
@@ -93,6 +102,16 @@ class Availability:
     def quorum_works(self) -> bool:
         """Whether a quorum can exchange votes, and is not replacing its leader."""
         return bool(self.working) and not self.is_changing
+
+    @property
+    def is_unreachable(self) -> bool:
+        """Whether there are several clients, and all are cut off from a working quorum."""
+        return len(self.cut_off) == len(self.clients) > 1
+
+    @property
+    def blocks_all(self) -> bool:
+        """Whether all clients are cut off or have their messages filtered, and none by itself."""
+        return bool(self.blocked) and not self.singled_out
 
     def impaired(self) -> frozenset[NodeId]:
         """The clients whose wait says nothing of the network: those that are down, cut off, or hit
@@ -119,6 +138,8 @@ class Availability:
                 before, self.links = self.links, record
                 if (before.cut, before.flapping) != (record.cut, record.flapping):
                     self._members_changed()
+                else:
+                    self._access_changed()
             case FaultChanged():
                 self._hit[record.index] = record.nodes
                 if not record.active:
@@ -165,7 +186,7 @@ class Availability:
         return True
 
     def _members_changed(self) -> None:
-        committee, clients = self.committee, self.clients
+        committee = self.committee
         reasons = ((self._fault(index).inability(), nodes) for index, nodes in self._hit.items())
         unable = {node: why for why, nodes in reasons if why for node in nodes}
         unable |= dict.fromkeys(self._halted, "halted")
@@ -176,9 +197,37 @@ class Availability:
             and node not in self.untraced
         }
         cut = frozenset(self.links.cut)
-        working = self.working = frozenset(voters(committee, self.out, cut, gossip=self._gossip))
-        lost = {link if link[0] in clients else link[::-1] for link in cut}
-        counts = Counter(node for node, peer in lost if node in clients and peer in working)
-        spare = len(working) - self._client_settings.replies_needed(committee)
-        self.cut_off = frozenset(node for node, count in counts.items() if count > spare)
+        self.working = frozenset(voters(committee, self.out, cut, gossip=self._gossip))
+        self._access_changed()
         self.revision += 1
+
+    def _access_changed(self) -> None:
+        committee, clients, links = self.committee, self.clients, self.links
+        spare = len(self.working) - self._client_settings.replies_needed(committee)
+        lost = (*links.cut, *links.filtered)
+        self.cut_off = self._clients_on(links.cut, spare)
+        self.blocked = self._clients_on(lost, spare)
+        self.unheard = self._clients_on((it for it in lost if it[0] in clients), spare)
+        slow = (node for node in links.machines if node in clients)
+        selected = self._clients_on(links.degraded, 0).union(slow, self.cut_off)
+        affected = selected | self.blocked
+        if self._is_shared(self.blocked, selected):
+            self.singled_out = frozenset()
+        elif self._is_shared(affected | self._clients_on(links.lines, spare), selected):
+            self.singled_out = self.blocked
+        else:
+            self.singled_out = affected
+        out = {*self.out, *links.machines, *(it for it in committee.ids if it not in self.honest)}
+        unreliable = frozenset((*links.cut, *links.lines))
+        self.sound = frozenset(voters(committee, out, unreliable, gossip=self._gossip))
+
+    def _clients_on(self, links: Iterable[Link], spare: int) -> frozenset[NodeId]:
+        """The clients that ``links`` join to more than ``spare`` working members, either way."""
+        clients = self.clients
+        pairs = {link if link[0] in clients else link[::-1] for link in links}
+        counts = Counter(node for node, peer in pairs if node in clients and peer in self.working)
+        return frozenset(node for node, count in counts.items() if count > spare)
+
+    def _is_shared(self, nodes: frozenset[NodeId], selected: frozenset[NodeId]) -> bool:
+        """Whether ``nodes`` are all clients, and not a sole client that a fault ``selected``."""
+        return nodes.issuperset(self.clients) and (len(nodes) > 1 or not selected)

@@ -350,6 +350,12 @@ class Hindered(Record, frozen=True, tag="hindered"):
     flapping: tuple[FlappingLinks, ...] = ()
     by_fault: dict[int, tuple[tuple[NodeId, NodeId], ...]] = {}
     """The links on which each fault acts, by its index; only for faults that select a client."""
+    filtered: tuple[tuple[NodeId, NodeId], ...] = ()
+    """Links of clients on which every request or reply is dropped or corrupted."""
+    degraded: tuple[tuple[NodeId, NodeId], ...] = ()
+    """Links on which a fault that selects their client may lose or delay requests or replies."""
+    shared: tuple[int, int] = (0, 0)
+    """``latency_us`` and ``loss_ppm`` without the links of clients that the faults select."""
 
 
 Queue = Literal["cpu", "requests", "link", "downlink", "disk"]

@@ -197,7 +197,8 @@ def test_back_off_of_ordered_links_after_a_cut_is_named_as_the_cause():
         'consensus.request_timeout = "100ms"\nconsensus.block_interval = "10ms"\n'
         'network.latency = { kind = "constant", value = "1ms" }'
     )
-    [period] = impaired(run(faults, fast, 'network.transport = "ordered"', stop="1300ms"))
+    cut, period = impaired(run(faults, fast, 'network.transport = "ordered"', stop="1300ms"))
     assert (period.state, period.cause) == ("stalled", "connections recover after a fault")
     assert 2_800_000 <= period.from_us < period.until_us <= 3_900_000
-    assert impaired(run(faults, fast, stop="1300ms")) == []
+    assert (cut.until_us, cut.cause) == (2_800_000, "all clients are cut off from the validators")
+    assert [it.cause for it in impaired(run(faults, fast, stop="1300ms"))] == [cut.cause]

@@ -59,6 +59,8 @@ class Bounds:
         """The recorded delays of each queue as (until, since, delay), sorted by ``until``."""
         self._link_faults = [(-1, 0, 0)]
         """(from when, latency, loss) that faults impose on the worst usable link."""
+        self._shared_faults = [(-1, 0, 0)]
+        """Like ``_link_faults``, without the links of clients that the faults select."""
         self._lost = Lost(-1, "", 0)
 
     def delayed(self, record: Delayed) -> None:
@@ -71,6 +73,7 @@ class Bounds:
 
     def impairments_changed(self, record: Hindered) -> None:
         self._link_faults.append((record.at_us, record.latency_us, record.loss_ppm))
+        self._shared_faults.append((record.at_us, *record.shared))
 
     @property
     def fault_latency_us(self) -> int:
@@ -103,11 +106,16 @@ class Bounds:
         return self.processing_us(node, since_us) + 4 * self.min_timeout_us // DELAY_RESOLUTION
 
     def conditions(
-        self, nodes: Iterable[NodeId], since_us: int, by_us: int = FOREVER_US
+        self,
+        nodes: Iterable[NodeId],
+        since_us: int,
+        by_us: int = FOREVER_US,
+        *,
+        shared: bool = False,
     ) -> Conditions:
         """The worst message delay and delivery rate of ``nodes`` since ``since_us``. Queueing
-        counts only for work queued by ``by_us``."""
-        latency_us, fault_ppm = self._worst_link(since_us)
+        counts only for work queued by ``by_us``. ``shared`` leaves out clients' own faults."""
+        latency_us, fault_ppm = self._worst_link(since_us, shared=shared)
         local_us = max(
             (
                 self.processing_us(node, since_us, by_us)
@@ -129,10 +137,11 @@ class Bounds:
             _delivery_ppm(self._context.loss_ppm, loss_ppm),
         )
 
-    def _worst_link(self, since_us: int) -> tuple[int, int]:
+    def _worst_link(self, since_us: int, *, shared: bool = False) -> tuple[int, int]:
         """The highest link latency and fault-induced loss rate since ``since_us``."""
-        first = bisect_right(self._link_faults, (max(0, since_us), FOREVER_US)) - 1
-        _, latencies, losses = zip(*self._link_faults[first:], strict=True)
+        faults = self._shared_faults if shared else self._link_faults
+        first = bisect_right(faults, (max(0, since_us), FOREVER_US)) - 1
+        _, latencies, losses = zip(*faults[first:], strict=True)
         return max(self._context.delay_us, *latencies), max(losses)
 
     def request_queue_us(

@@ -98,7 +98,8 @@ class ClientDowntime(msgspec.Struct, frozen=True):
     down_us: int
     """The time for which the client was crashed or paused."""
     cut_off_us: int
-    """The time for which the client ran without links to f+1 validators of a working quorum."""
+    """The time for which the client ran without links to f+1 validators of a working quorum,
+    or waited for late results outside an outage while its own links or machine were degraded."""
 
     def __str__(self) -> str:
         times = {"down": self.down_us, "cut off": self.cut_off_us}

@@ -37,8 +37,9 @@ class Saturation:
         """(time, full blocks so far) for each block."""
         self._limits: Final[list[str]] = []
         """The parameter that limited each full block."""
-        self._results: Final[list[tuple[int, int, bool]]] = []
-        """(time, latency since sending, whether it mostly waited to be sent) of late requests."""
+        self._results: Final[list[tuple[int, int, bool, bool]]] = []
+        """(time, latency since sending, whether it mostly waited to be sent, whether its client
+        had a fault of its own) of late requests."""
 
     def delayed(self, record: Delayed) -> None:
         if record.node:  # a blocked connection is no saturated resource
@@ -51,10 +52,11 @@ class Saturation:
             self._limits.append(limit)
         self._blocks.append((at_us, len(self._limits)))
 
-    def result(self, at_us: int, waited_us: int, latency_us: int) -> None:
-        """Record a late result: ``waited_us`` since it was due, ``latency_us`` since sending."""
+    def result(self, at_us: int, waited_us: int, latency_us: int, *, is_own: bool = False) -> None:
+        """Record a late result: ``waited_us`` since it was due, ``latency_us`` since sending.
+        ``is_own`` says that a fault singled out its client meanwhile."""
         _add(self._late, at_us - waited_us + self.late_us, at_us)
-        self._results.append((at_us, latency_us, waited_us > 2 * latency_us))
+        self._results.append((at_us, latency_us, waited_us > 2 * latency_us, is_own))
 
     def late(self, now_us: int, open_us: int) -> Iterable[Period]:
         """The periods in which a request was late; ``open_us`` is the oldest open one's age."""
@@ -70,10 +72,12 @@ class Saturation:
             bisect_left(self._results, (from_us,)) : bisect_left(self._results, (until_us + 1,))
         ]
         latency_us = min(self.late_us, max((it[1] for it in results), default=self.late_us))
+        # A client's own fault fills its window and blocks the connections to it.
+        is_own = 2 * sum(it[3] for it in results) > len(results)
         is_held_back = 2 * sum(it[2] for it in results) > len(results)
         # If requests, once sent, mostly wait for the block interval, no queue is holding them up.
         is_prompt = 2 * sum(it[1] <= 2 * self._block_interval_us for it in results) > len(results)
-        queue = self.queue(from_us - self.late_us, until_us, latency_us)
+        queue = self.queue(from_us - self.late_us, until_us, latency_us, links=not is_own)
         if queue and not (is_held_back and is_prompt):
             return queue
         first, last = (bisect_left(self._blocks, (at_us,)) for at_us in (from_us, until_us))
@@ -81,13 +85,14 @@ class Saturation:
             limits = self._limits[self._blocks[first][1] : self._blocks[last - 1][1]]
             if 2 * len(limits) >= last - first - 1:
                 return f"blocks are full (consensus.{Counter(limits).most_common(1)[0][0]})"
-        return WINDOWS_FULL if is_held_back else ""
+        return WINDOWS_FULL if is_held_back and not is_own else ""
 
-    def queue(self, from_us: int, until_us: int, latency_us: int) -> str:
+    def queue(self, from_us: int, until_us: int, latency_us: int, *, links: bool = True) -> str:
         """Name the slowest queue of a period and its node, if it explains ``latency_us``."""
         first = bisect_left(self._delays, from_us, key=lambda it: it.at_us)
         last = bisect_right(self._delays, until_us, key=lambda it: it.at_us)
-        worst = max(self._delays[first:last], key=lambda it: it.delay_us, default=None)
+        delays = (it for it in self._delays[first:last] if links or it.queue != "link")
+        worst = max(delays, key=lambda it: it.delay_us, default=None)
         if worst is None or DELAY_SHARE * worst.delay_us < latency_us:
             return ""
         return f"the {QUEUES[worst.queue]} of {worst.node}"

@@ -4,6 +4,8 @@ A *gap* is a time in which work waits and no request becomes final. Work waits i
 connected client has an open request, or f+1 validators are between views. A gap is an outage if its
 leader failed or was abandoned, if it follows a loss of the quorum, or if it is too long to be a
 retransmission. An idle network with a dead leader counts as serving: the next request replaces it.
+The request of a client that a fault singles out is waiting work only while it may have reached the
+validators, no block contains it, and the validators have a fault of their own.
 
 A failed leader or a lost quorum does not always cause the gap around it, since a block may be under
 way already. It certainly does if it still blocks a request after the next block was due. Otherwise
@@ -20,9 +22,9 @@ from msgspec import UNSET
 
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.request_log import RequestLog, RequestRow
+from chainsim.results.service.absences import Absences
 from chainsim.results.service.elections import explained
 from chainsim.results.service.periods import (
-    ClientDowntime,
     Period,
     Service,
     extend,
@@ -31,7 +33,6 @@ from chainsim.results.service.periods import (
 )
 from chainsim.results.service.quorum import QuorumLoss
 from chainsim.results.service.saturation import Saturation
-from chainsim.results.summary import MAX_CLIENTS
 from chainsim.text.names import names
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
@@ -48,6 +49,7 @@ NEXT_ROUND: Final = "validators wait for the next round, as lost messages are no
 RECONNECTING: Final = "connections recover after a fault"
 UNKNOWN: Final = "a quorum is up, but no request becomes final"
 UNANSWERED: Final = "no request becomes final"
+UNREACHABLE: Final = "all clients are cut off from the validators"
 EMPTY: Final = "only empty blocks are decided"
 
 
@@ -80,11 +82,14 @@ class ServiceTracker:
             self._context.committee, gossip=self._context.conduct.relays
         )
         self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
-        self._cut_off: frozenset[NodeId] = frozenset()
-        self._absent: Final[dict[NodeId, tuple[int, bool]]] = {}
-        """For clients that are down or cut off: since when, and whether they are down."""
-        self._downtime: Final[Counter[tuple[NodeId, bool]]] = Counter()
+        self._absences: Final = Absences(self._availability, cluster.requests, late_us)
         self._gap_us: int | None = None
+        self._is_gap_shared = False
+        """False while all clients that waited in the gap had faults of their own."""
+        self._were_all_blocked = False
+        """Whether all clients were blocked at some time in the gap."""
+        self._is_unreachable = False
+        """Whether all clients are cut off from a working quorum."""
         self._due_us = 0
         """When the next block was due, during the current gap between results."""
         self._parent_us: int | None = None if self._context.protocol.opaque else 0
@@ -110,7 +115,7 @@ class ServiceTracker:
         subscribe(records.Submitted, self._on_request)
         subscribe(records.Refused, self._on_request)
         subscribe(records.Final, self._on_final)
-        subscribe(records.Delayed, self._saturation.delayed)
+        subscribe(records.Delayed, self._on_delay)
         subscribe(Reached, self._on_view_entered, ("new-view-entered", "epoch-entered"))
         self._availability.subscribe(recorder, self._follow)  # the view that ends is judged first
         subscribe(Executed, self._on_height)
@@ -123,7 +128,7 @@ class ServiceTracker:
         extended to ``traffic_us``, or to ``end_us`` if the quorum is lost."""
         until_us = max(now_us, min(traffic_us, end_us) if self._quorum.working else end_us)
         gaps = [*self._gaps]
-        is_blocked = self._blame_leader() and self._request_waits()
+        is_blocked = self._blame_leader() and self._request_waits(now_us)
         gaps += self._outages(now_us, now_us if is_blocked else self._blocked_us)
         outages = overlay(gaps, self._quorum.periods(until_us))
         periods = overlay(self._saturated(now_us, outages), outages)
@@ -133,14 +138,14 @@ class ServiceTracker:
         merged: list[Period] = []
         for period in overlay([Period("serving", 0, until_us)], periods):
             extend(merged, period)
-        return Service(tuple(merged), self._clients(until_us), hours=self.hours or UNSET)
+        clients = self._absences.totals(until_us, periods)
+        return Service(tuple(merged), clients, hours=self.hours or UNSET)
 
     def _saturated(self, now_us: int, outages: list[Period]) -> Iterable[Period]:
         sent = self._cluster.requests.sent.items()
         oldest = (self._log.sent(node, next(iter(open_))) for node, open_ in sent)
-        waits = (
-            self._waited_us(it, now_us) for it in oldest if it and it.client not in self._absent
-        )
+        apart = self._availability.singled_out | self._availability.down
+        waits = (self._waited_us(it, now_us) for it in oldest if it and it.client not in apart)
         for period in uncovered(self._saturation.late(now_us, max(waits, default=0)), outages):
             is_long = period.length_us >= self._context.parameters.request_timeout_us
             if is_long and (cause := self._saturation.cause(period)):
@@ -151,26 +156,44 @@ class ServiceTracker:
         since_us = row.offered_us or row.due_us
         return now_us - since_us - self._history.downtime(row.client).within(since_us, now_us)
 
-    def _clients(self, now_us: int) -> tuple[ClientDowntime, ...]:
-        times = self._downtime.copy()
-        for node, (since_us, is_down) in self._absent.items():
-            times[node, is_down] += now_us - since_us
-        nodes = dict.fromkeys(node for node, _ in +times)
-        found = (ClientDowntime(node, times[node, True], times[node, False]) for node in nodes)
-        ranked = sorted(found, key=lambda it: (-it.down_us - it.cut_off_us, it.id))
-        return tuple(ranked[:MAX_CLIENTS])
+    def _on_delay(self, record: records.Delayed) -> None:
+        if record.node not in self._availability.singled_out:
+            self._saturation.delayed(record)
 
     # Gaps
 
-    def _request_waits(self) -> bool:
-        sent = self._cluster.requests.sent
-        return len(sent) > len(self._absent) or any(node not in self._absent for node in sent)
+    def _request_waits(self, at_us: int) -> bool:
+        """Whether a request waits for the network, and not for its own client or links."""
+        now, requests = self._availability, self._cluster.requests
+        for node, numbers in requests.sent.items():
+            if node in now.down:
+                continue
+            if node not in now.singled_out:
+                return True
+            may_wait = node not in now.unheard and self._validators_falter(at_us)
+            if may_wait and not all(requests.is_ordered(node, it) for it in numbers):
+                return True
+        return False
+
+    def _validators_falter(self, at_us: int) -> bool:
+        """Whether the leader lacks a sound quorum, or the quorum was lost in the current gap."""
+        if self._history.leads[-1].node not in self._availability.sound:
+            return True
+        since_us = self._gap_us
+        return since_us is not None and self._quorum.first_loss_us(since_us, at_us) is not None
 
     def _update_gap(self, at_us: int) -> None:
-        if not (self._request_waits() or self._availability.is_changing):
+        if not (self._request_waits(at_us) or self._availability.is_changing):
             self._end_gap(at_us)
-        elif self._gap_us is None:
+            return
+        if self._gap_us is None:
             self._gap_us, self._due_us = at_us, self._next_block_us(at_us)
+            self._is_gap_shared = self._were_all_blocked = False
+        self._were_all_blocked |= self._availability.blocks_all
+        if not self._is_gap_shared:
+            self._is_gap_shared = not self._absences.explains_waits() or self._validators_falter(
+                at_us
+            )
 
     def _next_block_us(self, since_us: int) -> int:
         """When a block is due for work that has waited since ``since_us``. Leaders count the block
@@ -248,15 +271,24 @@ class ServiceTracker:
             return Period("stalled", max(due_us, lost_us), until_us, RECOVERING)
         # Only work that was queued early counts: retransmissions can fill queues in a deadlock.
         late_us = self.late_us
-        conditions = bounds.conditions(self._quorum.working, since_us, since_us + late_us)
+        conditions = bounds.conditions(
+            self._quorum.working, since_us, since_us + late_us, shared=self._is_gap_shared
+        )
         allowed_us = max(late_us, bounds.needed_timeout_us(conditions))
         allowed_us += parameters.request_timeout_us
+        if not self._is_gap_shared:  # a client has backed off during its own fault
+            allowed_us += self._context.client_retry_us + self._context.link_recovery_us
         if conditions.delivery_ppm < PPM:
             allowed_us = conditions.with_loss(allowed_us + bounds.repair_us)
-        if length_us <= allowed_us:
+        # Ordered links report lost messages as delays, which can't excuse the loss of all of them.
+        limit_us = late_us + parameters.request_timeout_us if self._were_all_blocked else allowed_us
+        if length_us <= limit_us:
             return None
+        if self._is_unreachable:
+            return Period("stalled", due_us, until_us, UNREACHABLE)
         fault_us, recovery_us = self._cluster.last_fault_us, self._context.link_recovery_us
-        if fault_us and recovery_us and until_us <= fault_us + recovery_us + allowed_us:
+        may_reconnect = fault_us and recovery_us and not self._were_all_blocked
+        if may_reconnect and until_us <= fault_us + recovery_us + allowed_us:
             return Period("stalled", due_us, until_us, RECONNECTING)
         cluster = self._cluster
         is_empty = cluster.empty_blocks > 1 and cluster.filled_us <= since_us
@@ -282,7 +314,7 @@ class ServiceTracker:
         return True
 
     def _note_blocked(self, at_us: int) -> None:
-        if self._request_waits():
+        if self._request_waits(at_us):
             self._blocked_us = at_us
 
     def _on_request(self, record: records.Record) -> None:
@@ -293,11 +325,13 @@ class ServiceTracker:
             return
         self._end_gap(record.at_us)
         self._update_gap(record.at_us)
+        self._absences.waited(record.node, record.at_us - record.latency_us, record.at_us)
         row = self._log.sent(record.node, record.number)
         if row is not None and record.at_us - row.due_us > self.late_us:
             waited_us = self._waited_us(row, record.at_us)
             if waited_us > self.late_us:
-                self._saturation.result(record.at_us, waited_us, record.latency_us)
+                is_own = self._absences.was_singled_out(record.node, row.due_us)
+                self._saturation.result(record.at_us, waited_us, record.latency_us, is_own=is_own)
 
     # Leaders
 
@@ -312,6 +346,7 @@ class ServiceTracker:
         if self._gap_us is not None and not self._gap_cause:
             self._gap_cause = f"{before} lost its term" if before else "first election"
         self._led_us = None if self._gap_us is None else record.at_us
+        self._update_gap(record.at_us)
 
     def _on_view_left(self, record: Reached) -> None:
         if record.node in self._context.honest and self._blame_leader():
@@ -329,6 +364,7 @@ class ServiceTracker:
             self._on_block(record)
         limit = self._context.block_limit(block.batch) if block else ""
         self._saturation.block(record.at_us, record.sequence, limit)
+        self._update_gap(record.at_us)
 
     # Processes and links
 
@@ -338,8 +374,10 @@ class ServiceTracker:
         if self._revision != self._availability.revision:
             self._revision = self._availability.revision
             self._members_changed(record.at_us)
-        elif record.node in self._context.clients:
-            self._client_changed(record.at_us, record.node)
+        self._absences.update(record.at_us)
+        if self._is_unreachable and not self._availability.is_unreachable:
+            self._end_gap(record.at_us)
+        self._is_unreachable = self._availability.is_unreachable
         self._update_gap(record.at_us)
 
     def _members_changed(self, at_us: int) -> None:
@@ -356,9 +394,6 @@ class ServiceTracker:
             )
         if self._history.elected and working and self._history.elected not in working:
             self._end_term(at_us)
-        before, self._cut_off = self._cut_off, self._availability.cut_off
-        for node in before ^ self._cut_off:
-            self._client_changed(at_us, node)
 
     def _note_unknown(self, at_us: int) -> None:
         since_us, cause = self._unknown_since
@@ -368,11 +403,3 @@ class ServiceTracker:
         untraced = sorted(working & self.untraced)
         is_unknown = untraced and len(working) - len(untraced) < self._availability.committee.quorum
         self._unknown_since = at_us, f"no trace of {names(untraced)}" if is_unknown else ""
-
-    def _client_changed(self, at_us: int, node: NodeId) -> None:
-        if node in self._absent:
-            since_us, was_down = self._absent.pop(node)
-            self._downtime[node, was_down] += at_us - since_us
-        is_down = node in self._availability.down
-        if is_down or node in self._cut_off:
-            self._absent[node] = at_us, is_down

@@ -7,7 +7,7 @@ the record gives the worst such latency and loss.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from itertools import groupby
 from operator import itemgetter
 from typing import Final
@@ -18,6 +18,7 @@ from chainsim.simulation.host import Host
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
 from chainsim.simulation.mangling import Flapping
 from chainsim.trace.records import FlappingLinks, Hindered
+from consensus.messages import Message, Reply, Request
 from scenarios.faults.primitives import Slow, SlowDisk
 from scenarios.rng import PPM
 
@@ -25,6 +26,8 @@ CERTAIN: Final = 1 << CHANCE_BITS
 """Probability 1, in the units of link rules."""
 MAX_LOSS: Final = CERTAIN // 2
 """A link with a higher loss rate counts as impaired."""
+_CLIENT_MESSAGES: Final[tuple[type[Message], ...]] = (Request, Reply)
+"""What a link carries if a client is its sender, and if a client is its receiver."""
 
 
 def hindered(
@@ -38,9 +41,18 @@ def hindered(
     lost: dict[tuple[int, int], int] = {}
     flapping: dict[Flapping, list[tuple[int, int]]] = {}
     by_fault: dict[int, list[tuple[int, int]]] = {}
-    latency_us = 0
+    filtered: list[tuple[int, int]] = []
+    degraded: list[tuple[int, int]] = []
+    latency_us = shared_us = 0
+    shared: set[tuple[int, int]] = set()
     for window in active:
-        if window.links and any(host.kind == "client" for host in window.hosts):
+        selected = {host.instance for host in window.hosts if host.kind == "client"}
+        for client, link, rule in _client_links(world, window):
+            if _filters_all(rule):
+                filtered.append(link)
+            if client in selected:
+                degraded.append(link)
+        if window.links and selected:
             by_fault[window.planned.index] = [entry[:2] for entry in window.links]
         for primitive in window.planned.primitives:
             if isinstance(primitive, Slow | SlowDisk) and primitive.factor_ppm > PPM:
@@ -63,6 +75,9 @@ def hindered(
                     impaired[link] = None
                     continue
                 latency_us = max(latency_us, rule_us)
+                if selected.isdisjoint(link):
+                    shared_us = max(shared_us, rule_us)
+                    shared.add(link)
                 if chance:
                     arrives = CERTAIN - lost.get(link, 0)
                     lost[link] = CERTAIN - arrives * (CERTAIN - chance) // CERTAIN
@@ -72,22 +87,59 @@ def hindered(
     def named(links: Iterable[tuple[int, int]]) -> tuple[tuple[str, str], ...]:
         return tuple([(names[source], names[target]) for source, target in links])
 
+    def loss_ppm(links: Iterable[tuple[int, int]]) -> int:
+        chances = (lost.get(link, 0) for link in links if link not in impaired)
+        return max(chances, default=0) * PPM // CERTAIN
+
     return Hindered(
         now_us,
         "",
         tuple(machines),
         named(impaired),
         latency_us,
-        max((chance for link, chance in lost.items() if link not in impaired), default=0)
-        * PPM
-        // CERTAIN,
+        loss_ppm(lost),
         named(cut),
         tuple(
             FlappingLinks(named(links), it.since_us, it.down_us, it.up_us)
             for it, links in flapping.items()
         ),
         {index: named(links) for index, links in by_fault.items()},
+        named(filtered),
+        named(degraded),
+        (shared_us, loss_ppm(shared)),
     )
+
+
+def _client_links(
+    world: Cluster, window: Window
+) -> Iterator[tuple[int, tuple[int, int], LinkRule]]:
+    """Yield (client, link, rule) wherever a fault may lose or delay requests or replies."""
+    for rule, entries in groupby(window.links or (), itemgetter(2)):
+        loses = rule.cut or rule.gate or rule.loss or rule.corrupt
+        if not (loses or rule.clog or _impairs(rule) or _latency_us(rule)):
+            continue
+        ends = [end for end, kind in enumerate(_CLIENT_MESSAGES) if _acts_on(rule, kind)]
+        for link in (entry[:2] for entry in entries):
+            yield from (
+                (link[it], link, rule) for it in ends if world.hosts[link[it]].kind == "client"
+            )
+
+
+def _acts_on(rule: LinkRule, kind: type[Message]) -> bool:
+    """Whether a rule can affect messages of this type."""
+    if rule.mangler is None:
+        return True
+    action = rule.mangler.action
+    has_type = not action.types or kind.__struct_config__.tag in action.types
+    return has_type and action.field in (None, *kind.__struct_fields__)
+
+
+def _filters_all(rule: LinkRule) -> bool:
+    """Whether a ``mangle`` rule drops or corrupts every message of the types that it acts on."""
+    if rule.mangler is None or not _impairs(rule):
+        return False
+    action = rule.mangler.action
+    return action.ppm == PPM and (action.nth, action.view, action.sequence) == (None, None, None)
 
 
 def _impairs(rule: LinkRule) -> bool:

@@ -1,0 +1,92 @@
+"""Measures the time that clients lose to faults of their own machines and links."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final
+
+from chainsim.checks.liveness.requests import OpenRequests
+from chainsim.results.service.periods import ClientDowntime, Period
+from chainsim.results.spans import Spans
+from chainsim.results.summary import MAX_CLIENTS
+from chainsim.trace.availability import Availability
+from consensus.types import NodeId
+
+
+class Absences:
+    """The downtime of each client. One that is down or blocked loses all of that time. One that is
+    only degraded may still be served, so it loses the time that it waits for late results."""
+
+    def __init__(self, availability: Availability, requests: OpenRequests, late_us: int) -> None:
+        self._availability: Final = availability
+        self._requests: Final = requests
+        self._late_us: Final = late_us
+        self._absent: Final[dict[NodeId, tuple[int, bool]]] = {}
+        """For clients that are down or blocked: since when, and whether they are down."""
+        self._downtime: Final[Counter[tuple[NodeId, bool]]] = Counter()
+        self._degraded: dict[NodeId, int] = {}
+        """For the other clients that a fault singles out: since when."""
+        self._waits: Final[dict[NodeId, list[tuple[int, int]]]] = {}
+        self._singled_out: frozenset[NodeId] = frozenset()
+        self._restored_us: Final[dict[NodeId, int]] = {}
+        """When each client last ceased to be singled out."""
+
+    def update(self, at_us: int) -> None:
+        """Take account of a change in the availability."""
+        now = self._availability
+        blocked = now.cut_off | (now.blocked & now.singled_out)
+        absent = dict.fromkeys(blocked, False) | dict.fromkeys(now.down, True)
+        for node, (since_us, was_down) in self._absent.items():
+            self._downtime[node, was_down] += at_us - since_us
+        self._absent.clear()
+        self._absent.update((node, (at_us, is_down)) for node, is_down in absent.items())
+        degraded = now.singled_out.difference(absent)
+        for node in self._degraded.keys() - degraded:
+            self.waited(node, self._oldest_us(node, at_us), at_us)
+        self._degraded = {node: self._degraded.get(node, at_us) for node in degraded}
+        self._restored_us.update(dict.fromkeys(self._singled_out - now.singled_out, at_us))
+        self._singled_out = now.singled_out
+
+    def was_singled_out(self, node: NodeId, since_us: int) -> bool:
+        """Whether a fault has singled out a client at any time since ``since_us``."""
+        return node in self._singled_out or self._restored_us.get(node, -1) >= since_us
+
+    def explains_waits(self) -> bool:
+        """Whether each waiting client has had a fault of its own since its oldest open request."""
+        now = self._availability
+        if now.blocks_all:
+            return False
+        waiting = (node for node in self._requests.sent if node not in now.down)
+        return all(self.was_singled_out(node, self._oldest_us(node, 0)) for node in waiting)
+
+    def waited(self, node: NodeId, sent_us: int, until_us: int) -> None:
+        """Record a client's wait for a result."""
+        if lost := self._lost(node, sent_us, until_us):
+            self._waits.setdefault(node, []).extend(lost)
+
+    def totals(self, now_us: int, impaired: Iterable[Period]) -> tuple[ClientDowntime, ...]:
+        """The clients with the most downtime. Waits in ``impaired`` periods are not their own."""
+        times = self._downtime.copy()
+        for node, (since_us, is_down) in self._absent.items():
+            times[node, is_down] += now_us - since_us
+        shared = Spans((it.from_us, it.until_us) for it in impaired)
+        for node in self._waits.keys() | self._degraded.keys():
+            open_ = self._lost(node, self._oldest_us(node, now_us), now_us)
+            for from_us, until_us in (*self._waits.get(node, ()), *open_):
+                times[node, False] += until_us - from_us - shared.within(from_us, until_us)
+        nodes = dict.fromkeys(node for node, _ in +times)
+        found = (ClientDowntime(node, times[node, True], times[node, False]) for node in nodes)
+        ranked = sorted(found, key=lambda it: (-it.down_us - it.cut_off_us, it.id))
+        return tuple(ranked[:MAX_CLIENTS])
+
+    def _oldest_us(self, node: NodeId, now_us: int) -> int:
+        return next(iter(self._requests.sent.get(node, {}).values()), now_us)
+
+    def _lost(self, node: NodeId, sent_us: int, until_us: int) -> list[tuple[int, int]]:
+        """The uncounted part of a wait in which the client was degraded, if that made it late."""
+        from_us = max(sent_us, self._degraded.get(node, until_us))
+        if until_us - from_us <= self._late_us:
+            return []
+        counted_us = waits[-1][1] if (waits := self._waits.get(node)) else 0
+        return [(max(from_us, counted_us), until_us)]
