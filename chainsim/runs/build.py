@@ -120,7 +120,7 @@ class Simulation(Setup):
                 world.settings, self.genesis, senders, context.clients, context.delay_us
             )
             availability = context.availability(world.faults.fault)
-            world.dispatch.keep_order(dispatcher, availability, self.recorder)
+            world.dispatch.keep_order(dispatcher, availability, self.recorder, context.block_limit)
 
     def _on_offered(self, record: Offered) -> None:
         """Tells the fault scheduler which request carries out a fault's own transaction."""

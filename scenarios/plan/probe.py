@@ -1,4 +1,4 @@
-"""The transaction with which a central bank tests the network before it closes an auction."""
+"""The transaction with which a central bank tests the network before it closes a sale."""
 
 from __future__ import annotations
 

@@ -102,6 +102,11 @@ def test_late_close_extends_the_bidding_only_until_its_stated_end(end, extension
     assert remarks(result) == [*extension, "the close of the auction of B was 20 min late", MISSED]
 
 
+def test_scripted_close_does_not_wait_for_a_censored_bid():
+    result = sell(scripted(near_close(-1_000)), censor("a"))
+    assert executed(result, "BID", "AUCTION_CLOSE") == [("cb", "OK"), ("a", "E_LATE")]
+
+
 def test_auction_that_sold_nothing_shows_neither_a_settlement_nor_a_cut_off():
     found = table(sell(auction(*BIDS, more=", cut_off = 89.5"), down("a", "8h", "13h")))
     assert (found.title, found.standing) == ("x, nothing sold (due 2027-03-23)", "unsold")

@@ -16,5 +16,5 @@ steps then count again, and so go out in their order, ahead of all that are stil
 Like a node, ``dispatcher`` is a state machine: ``handle(event)`` returns effects (``interface``),
 and ``driver`` connects it to a world. ``steps`` has the queues that keep the order, and
 ``resending`` finds the refused steps that get another attempt. ``closing`` decides when an auction
-closes, and ``auctions`` on what terms.
+or offer closes, and ``auctions`` on what terms an auction does.
 """

@@ -11,7 +11,6 @@ from chainsim.simulation.dispatch.steps import Step
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
-from scenarios.plan.order import body_of
 from scenarios.workload.auction_book import Book, Books, Decision, is_same
 
 _BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL")
@@ -29,21 +28,14 @@ class Auctions:
 
     def on_due(self, step: Step) -> None:
         if step.plan.type in _BIDS or step.plan.type == "AUCTION_CLOSE":
-            body = _body(step)
+            body = step.intended_body()
             if isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal | tx.AuctionClose):
                 self._steps[body.auction].append((step, body))
-
-    def bids_before(self, close: Step) -> list[Step]:
-        """The bids of an auction that are planned before its AUCTION_CLOSE."""
-        body = _body(close)
-        steps = self._steps[body.auction] if isinstance(body, tx.AuctionClose) else ()
-        earlier = (step for step, _ in steps if step.plan.at_us < close.plan.at_us)
-        return [step for step in earlier if step.plan.type in _BIDS]
 
     def operation(self, step: Step) -> bytes:
         """A step's transaction. That of a close or an allotment follows from the ledger."""
         plan = step.plan
-        stated = _body(step) if plan.type in _DECISIONS else None
+        stated = step.intended_body() if plan.type in _DECISIONS else None
         if not isinstance(stated, Decision) or (book := self.books.get(stated.auction)) is None:
             return plan.operation
         decided = plan.revised(book) if plan.revised else self._adapted(stated, book)
@@ -65,9 +57,3 @@ class Auctions:
                 if name in delayed and name not in book.bids and not isinstance(body, tx.BidCommit):
                     planned.bids[name] = body
         return book.fitted(stated) if is_same(planned.fitted(stated), stated) else stated
-
-
-def _body(step: Step) -> tx.Body | None:
-    """The body of a step that has an order and is meant to succeed."""
-    is_meant = step.place is not None and step.plan.expect_code in ("", OK)
-    return body_of(step.plan) if is_meant else None

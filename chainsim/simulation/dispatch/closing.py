@@ -1,42 +1,78 @@
-"""Decides when the central bank closes an auction.
+"""Decides when the central bank closes a sale: an auction, or an offer, whose bids are orders.
 
 The central bank reads the bids from the ledger, so it can't tell a bid that is censored from one
 that was never sent. It can only test the network. If bids are outstanding at the close, it sends a
-*probe*, a NOOP. If that is served in the usual time, the auction closes with the bids that have
-arrived. If not, the auction is extended, so that dealers can send their bids again.
+*probe*, a NOOP. If that is served in the usual time, the sale closes with the bids that have
+arrived. If not, the sale is extended, so that dealers can send their bids again.
+
+While blocks are full, a probe proves nothing: validators serve clients in turn, so it can overtake
+a queue of bids. The close then waits for that queue.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Collection, Mapping
 from typing import Final, Literal
 
 from chainsim.simulation.dispatch.steps import Probe, Sender, Step
 from consensus.types import NodeId
+from nodes.ledger import transactions as tx
+
+CLOSES: Final = ("AUCTION_CLOSE", "OFFER_CLOSE")
+_BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL", "SUBSCRIBE", "TENDER")
+
+
+def _sale(step: Step) -> tuple[str, str] | None:
+    """The kind and id of the sale that a step bids in or closes. A cancellation needs no bids."""
+    match body := step.intended_body():
+        case tx.Bid() | tx.BidCommit() | tx.BidReveal() | tx.AuctionClose():
+            return "auction", body.auction
+        case tx.Subscribe() | tx.Tender() | tx.OfferClose(cancel=False):
+            return "offer", body.offer
+    return None
+
+
+def _bids_before(close: Step, senders: Mapping[NodeId, Sender]) -> list[Step]:
+    """The unfinished bids of a sale that are planned before its close, in the plan's order."""
+    if (sale := _sale(close)) is None:
+        return []
+    bids = (it for sender in senders.values() for it in sender.steps if it.plan.type in _BIDS)
+    found = (it for it in bids if it.plan.at_us < close.plan.at_us and _sale(it) == sale)
+    return sorted(found, key=lambda it: it.index)
 
 
 class Closing:
     """A close that is due, and the probes that decide when it is sent."""
 
-    def __init__(self, close: Step, bids: list[Step], senders: Mapping[NodeId, Sender]) -> None:
-        self._is_scripted: Final = close.plan.revised is None
-        """Whether the scenario spells out the close; it then waits for bids like any step."""
-        self._bids = bids
+    def __init__(self, close: Step, senders: Mapping[NodeId, Sender]) -> None:
+        self._bids: Final[dict[NodeId, list[Step]]] = defaultdict(list)
+        for bid in _bids_before(close, senders):
+            self._bids[bid.client].append(bid)
+        self._active = dict.fromkeys(self._bids)
+        """The dealers that may be waiting. It saves a pass over a whole crowd at each event."""
         self._senders: Final = senders
         self.probe: Probe | None = None
         """The probe that awaits its result."""
         self._extended_until_us = 0
+        self.review_us = 0
+        """When a close that waits for full blocks is examined again."""
         self._is_probed = False
         """Whether a probe has its result at this moment, so that the book is up to date."""
 
     def next_move(self, now_us: int, *, is_free: bool) -> Literal["close", "probe", "wait"]:
         """What the central bank does now; ``is_free`` says that no step holds up the close."""
         is_probed, self._is_probed = self._is_probed, False
-        if is_free and (is_probed or not self._outstanding()):
+        if is_free and (is_probed or not self._has_outstanding()):
             return "close"
         if self.probe is not None or now_us < self._extended_until_us:
             return "wait"
-        return "probe" if is_free or (not self._is_scripted and self._waiting()) else "wait"
+        return "probe" if is_free or self._waiting() else "wait"
+
+    def on_activity(self, client: NodeId) -> None:
+        """Note that a client was handed a step, or that one of its steps is no longer deferred."""
+        if client in self._bids:
+            self._active[client] = None
 
     def on_served(self, now_us: int, link_us: int) -> list[NodeId]:
         """Note that the probe was served in time; return the dealers that it has overtaken by more
@@ -48,18 +84,27 @@ class Closing:
 
     def extend(self, until_us: int) -> bool:
         """Note that the probe was late; return whether the close now waits until ``until_us``. It
-        does so only once, or a network that stays slow would keep the auction open for ever."""
+        does so only once, or a network that stays slow would keep the sale open for ever."""
         is_first = not self._extended_until_us
         self.probe, self._is_probed = None, not is_first
         if is_first:
             self._extended_until_us = until_us
         return is_first
 
-    def _outstanding(self) -> list[Step]:
-        self._bids = [bid for bid in self._bids if bid.state != "done"]
-        return self._bids
+    def _has_outstanding(self) -> bool:
+        return any(bid.state != "done" for bids in self._bids.values() for bid in bids)
+
+    def has_queued(self, impaired: Collection[NodeId]) -> bool:
+        """Whether a dealer that is not ``impaired`` has a bid on its way."""
+        bids = (bid for it in reversed(self._bids) if it not in impaired for bid in self._bids[it])
+        return any(bid.state in ("held", "sent") for bid in bids)
 
     def _waiting(self) -> list[NodeId]:
         """The dealers whose bids hold up the close, and that wait for the result of a step."""
-        clients = dict.fromkeys(bid.client for bid in self._outstanding() if not bid.absent)
-        return [it for it in clients if any(s.state == "sent" for s in self._senders[it].steps)]
+        self._active = {
+            it: None
+            for it in self._active
+            if any(bid.state != "done" and not bid.absent for bid in self._bids[it])
+            and any(step.state == "sent" for step in self._senders[it].steps)
+        }
+        return list(self._active)

@@ -9,7 +9,7 @@ from typing import Final
 from msgspec import UNSET
 
 from chainsim.simulation.dispatch.auctions import Auctions
-from chainsim.simulation.dispatch.closing import Closing
+from chainsim.simulation.dispatch.closing import CLOSES, Closing
 from chainsim.simulation.dispatch.interface import (
     Alarm,
     Answer,
@@ -56,7 +56,9 @@ class Dispatcher:
         self._resending: Final = Resending()
         self._auctions: Final = Auctions(genesis, settings.answer_us) if genesis else None
         self._closings: Final[dict[Step, Closing]] = {}
-        """The closes of auctions that are held."""
+        """The closes of auctions and offers that are held."""
+        self._congested_until_us = 0
+        """The time by which clients have sent again what the last full block left waiting."""
         self._unexecuted: Final[dict[Digest, Step]] = {}
         """The requests that ``senders`` have signed, and that no block contains yet."""
         self._unexamined: Final[deque[Step]] = deque()
@@ -77,6 +79,8 @@ class Dispatcher:
         elif isinstance(event, Alarm):
             self._on_alarm(now_us, event)
         elif isinstance(event, Appended):
+            if event.is_full:
+                self._congested_until_us = now_us + self._settings.patience_us
             self._on_block(now_us, event.block)
         elif isinstance(event, Conditions):
             self._patience.on_conditions(event)
@@ -127,8 +131,8 @@ class Dispatcher:
         step.state = "held"
         self.held += 1
         self._unexamined.append(step)
-        if step.plan.type == "AUCTION_CLOSE" and self._auctions:
-            self._closings[step] = Closing(step, self._auctions.bids_before(step), self._senders)
+        if step.plan.type in CLOSES:
+            self._closings[step] = Closing(step, self._senders)
 
     def _examine_next(self, now_us: int) -> None:
         """Send the first step that no longer has to wait; a client takes one step per event."""
@@ -154,6 +158,8 @@ class Dispatcher:
             return None
         is_free = not step.wait_in_queues()
         if closing := self._closings.get(step):
+            if self._waits_for_queue(now_us, closing):
+                return None
             move = closing.next_move(now_us, is_free=is_free)
             if move == "probe" and not sender.wait_for_room(step):
                 closing.probe = Probe(now_us, step)
@@ -161,12 +167,23 @@ class Dispatcher:
             is_free = move == "close"
         return step if is_free and not sender.wait_for_room(step) else None
 
+    def _waits_for_queue(self, now_us: int, closing: Closing) -> bool:
+        """Whether bids may be queued behind full blocks; if so, set an alarm to look again."""
+        if now_us >= self._congested_until_us or not closing.has_queued(self._patience.impaired):
+            return False
+        if closing.review_us <= now_us:
+            closing.review_us = self._congested_until_us
+            self._effects.append(Alarm(closing.review_us, "extension"))
+        return True
+
     def _send(self, now_us: int, step: Step) -> None:
         client, plan = step.client, step.plan
         ticket = self._tickets[client] = self._tickets[client] + 1
         step.state, step.sent_us, step.operation = "sent", now_us, self._operation(step)
         if sender := self._senders.get(client):
             sender.offered(ticket, step)
+            for closing in self._closings.values():
+                closing.on_activity(client)
             if not sender.is_absent:
                 self._patience.expect(now_us, client)
         planned_us = plan.at_us if plan.at_us < now_us else UNSET
@@ -251,11 +268,13 @@ class Dispatcher:
 
     def _on_probed(self, now_us: int, probe: Step, code: str) -> None:
         """If the network serves, go on without the dealers that it has passed over. If not, extend
-        the auction by the time in which clients send their requests again."""
+        the sale by the time in which clients send their requests again."""
         closing = next((it for it in self._closings.values() if it.probe is probe), None)
         if closing is None:  # all bids arrived first
             return
-        if code and self._patience.has_served(probe.sent_us, now_us):
+        if self._waits_for_queue(now_us, closing):
+            closing.probe = None
+        elif code and self._patience.has_served(probe.sent_us, now_us):
             for client in closing.on_served(now_us, self._link_us):
                 self._set_absent(now_us, client, is_absent=True)
         elif closing.extend(until_us := now_us + self._settings.patience_us):
@@ -290,6 +309,8 @@ class Dispatcher:
             self._effects.append(Awaited(now_us, absent, step.index))
             return
         step.absent = absent
+        for closing in () if absent else self._closings.values():
+            closing.on_activity(step.client)
         self._unexamined.extend(step.leave_queues() if absent else step.rejoin_queues())
         if absent and self._resending.on_deferred(step):
             self._effects.append(Deferred(now_us, absent, step.index))

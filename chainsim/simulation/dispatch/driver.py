@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Final
 
 from chainsim.simulation.cluster import Cluster
@@ -11,6 +12,7 @@ from chainsim.simulation.dispatch.steps import Step
 from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Record
+from consensus.messages import Batch
 
 
 class DispatchDriver:
@@ -20,6 +22,7 @@ class DispatchDriver:
         self._world: Final = world
         self._dispatcher = Dispatcher(world.settings)
         self._availability: Availability | None = None
+        self._block_limit: Callable[[Batch], str] = lambda _batch: ""
         self._planned = self._height = 0
 
     @property
@@ -28,10 +31,16 @@ class DispatchDriver:
         return 0 if self._world.closed else self._planned + self._dispatcher.held
 
     def keep_order(
-        self, dispatcher: Dispatcher, availability: Availability, recorder: Recorder
+        self,
+        dispatcher: Dispatcher,
+        availability: Availability,
+        recorder: Recorder,
+        block_limit: Callable[[Batch], str],
     ) -> None:
         """Use ``dispatcher`` for a plan with ordered steps, and tell it what ``recorder`` shows of
-        the network and the ledger. Call it before the run."""
+        the network and the ledger. Call it before the run. ``block_limit`` names the limit that a
+        full block has reached."""
+        self._block_limit = block_limit
         self._dispatcher, self._availability = dispatcher, availability
         availability.subscribe(recorder, self._on_record)
 
@@ -57,7 +66,8 @@ class DispatchDriver:
         honest = self._availability.honest if self._availability else ()
         if record.sequence > self._height and record.block and record.node in honest:
             self._height = record.sequence
-            self.handle(Appended(record.at_us, record.block))
+            is_full = bool(self._block_limit(record.block.batch))
+            self.handle(Appended(record.at_us, record.block, is_full))
 
     def _on_due(self, now_us: int, event_id: int, step: Step) -> None:
         self._world.scheduler.bring_near(event_id)

@@ -13,7 +13,7 @@ from nodes.block import Block
 
 Timer = Literal["examine", "patience", "extension", "reply"]
 """``examine`` sends the next free step, and ``patience`` looks for absent clients. ``extension``
-ends that of an auction, and ``reply`` the wait for the reply to a step that has succeeded."""
+reviews the held closes, and ``reply`` the wait for the reply to a step that has succeeded."""
 
 
 class Due(msgspec.Struct, frozen=True, gc=False):
@@ -37,6 +37,8 @@ class Appended(msgspec.Struct, frozen=True):
 
     at_us: int
     block: Block
+    is_full: bool = False
+    """Whether it reached a size limit, and so may have left requests waiting."""
 
 
 class Alarm(msgspec.Struct, frozen=True):

@@ -34,6 +34,11 @@ class Patience:
         self._heard: Final[OrderedDict[NodeId, int]] = OrderedDict()
         """For each waiting client, the total service time when its wait began; oldest first."""
 
+    @property
+    def impaired(self) -> frozenset[NodeId]:
+        """The clients that may wait for a reason of their own."""
+        return self._conditions.impaired
+
     def on_conditions(self, conditions: Conditions) -> None:
         if conditions.at_us and conditions.quorum_works and not self._conditions.quorum_works:
             self._recovered_us = conditions.at_us + self._patience_us

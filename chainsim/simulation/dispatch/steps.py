@@ -10,7 +10,9 @@ from msgspec import UNSET, UnsetType
 
 from chainsim.trace import records
 from consensus.types import NodeId
-from scenarios.plan.order import Place
+from nodes.ledger.codes import OK
+from nodes.ledger.transactions import Body
+from scenarios.plan.order import Place, body_of
 from scenarios.plan.probe import PROBE
 from scenarios.workload.base import Submission
 
@@ -61,6 +63,11 @@ class Step:
         self.waited_for: int | UnsetType = UNSET
         """The position of the step that last blocked or released this one."""
 
+    def intended_body(self) -> Body | None:
+        """The planned body, if the step has an order and is meant to succeed."""
+        is_meant = self.place is not None and self.plan.expect_code in ("", OK)
+        return body_of(self.plan) if is_meant else None
+
     def wait_in_deal(self) -> Step | None:
         """Wait for an earlier step of the same trade, payment or bid; return that step, if any."""
         return self.deal and self.deal[0].wait(self, self.deal[1])
@@ -94,7 +101,7 @@ class Step:
 
 
 class Probe(Step):
-    """A NOOP with which a central bank tests the network before it closes an auction."""
+    """A NOOP with which a central bank tests the network before it closes a sale."""
 
     __slots__ = ()
 

@@ -1,0 +1,42 @@
+"""An offer closes without the orders that a fault keeps away, but waits for those in a queue."""
+
+import pytest
+
+from tests.properties.sales import censor
+from tests.simulation.market_day import broken, executed, outage, run
+
+
+def codes(accounts, *faults, more="", settings=()):
+    """The results of the orders for an offer that is open for two seconds."""
+    offer = f"""{{ kind = "offer", series = "B", amount = "500.00 EUR", \
+accounts = {accounts.split()}, start = "10s", close = "12s"{more} }}"""
+    settings = ['expect={refusals="ignore"}', "calendar.day=2m", *settings]
+    result = run(offer, *faults, duration="3m", settings=settings)
+    assert not broken(result)
+    assert executed(result, "OFFER_CLOSE") == [("cb", "OK")]
+    return [code for _, code in executed(result, "SUBSCRIBE", "TENDER")]
+
+
+def crowd(name, count):
+    return f"""{{ id = "{name}", investors = true, count = {count}, \
+custodian = "c", balance = ["200.00 EUR"] }}"""
+
+
+@pytest.mark.parametrize(("party", "more"), [("c", ""), ("a", ", buyback = true")])
+def test_close_does_not_wait_for_a_censored_order(party, more):
+    assert codes(f"{party}/main", censor(party), more=more) == ["E_LATE"]
+
+
+def test_close_waits_for_an_order_that_an_outage_delays():
+    assert codes("c/main", outage("10400ms", "30s")) == ["OK"]
+
+
+def test_close_waits_for_orders_that_queue_behind_full_blocks():
+    """Validators serve clients in the order of their names, so ``cb`` overtakes the savers."""
+    settings = [
+        f"genesis.crowds=[{crowd('buyer', 14)}, {crowd('saver', 50)}]",
+        "consensus.protocol=qbft",
+        "consensus.block_max_txs=2",
+        'network.latency={ kind = "constant", value = "80ms" }',
+    ]
+    assert codes("buyer saver", settings=settings) == ["OK"] * 64
