@@ -120,7 +120,7 @@ METRICS: Final[dict[str, Metric]] = {
     "finality_p50": Metric(
         "duration",
         "median time from when a transaction was due to f+1 equal replies, less the time in which "
-        "its client was down while the network served",
+        "its client, or one that it was held for, was down while the network served",
         label="finality p50",
         row="finality",
         short="p50",

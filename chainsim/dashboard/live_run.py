@@ -279,7 +279,7 @@ class LiveRun:
 
     def _follow(self) -> None:
         info = run_info(self.simulation, len(self.given))
-        self.model = ViewModel(info, self.simulation.measurement.history)
+        self.model = ViewModel(info, self.simulation.measurement.log)
         for kind, read in self.model.readers.items():
             self.simulation.recorder.subscribe(kind, read)
             self.simulation.recorder.subscribe(kind, self._watch)

@@ -7,13 +7,14 @@ compared with the issued supply. It also tracks delivery-versus-payment (DvP) tr
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from functools import lru_cache
 from typing import Final
 
 import msgspec
 
 from chainsim.checks.results import all_receipts
+from chainsim.results.request_log import Position, refusals_in
 from chainsim.results.settlement import DVP_STEPS, cancelled_by
 from chainsim.text.amounts import OUNCES, unit_of
 from nodes.block import Block
@@ -22,7 +23,6 @@ from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.kinds import DAY, PARTY, PROGRAMME, SERIES, UPCOMING
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Series
-from scenarios.plan.probe import user_receipts
 from scenarios.units import places_of
 
 
@@ -60,9 +60,9 @@ class Money:
             if self.issued.get(asset, 0) != self.total.get(asset, 0)
         ]
 
-    def on_block(self, block: Block) -> None:
-        """Applies the receipts of a new block."""
-        self.refused += sum(receipt.code != "OK" for receipt in user_receipts(block))
+    def on_block(self, block: Block, copies: Container[Position] = ()) -> None:
+        """Applies the receipts of a new block; ``copies`` are those of ``RequestLog``."""
+        self.refused += refusals_in(block, copies)
         for receipt in all_receipts(block):
             if receipt.code != "OK":
                 continue

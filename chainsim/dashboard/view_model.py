@@ -12,7 +12,8 @@ from typing import Any, Final
 
 from chainsim.dashboard.facts import MILESTONES, BlockRow, RunInfo, Slot
 from chainsim.dashboard.money import Money
-from chainsim.results.history import History, ViewChange
+from chainsim.results.history import ViewChange
+from chainsim.results.request_log import RequestLog, refusals_in
 from chainsim.trace import records as trace
 from chainsim.trace.records import (
     Accused,
@@ -26,7 +27,6 @@ from chainsim.trace.records import (
     Violation,
 )
 from consensus.types import Committee, NodeId, Sequence
-from scenarios.plan.probe import user_receipts
 
 BLOCKS_KEPT: Final = 64
 SLOTS_KEPT: Final = 64
@@ -39,9 +39,10 @@ NEWS_KEPT: Final = 1_000
 class ViewModel:
     """Slots, blocks and events accumulated from one execution's trace."""
 
-    def __init__(self, info: RunInfo, history: History) -> None:
+    def __init__(self, info: RunInfo, log: RequestLog) -> None:
         self.info = info
-        self.history: Final = history
+        self.history: Final = log.history
+        self._copies: Final = log.copies
         agreement = (*info.protocol.votes, info.protocol.proposal)
         self._agreement: Final = frozenset(kind.TYPE for kind in agreement)
         """Message types that refer to a slot: proposals and votes."""
@@ -184,8 +185,8 @@ class ViewModel:
         view = refused = 0
         if block is not None:
             view = block.certificate.view
-            refused = sum(receipt.code != "OK" for receipt in user_receipts(block))
-            self.money.on_block(block)
+            refused = refusals_in(block, self._copies)
+            self.money.on_block(block, self._copies)
         row = BlockRow(
             record.sequence, record.at_us, view, record.header_hash, record.transactions, refused
         )

@@ -23,6 +23,7 @@ from chainsim.planning.steady_load import SteadyLoad, steady_load
 from chainsim.planning.trades import Trades
 from chainsim.planning.usage import Meter, Work
 from chainsim.planning.utilisation import Utilisation
+from chainsim.results.request_log import refusals_in
 from chainsim.results.requests import Requests
 from chainsim.results.window import has_real_days
 from chainsim.runs.build import build
@@ -34,7 +35,6 @@ from nodes.block import Block
 from nodes.state_tree import StateTree
 from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
-from scenarios.plan.probe import user_receipts
 from scenarios.schema import Scenario, conduct
 from scenarios.workload.base import HOUR_US
 
@@ -151,7 +151,7 @@ class _Sample:
             state_bytes=ledger.size + replies.size,
             grown_bytes=ledger.size - self._before.size,
             offered=sum(order.due_us >= since_us for order in orders),
-            failed=sum(it.code != "OK" for block in blocks for it in user_receipts(block)),
+            failed=sum(refusals_in(block, requests.copies) for block in blocks),
             sustained=is_sustained,
             bottleneck=None if is_sustained else identify(self._utilisation),
             horizon=horizon,

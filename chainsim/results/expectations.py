@@ -21,7 +21,7 @@ from chainsim.results.requests import Requests
 from chainsim.results.summary import IGNORED, CheckLine, ExpectationLine, Subject
 from chainsim.text.receipts import Refusals
 from consensus.types import Committee
-from nodes.ledger.codes import E_CALENDAR
+from nodes.ledger.codes import E_CALENDAR, E_NONCE
 from nodes.ledger.receipts import Receipt
 from scenarios.expect_spec import Expect, ExpectReceipts
 from scenarios.genesis import decimals_of
@@ -51,6 +51,10 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True):
     """The expected downtime per year; computed only if the scenario bounds it."""
     requests: Requests | None = None
     """The table of requests, which shows the steps that were held or delayed."""
+
+    def results(self) -> Iterator[Receipt]:
+        """The receipts, with only one for a request that was decided more than once."""
+        return (it for it in self.receipts if not (self.requests and self.requests.is_copy(it)))
 
 
 def evaluate(scenario: Scenario, facts: Facts) -> tuple[ExpectationLine, ...]:
@@ -223,11 +227,13 @@ def _downtime(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 def _receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     for wanted in scenario.expect.receipts:
+        # A scenario that names E_NONCE asks about the copies themselves.
+        receipts = facts.receipts if wanted.code == E_NONCE else facts.results()
         count = sum(
             receipt.type == wanted.tx
             and receipt.code == wanted.code
             and wanted.sender in (None, receipt.client)
-            for receipt in facts.receipts
+            for receipt in receipts
         )
         name = f"receipts {wanted.tx} {wanted.code}"
         name += f" of {wanted.sender}" if wanted.sender is not None else ""
@@ -289,7 +295,7 @@ def _codes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         return
     found = {
         key: receipt
-        for receipt in facts.receipts
+        for receipt in facts.results()
         if (key := (receipt.client, receipt.number)) in asked
     }
     refusals = Refusals(scenario, ())
@@ -309,7 +315,7 @@ def _codes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 def _refusals(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     if facts.figures["transactions_failed"].value:
-        yield from refused_steps(scenario, facts.submissions, facts.receipts, facts.requests)
+        yield from refused_steps(scenario, facts.submissions, facts.results(), facts.requests)
 
 
 _RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine]]]] = {

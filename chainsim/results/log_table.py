@@ -73,7 +73,8 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
         executed = zip(block.batch.requests, block.receipts, strict=False)
         for position, (request, receipt) in enumerate(executed):
             found = (block.header.height, position, receipt.code, receipt.detail)
-            receipts.setdefault(request.digest, found)
+            if not tables.requests.is_copy(receipt):
+                receipts.setdefault(request.digest, found)
     batches = {it.origin.step: it for it in tables.settlements.batches if it.origin}
     day_us = scenario.calendar.day
     for number, log in logs.items():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Container
 from sys import intern
 from typing import Final
 
@@ -24,13 +25,17 @@ from chainsim.trace.records import (
     Submitted,
 )
 from consensus.types import Digest, NodeId
-from nodes.ledger.codes import E_DUP, OK
+from nodes.block import Block
+from nodes.ledger.codes import E_DUP, ENVELOPE, OK
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.references import shown_code
+from scenarios.plan.probe import user_receipts
 from scenarios.workload import Submission
 
 Ticket = tuple[NodeId, int]
 """Identifies a request by its client and the ticket that the client was given for it."""
+Position = tuple[int, int]
+"""Identifies a receipt by the height of its block and its index there."""
 
 
 class Agreement(msgspec.Struct, gc=False):
@@ -72,6 +77,8 @@ class RequestRow(msgspec.Struct, gc=False):
     plan: Submission | None = None
     waited_for: int | None = None
     """The position of the last step that the request waited for, if any."""
+    position: Position | None = None
+    """The receipt of the agreed chain that is the request's result."""
 
     @property
     def open(self) -> bool:
@@ -105,6 +112,8 @@ class RequestLog:
         self.probes: Final[list[RequestRow]] = []
         """The central bank's tests of the network, which are not among ``rows``."""
         self.batches: Final[dict[Digest, Agreement]] = {}
+        self.copies: Final[set[Position]] = set()
+        """The receipts that are no result, because their request was decided more than once."""
         self._heights: Final[set[int]] = set()
         self.tickets: Final[Counter[NodeId]] = Counter()
         """The last ticket of each client."""
@@ -172,7 +181,7 @@ class RequestLog:
         row.number, row.digest, row.sent_us = record.number, record.digest, record.at_us
         self._sent[client, record.number] = self._by_digest[record.digest] = row
         if early := self._early.pop(record.digest, None):
-            _execute(row, *early)
+            self._execute(row, *early)
 
     def _on_final(self, record: records.Final) -> None:
         if row := self._sent.get((record.node, record.number)):
@@ -209,20 +218,37 @@ class RequestLog:
             self._heights.add(record.sequence)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             if row := self._by_digest.get(request.digest):
-                _execute(row, batch, receipt, is_agreed)
+                self._execute(row, batch, receipt, is_agreed)
             else:
                 self._early.setdefault(request.digest, (batch, receipt, is_agreed))
+
+    def _execute(
+        self, row: RequestRow, batch: Agreement, receipt: Receipt, is_agreed: bool
+    ) -> None:
+        """Note an execution of a request. Its result is the receipt that uses up its number, or
+        else its first receipt."""
+        position = receipt.height, receipt.index
+        if is_agreed:
+            if row.position and receipt.code in ENVELOPE:
+                self.copies.add(position)
+                return
+            if row.succeeded:  # executed twice, which the check `exactly-once` reports
+                return
+            if row.position:
+                self.copies.add(row.position)
+            row.position, row.succeeded = position, receipt.code == OK
+        elif row.batch:
+            return
+        row.batch, row.type = row.batch or batch, receipt.type
+        if row.final_us is None:
+            row.code = shown_code(receipt.code, receipt.detail)
+
+
+def refusals_in(block: Block, copies: Container[Position]) -> int:
+    """The number of users' requests whose result is a refusal in ``block``."""
+    return sum(it.code != OK and (it.height, it.index) not in copies for it in user_receipts(block))
 
 
 def waited_for(record: Offered | Held) -> int | None:
     """The position of the step that a step has waited for, if any."""
     return None if record.waited_for is msgspec.UNSET else record.waited_for
-
-
-def _execute(row: RequestRow, batch: Agreement, receipt: Receipt, is_agreed: bool) -> None:
-    """Note the first execution of a request, or a later one that succeeds."""
-    succeeds = is_agreed and receipt.code == OK
-    if row.batch is None or succeeds:
-        row.batch, row.type, row.succeeded = row.batch or batch, receipt.type, succeeds
-        if row.final_us is None:
-            row.code = shown_code(receipt.code, receipt.detail)

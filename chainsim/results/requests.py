@@ -15,11 +15,13 @@ from typing import Final, Literal, NamedTuple
 import msgspec
 
 from chainsim.results.history import History
-from chainsim.results.request_log import RequestLog, RequestRow, Ticket, waited_for
+from chainsim.results.machine_waits import MachineWaits
+from chainsim.results.request_log import Position, RequestLog, RequestRow, Ticket, waited_for
 from chainsim.results.service.periods import OUTAGE_STATES, Service
 from chainsim.results.spans import NEVER_US, Spans
 from consensus.lazy import lazy
 from consensus.types import Digest, NodeId
+from nodes.ledger.receipts import Receipt
 from scenarios.workload import Submission
 
 Outcome = Literal["final", "open", "never-sent", "executed", "no-result", "held", "not-due"]
@@ -65,6 +67,12 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The requests that were open at the end; these rows keep updating while the run settles."""
     window: int = 64
     """The number of requests that a client may have open at once."""
+    copies: frozenset[Position] = frozenset()
+    """The receipts that are no result, because their request was decided more than once."""
+
+    def is_copy(self, receipt: Receipt) -> bool:
+        """Whether another receipt is the result of this receipt's request."""
+        return (receipt.height, receipt.index) in self.copies
 
     def wait_us(self, row: RequestRow) -> int:
         """The time from when a request was due until its result, its refusal or the end."""
@@ -76,8 +84,10 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self._during(self.downtime.get(row.client), row)
 
     def uncounted_us(self, row: RequestRow) -> int:
-        """The part of a request's wait in which its client was down but the network served."""
-        return self._during(self._uncounted.get(row.client), row)
+        """The part of a request's wait in which the network served, but a user's machine was down:
+        its own client, or one that it was held for."""
+        down = self._machines.of(row) if self.downtime else ()
+        return sum(self._serving.within(*span) for span in down)
 
     def outage_us(self, row: RequestRow) -> int:
         """The part of a request's wait in which the network gave no service."""
@@ -89,7 +99,10 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def finality_us(self, row: RequestRow) -> int | None:
         """A request's time to finality (so far, if open); None if the statistics exclude it."""
-        if row.final_us is None and self.outcome(row) not in ("open", "held"):
+        outcome = self.outcome(row)
+        if outcome not in ("final", "open", "held"):
+            return None
+        if outcome == "held" and self._is_stranded(row, self._machines.of(row)):
             return None
         return self.wait_us(row) - self.uncounted_us(row)
 
@@ -100,8 +113,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             return "executed" if row.code else "no-result"
         if row.ticket >= _NOT_DUE:
             return "not-due"
-        is_unsent = row.sent_us is None and self.client_down_us(row) == self.wait_us(row)
-        if is_unsent and row.due_us in self._uncounted.get(row.client, _NONE):
+        if row.sent_us is None and self._is_stranded(row, self.downtime.get(row.client, _NONE)):
             return "never-sent"
         return "open" if row.offered_us is not None else "held"
 
@@ -113,7 +125,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def finalities_us(self) -> list[int]:
         """The sorted times to finality of the final requests."""
-        if not any(self._uncounted.values()):
+        if not self.downtime:
             return self.waits_us
         final = (row for row in self.rows if row.final_us is not None)
         return sorted(self.wait_us(row) - self.uncounted_us(row) for row in final)
@@ -168,10 +180,18 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def _during(self, spans: Spans | None, row: RequestRow) -> int:
         return spans.within(row.due_us, row.due_us + self.wait_us(row)) if spans else 0
 
+    def _is_stranded(self, row: RequestRow, down: Spans) -> bool:
+        """Whether a request was due while the network served, and all its wait is in ``down``."""
+        is_covered = row.due_us in down and self._during(down, row) == self.wait_us(row)
+        return is_covered and row.due_us in self._serving
+
     @lazy
-    def _uncounted(self) -> dict[NodeId, Spans]:
-        serving = self.service.spans("serving")
-        return {client: downtime & serving for client, downtime in self.downtime.items()}
+    def _machines(self) -> MachineWaits:
+        return MachineWaits(self.planned or self.rows, self.downtime, self.absent, self.end_us)
+
+    @lazy
+    def _serving(self) -> Spans:
+        return self.service.spans("serving")
 
     @lazy
     def _outages(self) -> Spans:
@@ -224,4 +244,5 @@ def read_requests(
         probes=frozenset(row.digest for row in log.probes if row.digest),
         later=later,
         window=window,
+        copies=frozenset(log.copies),
     )

@@ -32,6 +32,22 @@ class Spans:
         ends = [0, *(until_us for _, until_us in self._spans)]
         return Spans(zip(ends, [*self._starts, NEVER_US], strict=True))
 
+    def __or__(self, other: Spans) -> Spans:
+        merged: list[tuple[int, int]] = []
+        for since, until in sorted((*self, *other)):
+            if merged and since <= merged[-1][1]:
+                merged[-1] = merged[-1][0], max(until, merged[-1][1])
+            else:
+                merged.append((since, until))
+        return Spans(merged)
+
+    def __iter__(self) -> Iterator[tuple[int, int]]:
+        return iter(self._spans)
+
+    def between(self, from_us: int, until_us: int) -> Spans:
+        """The parts of the intervals between two times."""
+        return Spans(self._clipped(from_us, until_us)) if self._spans else self
+
     def within(self, from_us: int, until_us: int) -> int:
         """The total time that the intervals cover between ``from_us`` and ``until_us``."""
         return self._before(until_us) - self._before(from_us) if self._spans else 0

@@ -37,6 +37,7 @@ DOWN = ("no-quorum", "changing-leader", "stalled")
 CALLED = "view-change-started"
 RANKS = {"p50": 50, "p99": 99, "max": 100}
 RECORDS = ("held", "offered", "submitted", "final", "refused", "node", "fault", "reached")
+RECORDS += ("deferred", "awaited")
 
 
 class Period(NamedTuple):
@@ -59,6 +60,11 @@ class Request:
     code: str | None = None
     refused_us: int | None = None
     reason: str | None = None
+    offered_us: float = inf
+    earlier: Request | None = None
+    """The step that it was held for."""
+    absent: str | None = None
+    """The unresponsive client because of which it was deferred."""
     outcome: str = ""
     wait_us: int = 0
     down_us: int = 0
@@ -115,7 +121,7 @@ def recount(folder: Path, *, borrow=True) -> Recount:
     known += [it for it in borrowed if _is_plausible(it, records)]
     states = _states(no_quorum, known, horizon_us)
     for request in requests:
-        _measure(request, stopped[request.client], states, end_us)
+        _measure(request, stopped, states, end_us)
     periods = [
         Period(state, from_us, min(until_us, length_us))
         for state, from_us, until_us in states
@@ -336,14 +342,20 @@ def _service(periods, hours):
 def _requests(records):
     """Follows each request through the trace. A client sends in order of ticket."""
     requests, unsent, sent, held = [], defaultdict(dict), {}, {}
+    origins, absent = [], {}
     for record in records:
         kind, client, at_us = record["record"], record["node"], record["at_us"]
         if kind == "held":
             held[record["step"]] = Request(client, None, at_us)
+            origins.append((held[record["step"]], record))
+        elif kind in ("deferred", "awaited"):
+            absent[record["step"]] = client
         elif kind == "offered":
             held.pop(record.get("step"), None)
             requests.append(Request(client, record["ticket"], record.get("planned_us", at_us)))
             unsent[client][record["ticket"]] = requests[-1]
+            requests[-1].offered_us = at_us
+            origins.append((requests[-1], record))
         elif kind == "submitted":
             request = unsent[client].pop(min(unsent[client]))
             request.number, request.sent_us = record["number"], at_us
@@ -355,11 +367,30 @@ def _requests(records):
             number, ticket = record["number"], record["ticket"]
             request = sent.pop((client, number)) if number else unsent[client].pop(ticket)
             request.refused_us, request.reason = at_us, record["reason"]
+    steps = {record["step"]: request for request, record in origins if "step" in record}
+    for request, record in origins:
+        request.earlier = steps.get(record.get("waited_for"))
+        request.absent = absent.get(record.get("step"))
     return [*requests, *held.values()]
 
 
-def _measure(request, stopped, states, end_us):
-    due_us = request.due_us
+def _needed_machines(request, stops, end_us):
+    """The disjoint spans in which a request waited for a stopped client, its own or another."""
+    spans, from_us, until_us, seen = [], 0, end_us, []
+    while request and from_us < until_us and not any(it is request for it in seen):
+        seen.append(request)
+        from_us = max(from_us, request.due_us)
+        until_us = min(until_us, request.final_us or request.refused_us or end_us)
+        spans += _within(stops[request.client], from_us, until_us)
+        until_us = min(until_us, request.offered_us)
+        spans += _within(stops.get(request.absent, ()), from_us, until_us)
+        request = request.earlier
+    return [it for it in _slices(spans, end_us) if _covers(spans, it[0])]
+
+
+def _measure(request, stops, states, end_us):
+    due_us, stopped = request.due_us, stops[request.client]
+    needed = _needed_machines(request, stops, end_us)
     until_us = next(it for it in (request.final_us, request.refused_us, end_us) if it is not None)
     serving = [period[1:] for period in states if period.state == "serving"]
     outages = [period[1:] for period in states if period.state in DOWN]
@@ -367,12 +398,14 @@ def _measure(request, stopped, states, end_us):
     request.wait_us = until_us - due_us
     request.down_us = _length(down)
     request.outage_us = _length(_within(outages, due_us, until_us))
-    request.uncounted_us = sum(_length(_within(serving, *span)) for span in down)
+    request.uncounted_us = sum(_length(_within(serving, *span)) for span in needed)
     always_down = _covers(stopped, due_us) and request.down_us == request.wait_us
     if request.refused_us is not None:
         request.outcome = "no-result"
     elif request.sent_us is None and always_down and _covers(serving, due_us):
         request.outcome = "never-sent"
+    elif not request.ticket and 0 < _length(needed) == request.wait_us and _covers(serving, due_us):
+        request.outcome = "held"
     else:
         request.outcome = "open" if request.ticket else "held"
         request.outcome = request.outcome if request.is_open else "final"

@@ -10,6 +10,7 @@ from chainsim.simulation.faults import idle
 from chainsim.simulation.faults.windows import Planned, Window
 from consensus.types import Sequence
 from nodes.block import Block
+from nodes.ledger.codes import ENVELOPE
 from nodes.touched import LICENCES, SEATS
 
 
@@ -42,6 +43,8 @@ class Orders:
             window = planned.latest
             if receipt.code != "OK":
                 window.touched.why = idle.refusal(receipt)
+                if receipt.code not in ENVELOPE:  # a later copy of the request can't change this
+                    del self._open[key]
                 continue
             del self._open[key]
             if receipt.type == "LICENCE_SET":

@@ -13,8 +13,10 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.external import commands, setting
+from chainsim.results.request_log import refusals_in
+from chainsim.results.run_result import receipts_of
 from chainsim.runs.build import build
-from scenarios.loader import load
+from scenarios.loader import load, load_text
 from tests.cases import sized
 
 
@@ -46,6 +48,37 @@ def test_restarted_first_leader_that_announces_its_term_again_causes_no_view_cha
     restart = 'faults=[{ kind = "restart", node = "v0", at = "1s", downtime = "10ms" }]'
     result = build(load("explore-twins", overrides=[setting(command()), restart])).run()
     assert result.metrics["view_changes"] == 0
+
+
+DECIDED_TWICE = """
+schema = 2
+name = "decided-twice"
+duration = "30s"
+validators = 4
+faults = [{{ kind = "crash", node = "primary", at = "1900ms", for = "4s" }}]
+expect.refusals = "named"
+
+[[workload]]
+kind = "script"
+steps = [
+  {{ at = "2s", {transfer}, amount = "70.00 PKR" }}{expected} }},
+  {{ at = "9s", {transfer}, amount = "9000000000.00 PKR" }}, expect_code = "E_FREE_BAL" }},
+]
+"""
+TRANSFER = (
+    'from = "dealer-a", tx = "TRANSFER", '
+    'body = { source = "dealer-a/cash", target = "dealer-b/cash"'
+)
+
+
+@pytest.mark.parametrize("expected", ["", ', expect_code = "OK"'])
+def test_request_that_is_decided_twice_has_one_result(expected: str) -> None:
+    text = DECIDED_TWICE.format(transfer=TRANSFER, expected=expected)
+    result = build(load_text(text, overrides=[setting(command())])).run()
+    assert [it.code for it in receipts_of(result.chain)][:2] == ["OK", "E_NONCE"]
+    assert [it for it in result.expectations if not it.ok] == []
+    copies = result.measures.tables.requests.copies
+    assert sum(refusals_in(block, copies) for block in result.chain) == 1
 
 
 @pytest.mark.parametrize(("value", "vote"), [("0:x", "0:x"), ("x", ""), ("-1:x", ""), ("1:x", "")])
