@@ -11,9 +11,11 @@ from chainsim.report.names import Names
 from chainsim.report.plain_words import sentences
 from chainsim.results.obligations.wording import time_scale
 from chainsim.results.settlements import wording
+from chainsim.results.settlements.sales import MISSED_OFFER
 from chainsim.results.settlements.values import COLUMNS, Column, Line, Settlements, Sum
 from chainsim.results.summary import RunSummary
 from chainsim.text.quantities import long_duration
+from nodes.ledger.codes import E_LATE
 
 ANYWAY: Final = "also without the faults"
 MAX_UNFOLDED: Final = 3
@@ -110,10 +112,14 @@ def _notes(summary: RunSummary) -> Iterator[str]:
         yield f"no {'obligation' if found.source == 'obligations' else 'settlement'} was due"
     if found.exchanges:
         yield "an exchange of two currencies counts in both"
+    if any(it.kind == "refund" for it in found.details.totals):
+        yield "a refund of reserved cash counts as a payment of the issuer"
+    if any(it.reason in (E_LATE, MISSED_OFFER) for it in found.details.worst):
+        yield "if an order missed an oversubscribed offer, other orders took its share"
     if found.count("delayed"):
         yield "“Delayed” is later than planned, but before the deadline"
     if found.count("late"):
-        yield "“Late” is after the deadline"
+        yield "“Late” is after the end or close of the due day, or after an earlier deadline"
         if scale := time_scale(found.details.day_us):
             yield f"in this run {scale}"
     if found.count("open"):

@@ -134,7 +134,8 @@ def _concerns(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
     outage = summary.service.longest_outage()
     if outage and "outage" in outcome.concerns and not _has_forked(summary):
         span = summary.clock.span(outage.from_us, outage.until_us if outage.is_over else None)
-        yield f"no service for {outage.length}, from {span}"
+        aside = "separately, there was " if _is_due_to_absence(summary) else ""
+        yield f"{aside}no service for {outage.length}, from {span}"
     if "short-outages" in outcome.concerns:
         yield short_outages(summary.service)
     yield from (check.doubt for check in summary.checks)
@@ -146,6 +147,12 @@ def _concerns(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
         yield "whether the network serves its users in time could not be judged"
     if "idle-faults" in outcome.concerns:
         yield f"{plural(len(idle_faults(summary)), 'planned fault')} had no effect"
+
+
+def _is_due_to_absence(summary: RunSummary) -> bool:
+    """Whether the faults changed balances, and only absent parties are among the causes."""
+    causes = summary.money.causes if summary.changes and summary.changes.balance_count else ()
+    return bool(causes) and all(it.kind == "absent" and not it.outage for it in causes)
 
 
 def _auctions(summary: RunSummary) -> Iterator[str]:

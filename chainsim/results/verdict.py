@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from textwrap import shorten, wrap
@@ -68,9 +69,11 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
     line, room = [result], (MAX_LINES - 1) * LINE_WIDTH + LINE_WIDTH // 2 - len(result)
     for phrase in (*serious, *_repairs(summary)):
         place = line.index(result) if phrase in leading else len(line)
-        words = phrase if line[1:] else shorten(phrase, room, placeholder=" ...")
-        if _fits(longer := [*line[:place], words, *line[place:]]):
-            line = longer
+        forms = [phrase if line[1:] else shorten(phrase, room, placeholder=" ...")]
+        if phrase not in on_money:  # the explanation of a concern can stand in the notes
+            forms.append(re.split(r": | \(", phrase)[0])
+        longer = ([*line[:place], words, *line[place:]] for words in forms)
+        line = next(filter(_fits, longer), line)
     with_counts = [f"{it}: {_counts(summary)}" if it == result else it for it in line]
     return tuple(with_counts if _fits(with_counts) else line)
 

@@ -21,13 +21,13 @@ MAX_SHOWN: Final = 20
 """The rows of each list of changes that a terminal shows."""
 
 
-def baseline_table(baseline: Baseline, protocol: Declaration) -> Table:
+def baseline_table(baseline: Baseline, throughput_ratio: str, protocol: Declaration) -> Table:
     """A table of the run's figures, the fault-free baseline's, and their ratios."""
     table = grid("", ">this run", ">undisturbed", ">")
     table.columns[0].style = "dim"
     one, other = baseline.disturbed, baseline.undisturbed
     rates = one.throughput_per_hour, other.throughput_per_hour
-    table.add_row("throughput", *map(per_second, rates), percent(*rates))
+    table.add_row("throughput", *map(per_second, rates), throughput_ratio)
     for name in ("p50", "p99"):
         ratio = percent(getattr(one.finality_us, name), getattr(other.finality_us, name))
         table.add_row(f"finality {name}", one.finality(name), other.finality(name), ratio)

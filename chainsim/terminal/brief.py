@@ -22,7 +22,7 @@ from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.obligations import STYLES
 from chainsim.text.moments import Clock
 from chainsim.text.names import fit_names
-from chainsim.text.quantities import percent, plural
+from chainsim.text.quantities import plural
 from consensus.protocol import known
 
 MAX_LINES: Final = 3
@@ -110,8 +110,7 @@ def _transactions(summary: RunSummary, gap: str) -> Iterator[str]:
     counts = (f"{count:,} {name}" for name, count in others.items() if count)
     yield gap.join((f"{work.submitted:,} submitted", f"{work.final:,} final", *counts))
     if summary.beside is not None:
-        one, other = summary.beside.disturbed, summary.beside.undisturbed
-        rate = percent(one.throughput_per_hour, other.throughput_per_hour)
+        other, rate = summary.beside.undisturbed, summary.throughput_ratio
         before = f"finality p99 {other.finality('p99')} without faults"
         yield f"{before}{gap}throughput against that run: {rate}"
 
@@ -179,7 +178,10 @@ def _total(owed: Obligations, total: Total) -> str:
 
 
 def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
-    yield from omitted(summary)
+    outage = summary.service.longest_outage()  # it has a row of its own
+    yield from (
+        it for it in omitted(summary) if not (outage and it.endswith(f"({outage.explanation})"))
+    )
     yield from (note for note in summary.notes if note not in headline(summary))
     yield from losses(summary)
     yield from (fault.note for fault in summary.faults if fault.note)

@@ -78,7 +78,7 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
     if service.clients or service.periods[1:] or service.outages() or service.unknown_us:
         yield section("Service", service_table(service, summary.clock, marks.dot))
     if summary.beside is not None:
-        both = baseline_table(summary.beside, known(summary.protocol))
+        both = baseline_table(summary.beside, summary.throughput_ratio, known(summary.protocol))
         yield section("Compared with the same run without faults", both)
         if changes := summary.beside.changes:
             yield section("What the faults changed", Group(*change_lists(changes, summary.clock)))

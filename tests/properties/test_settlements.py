@@ -59,7 +59,7 @@ def test_table_agrees_with_plan_balances_postings_and_summary(seed, tmp_path):
     run, found = exported(scenario, tmp_path)
     oracle.check_balances(found)
     oracle.check_outcomes(found)
-    is_compared = "beside" in scenario["expect"]
+    is_compared = "beside" in scenario["expect"] and bool(scenario["faults"])
     calm = {"faults": [], "expect": {"refusals": "ignore"}}
     oracle.check_liquidity(found, exported(scenario | calm, tmp_path)[1] if is_compared else None)
     summary = json.loads((run.folder / "summary.json").read_text("utf-8"))

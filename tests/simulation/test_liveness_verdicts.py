@@ -9,7 +9,7 @@ from chainsim.api.findings import Observer
 from chainsim.api.sweep_plan import Plan
 from chainsim.explore.sweep.report import caveats, headline
 from chainsim.explore.sweep.strategies import STRATEGIES, Strategy
-from chainsim.results.verdict import verdict
+from chainsim.results.verdict import full_verdict
 from chainsim.runs import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
@@ -40,7 +40,7 @@ def run(*extra, **settings):
     scenario = scenario_of(*extra, **settings)
     summary = summarise(scenario, build.build(scenario, memoise=True).run(), 0)
     categories = {category for check in summary.checks for category in check.categories}
-    return summary.exit_code, verdict(summary), categories
+    return summary.exit_code, full_verdict(summary), categories
 
 
 @pytest.mark.slow

@@ -5,6 +5,7 @@ from textwrap import wrap
 
 import pytest
 
+import chainsim
 from chainsim.results.changes import wording
 from chainsim.results.settlements import requested
 from chainsim.results.verdict import full_verdict, verdict
@@ -257,9 +258,9 @@ def test_money_that_moves_only_because_of_a_fault_leads_an_amber_closing_line():
 
 
 @pytest.mark.parametrize(
-    ("settings", "hours"), [([], 24), (['calendar={start=2027-03-11, day="24h"}'], 23)]
+    ("settings", "hours"), [([], 31), (['calendar={start=2027-03-11, day="24h"}'], 23)]
 )
-def test_unpaid_coupon_is_late_until_the_last_day_closes_or_ends(settings, hours):
+def test_unpaid_coupon_is_late_until_the_end_of_the_scenario(settings, hours):
     [coupon] = run("", "duration=2027-03-16T23:00:00", *settings).money.details.worst
     assert (coupon.outcome, coupon.amount, coupon.late_minutes) == ("unpaid", 9_000, hours * 60)
 
@@ -285,6 +286,14 @@ def test_liquidity_counts_a_reservation_on_its_own_day_and_nets_earlier_receipts
         ("birch", date(2027, 3, 11), 85_000),
         ("alder", date(2027, 3, 12), 700),
     ]
+
+
+def test_deadline_beyond_any_calendar_counts_as_none(tmp_path):
+    distant = PROPOSAL.replace(
+        'deadline = "12h"', "deadline_us = 4000000000000000000, settlement_date = 2030-03-12"
+    )
+    found = chainsim.run(MARKET + distant, out=tmp_path).settlements
+    assert (found["due_us"], found["due_at"]) == ([None], [None])
 
 
 def test_check_fails_if_the_table_omits_a_movement(monkeypatch):

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from datetime import date
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from chainsim.results.obligations.batch import Batch
 from chainsim.results.obligations.clock import BusinessClock, RealCalendar
+from scenarios.business_days import CLOCK_DAY_US
+
+_NEVER_US: Final = 1_000 * 365 * CLOCK_DAY_US
+"""A sender may state any deadline. One that is a thousand years away counts as none."""
 
 
 class Deadlines(NamedTuple):
@@ -51,7 +55,7 @@ class Deadlines(NamedTuple):
         requested_us = batch.requested_us if clock.timed or not batch.is_owed else None
         if requested_us is not None and (batch.ended_us is None or clock.has_cut_off(requested_us)):
             limits.append(clock.cut_off(requested_us))
-        batch.due_us = min([limit for limit in limits if limit is not None], default=None)
+        batch.due_us = min([it for it in limits if it is not None and it < _NEVER_US], default=None)
 
     def _real_end_us(self, batch: Batch) -> int | None:
         """The real end of a row's payment day; None if only the ledger's days count."""

@@ -29,6 +29,7 @@ from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE
 
 NOT_ALLOTTED: Final = "not allotted"
+MISSED_OFFER: Final = "missed the offer's close"
 MISSED_AUCTION: Final = "planned to win, but missed the auction"
 
 _OPERATORS_STEPS: Final = frozenset(
@@ -59,8 +60,11 @@ class Sales:
             if any(e.allotted for e in it.entries.values())
         }
         operators = (it for it in steps if it.type in _OPERATORS_STEPS)
-        for step in sorted(operators, key=lambda it: not it.succeeded):
-            if step.plan and not intentions.expected_refusal(step):
+        for step in sorted(
+            operators, key=lambda it: (not it.succeeded, bool(intentions.excuse(it)))
+        ):
+            names_sale = step.type in ("SERIES_DEFINE", "AUCTION_OPEN")  # its bids need rows anyway
+            if step.plan and (names_sale or not intentions.expected_refusal(step)):
                 self._note(step, body_of(step.plan))
 
     def _note(self, step: RequestRow, body: tx.Body | None) -> None:
@@ -220,7 +224,7 @@ class Sales:
         elif order.offer in self._cancelled:
             void(batch, "cancelled")
         elif not step.succeeded:
-            batch.reason = refusal_of(step) or ("missed the offer's close" if is_closed else "")
+            batch.reason = refusal_of(step) or (MISSED_OFFER if is_closed else "")
             batch.is_owed, batch.is_binding = not batch.reason, False  # the whole sale is held up
         elif is_closed or (offer and source not in offer.orders):
             void(batch, NOT_ALLOTTED)

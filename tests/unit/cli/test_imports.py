@@ -111,5 +111,5 @@ def test_report_shows_a_dealer_s_name_as_text(chainsim: Chainsim) -> None:
     assert not [row for row in rows if row[0].startswith("=")]
     assert chainsim("report", "@last", "-o", "page.html").returncode == 0
     page = Path("page.html").read_text(encoding="utf-8")
-    assert "<td>=&lt;b&gt;Crédit&lt;/b&gt;</td>" in page
+    assert ">=&lt;b&gt;Crédit&lt;/b&gt;</td>" in page
     assert "<b>Crédit" not in page

@@ -139,7 +139,7 @@ def test_every_output_shows_a_token_with_its_decimals(
     assert f"  {coupon} USDC\n" in next(tmp_path.rglob("journal.beancount")).read_text()
     assert chainsim("replay", str(folder), "--verify").returncode == 0
     shown = " ".join(chainsim("run", str(folder / "scenario.toml"), COLUMNS="200").stdout.split())
-    for text in (f"{coupon} USDC", f"to settle 2000000000.{zeros} USDC", f"has 0.{zeros} USDC"):
+    for text in (f"{coupon} USDC", f"to settle 2,000,000,000.{zeros} USDC", f"has 0.{zeros} USDC"):
         assert text in shown
     assert f"a/bonds: {coupon} USDC" in chainsim("show", str(folder / "scenario.toml")).stdout
     ledger = Ledger(make_genesis(scenario, Keys(0, "fast")))
