@@ -97,6 +97,8 @@ class History:
         ]
         self.elected: NodeId = ""
         """The winner of the highest term, in protocols that report elections."""
+        self.decided_us: Final[dict[NodeId, int]] = {}
+        """When each validator last decided a block, in protocols that report elections."""
         self.terms: Final[dict[View, int]] = {}
         """When each term after the first began, with or without a winner, if messages show that."""
         self.evidence: Final[dict[tuple[NodeId, str], Misbehaviour | None]] = {}
@@ -253,6 +255,8 @@ class History:
             self.leads.append(Lead(record.at_us, term[0], record.view, record.node))
 
     def _on_term(self, record: Reached) -> None:
+        if record.event == "committed":
+            self.decided_us[record.node] = record.at_us
         views = self.views.setdefault(record.node, [])
         if record.view > (views[-1][1] if views else 0):
             views.append((record.at_us, record.view, True))

@@ -252,10 +252,15 @@ class Causes:
         faults = self._faults([node], wait.now_us) or self._impairments()
         return Cause("overload", clause, setting, faults)
 
+    def _still_fills_blocks(self, wait: Wait) -> bool:
+        """Whether requests were decided in the second half of a wait. The contents of earlier
+        blocks don't explain why a chain has stopped."""
+        return 2 * self._cluster.filled_us > wait.since_us + wait.now_us
+
     def _copies(self, wait: Wait) -> Cause | None:
         """Blame a wait on an external protocol that fills its blocks with duplicate requests."""
         cluster, is_external = self._cluster, Packet in self._context.protocol.others
-        if is_external and cluster.requests.excess_copies > 0 and cluster.filled_us > wait.since_us:
+        if is_external and cluster.requests.excess_copies > 0 and self._still_fills_blocks(wait):
             clause = "the protocol kept every token, so most blocks held copies of earlier requests"
             return Cause("copies", clause, 'the feature "mempool" of the answer to hello')
         return None
@@ -266,7 +271,7 @@ class Causes:
             clause = "one transaction takes longer than a proposer may spend on a block"
             return Cause("block-limit", clause, "consensus.qbft.max_build_percent")
         limit = context.block_limit(last) if last else ""
-        if limit and self._cluster.filled_us > wait.since_us:
+        if limit and self._still_fills_blocks(wait):
             clause = "blocks were full, because requests arrived faster than they were decided"
             return Cause("block-limit", clause, f"consensus.{limit}")
         return None

@@ -1,4 +1,4 @@
-"""Explains why a change of leader took long: elections that failed, and slow disks."""
+"""Tells a planned change of leader from a forced one, and explains why a change took long."""
 
 from __future__ import annotations
 
@@ -6,6 +6,21 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.history import History
 from chainsim.text.quantities import plural, seconds
 from consensus.leader_timeout import leader_timeout
+from scenarios.faults import traits_of
+from scenarios.faults.clock import ClockFault
+
+
+def is_planned(cluster: ClusterState, history: History) -> bool:
+    """Whether the latest leader took its turn: it has the next term, and got it too soon after its
+    last decision, or after the start of the previous term, for a time-out to have expired."""
+    before, lead = history.leads[-2:]
+    if lead.view != before.view + 1:
+        return False
+    faults = (it for it in cluster.faults.values() if it.active and lead.node in it.nodes)
+    if any(issubclass(traits_of(it.kind), ClockFault) for it in faults):
+        return False  # its time-out may have expired early
+    timeout = leader_timeout(cluster.context.protocol, cluster.context.parameters)
+    return lead.at_us - max(before.at_us, history.decided_us.get(lead.node, 0)) < timeout.length_us
 
 
 def explained(

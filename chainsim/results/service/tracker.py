@@ -23,7 +23,7 @@ from msgspec import UNSET
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.request_log import RequestLog, RequestRow
 from chainsim.results.service.absences import Absences
-from chainsim.results.service.elections import explained
+from chainsim.results.service.elections import explained, is_planned
 from chainsim.results.service.periods import (
     Period,
     Service,
@@ -340,6 +340,9 @@ class ServiceTracker:
         if (lead.at_us, lead.node) != (record.at_us, record.node):
             return
         before = self._history.leader_before(record.at_us)
+        was_led = self._history.leads[-2].node in self._quorum.working and not self._gap_cause
+        if was_led and is_planned(self._cluster, self._history):
+            return
         self._end_term(record.at_us)
         self._blame_leader(before)
         self._note_blocked(record.at_us)
