@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from contextlib import AbstractContextManager
 from datetime import date, timedelta
+from functools import partial
 from unittest.mock import patch
 
 import msgspec
@@ -17,14 +18,12 @@ from scenarios.rng import Stream
 from scenarios.schema import Scenario
 from tests.properties.generated import Run
 
-NAMES = {
-    "alder": "zelko",
-    "birch": "maple",
-    "cedar": "aspen",
-    "central": "reserve",
-    "treasury": "borrower",
+PARTIES = ("alder", "birch", "cedar", "central", "treasury")
+NEW_NAMES = {
+    "renamed-parties": ("zelko", "maple", "aspen", "reserve", "borrower"),
+    "renamed-in-order": ("aspen", "beech", "carob", "charter", "republic"),
 }
-"""The new names sort in another order. They are as long, since a message's size takes time."""
+"""Each new name is as long as the old one, since a message's size takes time."""
 OF_THE_SIMULATION = ("virtual_time", "messages_sent", "messages_delivered", "messages_dropped")
 """A run lasts until its last fault has ended, so an idle fault may raise these figures."""
 
@@ -38,13 +37,14 @@ def with_idle_period(scenario: Scenario) -> Scenario:
     return replace(scenario, faults=(*scenario.faults, idle))
 
 
-def with_renamed_parties(scenario: Scenario) -> Scenario:
+def with_renamed_parties(scenario: Scenario, names: tuple[str, ...]) -> Scenario:
     """Rename the parties, and with them their clients and accounts."""
-    return load_text(_renamed(resolved_toml(scenario)))
+    return load_text(_renamed(resolved_toml(scenario), names))
 
 
-def _renamed(text: str) -> str:
-    return re.sub(rf'(?<=")({"|".join(NAMES)})(?=["/])', lambda it: NAMES[it[0]], text)
+def _renamed(text: str, names: tuple[str, ...]) -> str:
+    new = dict(zip(PARTIES, names, strict=True))
+    return re.sub(rf'(?<=")({"|".join(new)})(?=["/])', lambda it: new[it[0]], text)
 
 
 def weeks_later(scenario: Scenario) -> Scenario:
@@ -60,9 +60,16 @@ def weeks_later(scenario: Scenario) -> Scenario:
 
 FIGURE_RELATIONS = {
     "idle-period": with_idle_period,
-    "renamed-parties": with_renamed_parties,
+    **{name: partial(with_renamed_parties, names=it) for name, it in NEW_NAMES.items()},
     "shifted": weeks_later,
 }
+
+
+def applies(relation: str, before: Run) -> bool:
+    """Whether to compare a run under a relation; each run gets one of the two renamings. A block
+    takes its senders in the order of their names, so parties that share one must keep that order.
+    """
+    return relation != ("renamed-parties" if before.has_shared_block else "renamed-in-order")
 
 
 def same_elections(before: Run) -> AbstractContextManager[object]:
@@ -79,8 +86,8 @@ def same_elections(before: Run) -> AbstractContextManager[object]:
 def differences(relation: str, before: Run, after: Run) -> list[str]:
     """One phrase for each figure or amount of money that the relation wrongly changes."""
     old, new = _facts(before), _facts(after)
-    if relation == "renamed-parties":
-        old = {_renamed(name): value for name, value in old.items()}
+    if relation in NEW_NAMES:
+        old = {_renamed(name, NEW_NAMES[relation]): value for name, value in old.items()}
     free = OF_THE_SIMULATION if relation == "idle-period" else ()
     return [
         f"{name} {old.get(name)} becomes {new.get(name)}"

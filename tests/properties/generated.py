@@ -41,6 +41,8 @@ class Run(NamedTuple):
     """The value of each known figure, marked if it is only a lower bound."""
     money: Settlements = Settlements()
     genesis_hash: bytes = b""
+    has_shared_block: bool = False
+    """Whether a block has requests of several senders."""
 
     @property
     def safe(self) -> bool:
@@ -84,6 +86,9 @@ def run(scenario: Scenario, max_events: int = MAX_EVENTS) -> Run:
             },
             money=result.money,
             genesis_hash=simulation.genesis.hash,
+            has_shared_block=any(
+                len({it.sender for it in block.batch.requests}) > 1 for block in result.chain
+            ),
         )
     simulation.discard()
     return outcome

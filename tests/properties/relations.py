@@ -27,7 +27,7 @@ from scenarios.syntax.toml_writer import to_document, to_toml
 from scenarios.units import UNITS, UnitError
 from scenarios.validation.rules import largest_round_trip_us, problems
 from scenarios.workload.transfers import Transfers
-from tests.properties.figure_relations import FIGURE_RELATIONS, differences, same_elections
+from tests.properties.figure_relations import FIGURE_RELATIONS, applies, differences, same_elections
 from tests.properties.generated import CAPPED, Run, run
 
 
@@ -175,7 +175,7 @@ ALL_RELATIONS = RELATIONS | FIGURE_RELATIONS
 
 def violation(relation: str, scenario: Scenario, before: Run) -> str | None:
     """Describe how the result changes: empty if it doesn't, None if the runs aren't comparable."""
-    if before.not_judged == CAPPED:
+    if before.not_judged == CAPPED or not applies(relation, before):
         return None
     variant = validated(ALL_RELATIONS[relation](scenario))
     with as_if_long() if relation == "unskipped" else same_elections(before):
