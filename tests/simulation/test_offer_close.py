@@ -3,17 +3,21 @@
 import pytest
 
 from tests.properties.sales import censor
-from tests.simulation.market_day import broken, executed, outage, run
+from tests.simulation.market_day import broken, executed, outage, rows, run
 
 
-def codes(accounts, *faults, more="", settings=()):
-    """The results of the orders for an offer that is open for two seconds."""
+def sell(accounts, *faults, more="", settings=()):
+    """Run an offer that is open for two seconds."""
     offer = f"""{{ kind = "offer", series = "B", amount = "500.00 EUR", \
 accounts = {accounts.split()}, start = "10s", close = "12s"{more} }}"""
     settings = ['expect={refusals="ignore"}', "calendar.day=2m", *settings]
     result = run(offer, *faults, duration="3m", settings=settings)
     assert not broken(result)
     assert executed(result, "OFFER_CLOSE") == [("cb", "OK")]
+    return result
+
+
+def codes(result):
     return [code for _, code in executed(result, "SUBSCRIBE", "TENDER")]
 
 
@@ -24,19 +28,22 @@ custodian = "c", balance = ["200.00 EUR"] }}"""
 
 @pytest.mark.parametrize(("party", "more"), [("c", ""), ("a", ", buyback = true")])
 def test_close_does_not_wait_for_a_censored_order(party, more):
-    assert codes(f"{party}/main", censor(party), more=more) == ["E_LATE"]
+    assert codes(sell(f"{party}/main", censor(party), more=more)) == ["E_LATE"]
 
 
 def test_close_waits_for_an_order_that_an_outage_delays():
-    assert codes("c/main", outage("10400ms", "30s")) == ["OK"]
+    assert codes(sell("c/main", outage("10400ms", "30s"))) == ["OK"]
 
 
 def test_close_waits_for_orders_that_queue_behind_full_blocks():
     """Validators serve clients in the order of their names, so ``cb`` overtakes the savers."""
     settings = [
-        f"genesis.crowds=[{crowd('buyer', 14)}, {crowd('saver', 50)}]",
+        f"genesis.crowds=[{crowd('buyer', 30)}, {crowd('saver', 50)}]",
         "consensus.protocol=qbft",
         "consensus.block_max_txs=2",
-        'network.latency={ kind = "constant", value = "80ms" }',
+        'network.latency={ kind = "constant", value = "40ms" }',
     ]
-    assert codes("buyer saver", settings=settings) == ["OK"] * 64
+    result = sell("buyer saver", settings=settings)
+    assert codes(result) == ["OK"] * 80
+    [close] = rows(result, "OFFER_CLOSE")
+    assert close.offered_us >= max(it.executed_us for it in rows(result, "SUBSCRIBE"))
