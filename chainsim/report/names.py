@@ -65,7 +65,8 @@ class Names:
 
     def cause(self, found: Cause) -> str:
         """Describes why a result differs from the run without faults."""
-        return wording.cause(replace(found, party=self.party(found.party)))
+        censor = found.censor and self.party(found.censor)
+        return wording.cause(replace(found, party=self.party(found.party), censor=censor))
 
     def causes(self, found: Iterable[Cause]) -> list[str]:
         """Describes several causes; those that read alike are given once."""

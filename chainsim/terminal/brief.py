@@ -129,7 +129,7 @@ def _outages(service: Service, clock: Clock) -> Iterator[str]:
 
 
 def _auction(auction: Auction) -> str:
-    words = f"{auction.series} {auction.state.lower()}, {plural(len(auction.rows), 'bid')}"
+    words = f"{auction.series} {auction.standing}, {plural(len(auction.rows), 'bid')}"
     if auction.differing:
         return f"{words}; {auction.differing} of {auction.compared} published figures DIFFER"
     return words + (f"; {auction.compared} figures as published" if auction.compared else "")
