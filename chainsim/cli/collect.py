@@ -71,6 +71,6 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
         output.note(
             f"Not judged: the chain has requests of {', '.join(others)} that are in no "
             "trace. If the copies are complete and no backup was restored, the key was also used "
-            "elsewhere."
+            "elsewhere. The figures count the requests that were recorded."
         )
     return summary.exit_code

@@ -45,6 +45,7 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
     }
     for row in requests.rows:
         plan, (held_us, *later_us) = row.plan, parts[row.client, row.ticket]
+        party = plan.party if plan else row.client.removesuffix(".desk")
         ticket = None if row.offered_us is None else row.ticket
         close_us = outcome = settled_us = None
         if (batch := payments.get((row.client, row.ticket))) and (
@@ -52,7 +53,7 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
         ):
             close_us, settled_us = clock.cut_off(row.due_us), batch.settled_us
         yield (
-            *(row.client, plan and plan.party, ticket, row.number or None, row.type),
+            *(row.client, party, ticket, row.number or None, row.type),
             *(
                 plan and plan.path.rstrip("."),
                 requests.outcome(row),

@@ -25,6 +25,7 @@ from chainsim.processes.deployed.intents import INTENTS, Intents
 from chainsim.processes.deployed.routine import first_real_day
 from chainsim.processes.deployed.stored_chain import StoredChain
 from chainsim.processes.deployed.survey import Survey
+from chainsim.processes.deployed.waits import Waits
 from chainsim.processes.journal import Traffic
 from chainsim.results.measurement import Reading
 from chainsim.results.obligations.clock import RealCalendar
@@ -65,8 +66,16 @@ class _Judge(Simulation):
         super().__init__(found.scenario, recorder, absent, world=_DeployedWorld, genesis=genesis)
 
     def honest_clients(self) -> Mapping[NodeId, str]:
-        found = self._found
-        return {h.node: h.folder.id for h in found.clients if h.node not in found.unknown}
+        return {each.node: each.folder.id for each in self._found.clients}
+
+    def is_idle_change(self, record: Record) -> bool:
+        """Whether the record starts or stops the process of a client without an open request."""
+        return (
+            isinstance(record, NodeChanged)
+            and record.node in self.context.clients
+            and record.node not in self.suite.cluster.requests.sent
+            and not self.measurement.history.stopped(record.node)
+        )
 
 
 class Collection:
@@ -84,12 +93,12 @@ class Collection:
         validators = [
             History(each, id_) for id_ in ledger_nodes for each in folders if each.id == id_
         ]
-        complete = [each for each in (*clients, *validators) if each.is_complete]
-        survey = _survey(complete, self.folder)
-        self.cut: Final = _restore([h for h in validators if h.is_complete], survey, stored)
+        complete = [each for each in validators if each.is_complete]
+        survey = _survey(clients, complete, self.folder)
+        self.cut: Final = _restore(complete, survey, stored)
         """Validators whose journals lost their ends; their blocks come from the archives."""
         if self.cut:
-            survey = _survey(complete, self.folder)
+            survey = _survey(clients, complete, self.folder)
         self.clients: Final = [each for each in clients if each.node in survey.first_us]
         self.validators: Final = [each for each in validators if each.node in survey.first_us]
         if not self.validators:
@@ -102,9 +111,10 @@ class Collection:
         self.absent: Final = [id_ for id_ in ledger_nodes if id_ not in survey.first_us]
         """Validators without a complete trace; they are not judged."""
         self.unknown: Final = survey.unknown
-        """Clients whose traces lack requests; they are not judged."""
+        """Clients whose traces lack requests. The checks in ``ORDERED`` don't judge them."""
+        self._unrecorded: Final = {id_: survey.unrecorded_requests(id_) for id_ in self.unknown}
         for each in self.clients:
-            each.close_executed(survey.requests[each.node])
+            each.close_settled(survey.requests[each.node], self._unrecorded.get(each.node, ()))
         self._gave_up: Final = any(it.gave_up(survey.requests[it.node]) for it in self.clients)
         self.cut_clients: Final = [each.node for each in clients if _lost_records(each, survey)]
         """Clients whose journals lost requests or results."""
@@ -135,14 +145,19 @@ class Collection:
         # Blocks are dated from the deployment on, and may be twice this far ahead of a record.
         drift_us = judge.parameters.clock_drift_us + self._error_us + max(0, self._origin_us) // 2
         context = replace(
-            judge.context, parameters=replace(judge.parameters, clock_drift_us=drift_us)
+            judge.context,
+            parameters=replace(judge.parameters, clock_drift_us=drift_us),
+            clients={it.node: it.folder.id for it in self.clients if it.node not in self.unknown},
         )
         ordered, lenient = CheckSuite(context, ORDERED), Recorder()
         ordered.listen(lenient)
         admissions = Admissions(self.folder.spec.genesis.committee, self.validators)
-        for record in _lenient(self._feed(judge, admissions), self._error_us + 1):
+        waits = Waits(judge.context, self.folder.spec.directory, self._unrecorded, self._origin_us)
+        for record in _lenient(self._feed(judge, admissions, waits), self._error_us + 1):
             lenient.take(record)
         last = self._final_state(judge, admissions)
+        service = judge.measurement.service
+        service.inferred.extend(waits.periods(service, judge.measurement.history, last.at_us))
         why = "the state of the links between the machines is unknown"
         instead = [
             *ordered.finish(last.end),
@@ -165,12 +180,18 @@ class Collection:
         self.real_calendar = register.real_calendar()
         return Played(scenario, judge, result)
 
-    def _feed(self, judge: _Judge, admissions: Admissions) -> Iterator[Record]:
-        """Yields the merged records, and passes all but each node's final shutdown to ``judge``."""
+    def _feed(self, judge: _Judge, admissions: Admissions, waits: Waits) -> Iterator[Record]:
+        """Yields the merged records, and passes them to ``judge`` and ``waits``. The judge gets
+        neither the final shutdowns nor the starts and stops of a client that awaits no result."""
+        for each in self.clients:
+            judge.recorder.take(NodeChanged(0, each.node, "up"))
         for found in _merged((*self.validators, *self.clients), self._replaced):
             record = replace(found, at_us=found.at_us - self._origin_us)
             is_last = _is_down(record) and found.at_us >= self._last_us[record.node]
-            if not (is_last and self._is_up(record.node)):
+            waits.take(record)
+            if _is_down(record):
+                waits.leave(record.node, judge.suite.cluster.requests.sent.get(record.node, ()))
+            if not (is_last and self._is_up(record.node)) and not judge.is_idle_change(record):
                 history = self._incomplete.get(record.node)
                 if _is_down(record) and history is not None and history.snapshot is None:
                     judge.measurement.service.untraced.add(record.node)
@@ -213,12 +234,11 @@ class Collection:
         return Reading(at_us, end, sum((each.traffic for each in histories), Traffic()).counts())
 
 
-def _survey(histories: Sequence[History], folder: Folder) -> Survey:
-    """Checks the traces for gaps and clock skew, leaving out nodes whose traces begin too late."""
-    survey = Survey(folder.spec, histories)
-    if not survey.late:
-        return survey
-    return Survey(folder.spec, [each for each in histories if each.node not in survey.late])
+def _survey(clients: Sequence[History], validators: Sequence[History], folder: Folder) -> Survey:
+    """Checks the traces for gaps and clock skew, without validators whose traces begin late."""
+    survey = Survey(folder.spec, [*clients, *validators])
+    kept = [each for each in validators if each.node not in survey.late]
+    return survey if len(kept) == len(validators) else Survey(folder.spec, [*clients, *kept])
 
 
 def _lost_records(client: History, survey: Survey) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
@@ -70,18 +70,24 @@ class History:
         """Whether a trace file ends without a shutdown, as after a kill or a power cut."""
         return self._clean != self._all_journals
 
-    def close_executed(self, executed: Container[int]) -> None:
+    def close_settled(self, executed: Container[int], unrecorded: Iterable[int]) -> None:
         """Makes ``records`` end the ``executed`` requests whose results the trace lacks, unless the
-        client was still waiting at its last shutdown. Iterate ``records`` once before this."""
+        client was still waiting at its last shutdown. It also ends those before an ``unrecorded``
+        request, since a call first settles earlier ones. Iterate ``records`` once before this."""
+        latest = max(unrecorded, default=0)
         self.lost_results = {
             number: path
             for number, path in self._unanswered.items()
-            if number in executed and not (path == self._last_journal and path in self._clean)
+            if number < latest
+            or (number in executed and not (path == self._last_journal and path in self._clean))
         }
 
     def gave_up(self, executed: Container[int]) -> bool:
         """Whether a client shut down while it waited for a request that is not ``executed``."""
-        return any(n not in executed and it in self._clean for n, it in self._unanswered.items())
+        return any(
+            n not in executed and n not in self.lost_results and it in self._clean
+            for n, it in self._unanswered.items()
+        )
 
     def records(self) -> Iterator[Record]:
         """Yields records in time order, with a ``down`` record after each trace file. Requests that
@@ -115,9 +121,9 @@ class History:
                     yield replace(record, latency_us=record.at_us - since_us)
 
     def _follows_break(self, path: Path) -> bool:
-        """Whether the trace file before ``path`` ends without a shutdown."""
+        """Whether the trace file before ``path`` is missing or ends without a shutdown."""
         before = path.with_stem(f"{int(path.stem) - 1:0{len(path.stem)}}")
-        return before in self._all_journals and before not in self._clean
+        return int(path.stem) > 1 and before not in self._clean
 
     def last_request(self) -> Record | None:
         """A client's most recent submission, result or refusal record."""

@@ -105,6 +105,8 @@ class ServiceTracker:
         """Whether a quorum shared a round when it was last restored."""
         self.untraced: Final = self._availability.untraced
         """Validators that may be running, though no trace shows it, until they next boot."""
+        self.inferred: Final[list[Period]] = []
+        """Sorted periods that ``collect`` derives from waits whose ends no client recorded."""
         self._unknown: Final[list[Period]] = []
         """The periods in which a quorum depended on untraced validators."""
         self._unknown_since = (0, "")
@@ -134,7 +136,7 @@ class ServiceTracker:
         periods = overlay(self._saturated(now_us, outages), outages)
         since_us, cause = self._unknown_since
         unknown = [*self._unknown, *[Period("unknown", since_us, until_us, cause)] * bool(cause)]
-        periods = overlay(unknown, periods)
+        periods = overlay(self.inferred, overlay(unknown, periods))
         merged: list[Period] = []
         for period in overlay([Period("serving", 0, until_us)], periods):
             extend(merged, period)

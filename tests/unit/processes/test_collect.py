@@ -329,7 +329,7 @@ def test_truncated_client_trace_file_causes_no_violation(
     cut_before(root / "dealer-a", lost, journal)
     result = judged(root)
     assert (broken(result), result.measures.transactions.open) == ([], 0)
-    assert (result.value_date.on_time, result.value_date.unsettled) == (8 - (lost is Submitted), 0)
+    assert (result.value_date.on_time, result.value_date.unsettled) == (8, 0)
     text = collected(tmp_path, root)
     assert "traces of dealer-a break off" in text
     assert "elsewhere" not in text
