@@ -10,6 +10,7 @@ from statistics import mean
 from chainsim.runs.build import build
 from chainsim.trace import records
 from scenarios.loader import load
+from tools.acceptance import testbed
 from tools.acceptance.command import ROOT
 
 FOLDER = ROOT / "docs/examples/validation"
@@ -82,16 +83,18 @@ def rows(source: str) -> Iterator[tuple[str, float, float]]:
             yield f"n = {n}", published, throughput("themis", 1600, f"validators={n}", *links)
     elif source == "besu":
         yield "n = 4", BESU, throughput("besu-wiki", 2000)
+    elif source == "testbed":
+        yield from testbed.rows()
 
 
 def main() -> None:
-    sources = ["bft-smart", "themis", "themis-payload", "hotstuff", "besu"]
+    sources = ["bft-smart", "themis", "themis-payload", "hotstuff", "besu", "testbed"]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", nargs="+", choices=sources, default=sources)
     for source in parser.parse_args().only:
         for case, published, predicted in rows(source):
             error = 100 * (predicted / published - 1)
-            print(f"{source:15} {case:10} {published:10,.1f} {predicted:10,.1f} {error:+6.1f} %")
+            print(f"{source:15} {case:28} {published:10,.1f} {predicted:10,.1f} {error:+6.1f} %")
 
 
 if __name__ == "__main__":
