@@ -20,8 +20,9 @@ from chainsim.results.refusals import refused_steps
 from chainsim.results.requests import Requests
 from chainsim.results.summary import IGNORED, CheckLine, ExpectationLine, Subject
 from chainsim.text.receipts import Refusals
+from consensus.external import command_of
 from consensus.types import Committee
-from nodes.ledger.codes import E_CALENDAR, E_NONCE
+from nodes.ledger.codes import E_CALENDAR
 from nodes.ledger.receipts import Receipt
 from scenarios.expect_spec import Expect, ExpectReceipts
 from scenarios.genesis import decimals_of
@@ -226,9 +227,11 @@ def _downtime(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def _receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Counts receipts. The pipe allows a request to be decided twice, so its copies don't count.
+    Other protocols filter replayed requests, and a scenario can bound those that get through."""
+    may_repeat = command_of(scenario.consensus.protocol) is not None
     for wanted in scenario.expect.receipts:
-        # A scenario that names E_NONCE asks about the copies themselves.
-        receipts = facts.receipts if wanted.code == E_NONCE else facts.results()
+        receipts = facts.results() if may_repeat else facts.receipts
         count = sum(
             receipt.type == wanted.tx
             and receipt.code == wanted.code

@@ -122,8 +122,9 @@ class RequestLog:
         """The sent requests, keyed by client and request number."""
         self._by_digest: Final[dict[Digest, RequestRow]] = {}
         """The sent requests, until they have both succeeded and become final."""
-        self._early: Final[dict[Digest, tuple[Agreement, Receipt, bool]]] = {}
-        """Executions recorded before their requests, as can happen with real machines' clocks."""
+        self._unclaimed: Final[dict[Digest, RequestRow]] = {}
+        """The executions of requests without a row: those of Byzantine clients, and those recorded
+        before they were sent, as can happen with real machines' clocks."""
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(Offered, self._on_offered)
@@ -180,8 +181,9 @@ class RequestLog:
         row = unsent.pop(next(iter(unsent)))
         row.number, row.digest, row.sent_us = record.number, record.digest, record.at_us
         self._sent[client, record.number] = self._by_digest[record.digest] = row
-        if early := self._early.pop(record.digest, None):
-            self._execute(row, *early)
+        if early := self._unclaimed.pop(record.digest, None):
+            row.batch, row.type, row.code = early.batch, early.type, early.code
+            row.position, row.succeeded = early.position, early.succeeded
 
     def _on_final(self, record: records.Final) -> None:
         if row := self._sent.get((record.node, record.number)):
@@ -217,10 +219,10 @@ class RequestLog:
         if is_agreed:
             self._heights.add(record.sequence)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            if row := self._by_digest.get(request.digest):
-                self._execute(row, batch, receipt, is_agreed)
-            else:
-                self._early.setdefault(request.digest, (batch, receipt, is_agreed))
+            row = self._by_digest.get(request.digest) or self._unclaimed.setdefault(
+                request.digest, RequestRow(request.sender, 0, record.at_us)
+            )
+            self._execute(row, batch, receipt, is_agreed)
 
     def _execute(
         self, row: RequestRow, batch: Agreement, receipt: Receipt, is_agreed: bool

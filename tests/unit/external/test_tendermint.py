@@ -57,6 +57,7 @@ duration = "30s"
 validators = 4
 faults = [{{ kind = "crash", node = "primary", at = "1900ms", for = "4s" }}]
 expect.refusals = "named"
+expect.receipts = [{{ tx = "TRANSFER", code = "E_NONCE", count = 0 }}]
 
 [[workload]]
 kind = "script"
