@@ -16,6 +16,8 @@ from scenarios.faults.network import Mangle
 from scenarios.loader import load_text, resolved_toml
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.workload.coupons import Coupons
+from scenarios.workload.offer import Offer
 from tests.properties.generated import Run
 
 PARTIES = ("alder", "birch", "cedar", "central", "treasury")
@@ -65,11 +67,16 @@ FIGURE_RELATIONS = {
 }
 
 
-def applies(relation: str, before: Run) -> bool:
-    """Whether to compare a run under a relation; each run gets one of the two renamings. A block
-    takes its senders in the order of their names, so parties that share one must keep that order.
+def applies(relation: str, scenario: Scenario, before: Run) -> bool:
+    """Whether to compare a run under a relation; each run gets one of the two renamings.
+
+    Names must keep their order where a rule uses it: for the senders within a block, the holders
+    on the pages of a coupon, and equal remainders in an offer.
     """
-    return relation != ("renamed-parties" if before.has_shared_block else "renamed-in-order")
+    uses_order = before.has_shared_block or any(
+        isinstance(it, Offer) or (isinstance(it, Coupons) and it.page) for it in scenario.workload
+    )
+    return relation != ("renamed-parties" if uses_order else "renamed-in-order")
 
 
 def same_elections(before: Run) -> AbstractContextManager[object]:

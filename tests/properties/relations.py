@@ -175,7 +175,7 @@ ALL_RELATIONS = RELATIONS | FIGURE_RELATIONS
 
 def violation(relation: str, scenario: Scenario, before: Run) -> str | None:
     """Describe how the result changes: empty if it doesn't, None if the runs aren't comparable."""
-    if before.not_judged == CAPPED or not applies(relation, before):
+    if before.not_judged == CAPPED or not applies(relation, scenario, before):
         return None
     variant = validated(ALL_RELATIONS[relation](scenario))
     with as_if_long() if relation == "unskipped" else same_elections(before):
