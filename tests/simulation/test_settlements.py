@@ -170,6 +170,30 @@ def test_repeated_payment_counts_once(faults, outcome):
     assert euros(run(twice, faults)) == {outcome: 7}
 
 
+@pytest.mark.parametrize(("hour", "sender"), [(14, "alder"), (11.5, "cb")])
+def test_cancellation_that_cannot_succeed_hides_no_failed_trade(hour, sender):
+    agreed = PROPOSAL + step(11, "birch", "DVP_ACCEPT", 'id = "t"')
+    assert euros(run(agreed + step(hour, sender, "DVP_CANCEL", 'id = "t"'))) == {"failed": 990}
+
+
+def test_cancellation_that_is_planned_after_the_settlement_hides_no_lost_order():
+    cancel = step(45, "cb", "OFFER_CLOSE", 'offer = "offer-1", cancel = true')
+    assert euros(run(OFFER + cancel, down(QUORUM, 8))) == {"failed": 1900}
+
+
+def test_offer_that_never_opens_is_not_on_time():
+    summary = run(OFFER, down("treasury", 8), 'expect={obligations="on-time", refusals="ignore"}')
+    assert (euros(summary), summary.exit_code) == ({"failed": 1900}, 1)
+
+
+def test_repeated_order_that_is_never_sent_counts_once():
+    body = 'offer = "offer-1", amount = "1000.00 EUR BILL", cash_account = "birch/a", '
+    body += 'securities_account = "birch/a"'
+    twice = "".join(step(it, "birch", "SUBSCRIBE", body, ', reference = "r"') for it in (10, 11))
+    summary = run(OFFER + twice, down("birch", 10.5), 'workload[1].accounts=["alder/a"]')
+    assert euros(summary) == {"on_time": 1900}
+
+
 def test_second_proposal_under_one_id_is_no_lost_trade():
     assert euros(run(TRADE + PROPOSAL.replace('"10h"', '"10.5h"'))) == {"on_time": 990}
 

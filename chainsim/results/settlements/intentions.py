@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import Final
 
 from chainsim.results.obligations.batch import Batch
 from chainsim.results.request_log import RequestRow
 from chainsim.results.requests import Requests
 from nodes.ledger.codes import OK
-from nodes.ledger.references import REPEAT
+from nodes.ledger.references import REPEAT, content_of
+from nodes.ledger.transactions import decode
 from scenarios.plan.remedies import TOO_LATE
 from scenarios.schema import Scenario
 from scenarios.workload.market import Market
 
 NOT_DUE: Final = "not due before the run ended"
+
+Reference = tuple[str, str, bytes]
+"""What makes two steps the same transaction: their sender, reference and content."""
 
 
 def refusal_of(step: RequestRow) -> str:
@@ -27,6 +32,12 @@ def void(batch: Batch, reason: str) -> None:
     """Mark a row as not meant to settle, unless it has settled or is void already."""
     if batch.settled_us is None and not batch.is_void:
         batch.is_void, batch.reason = True, reason
+
+
+def _reference(step: RequestRow) -> Reference | None:
+    if step.plan and (transaction := decode(step.plan.operation)) and transaction.reference:
+        return step.plan.party, transaction.reference, content_of(transaction)
+    return None
 
 
 class Intentions:
@@ -52,10 +63,16 @@ class Intentions:
             return ""
         if plan.expect_code not in ("", OK):
             return plan.expect_code
+        if not step.code and (key := _reference(step)) and self._first_uses[key] is not step:
+            return REPEAT
         if plan.workload in self._markets and code not in TOO_LATE:
             return step.code and code
         names = (plan.type, code, None), (plan.type, code, plan.party)
         return code if code == REPEAT or self._expected.intersection(names) else ""
+
+    @cached_property
+    def _first_uses(self) -> dict[Reference | None, RequestRow]:
+        return {_reference(step): step for step in reversed(self._requests.planned)}
 
     def excuse(self, step: RequestRow) -> str:
         """Why it is no failure that a step has not succeeded; empty if it is one."""

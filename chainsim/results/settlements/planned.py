@@ -12,8 +12,6 @@ from chainsim.results.request_log import RequestRow
 from chainsim.results.settlements.intentions import Intentions, refusal_of, void
 from chainsim.results.settlements.requested import REQUESTING, row_of
 from consensus.types import Digest
-from nodes.ledger import transactions as tx
-from nodes.ledger.references import REPEAT, content_of
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE
 
@@ -32,7 +30,6 @@ def planned_rows(
     for step in steps:
         if step.type in _AFTER_PROPOSAL and step.plan:
             later[getattr(body_of(step.plan), "id", "")].append(step)
-    unsent: list[Batch] = []
     proposals: dict[str, list[Batch]] = defaultdict(list)
     for step in steps:
         if step.plan is None or step.plan.type not in REQUESTING:
@@ -47,9 +44,6 @@ def planned_rows(
             batch.requested_us = step.due_us
         if step.digest not in known:
             yield batch
-            if not step.code:
-                unsent.append(batch)
-    _void_repeats(unsent, steps)
     for id_, rivals in proposals.items():  # the ledger accepts only one proposal for an id
         trade = min(rivals, key=lambda it: (not it.opened_by, it.is_void))
         _follow_trade(trade, later[id_], intentions)
@@ -80,7 +74,9 @@ def _follow_trade(batch: Batch, steps: Sequence[RequestRow], intentions: Intenti
 
     A trade that both sides planned to agree is owed, even if a fault kept them from agreeing.
     """
-    meant = [it for it in steps if not intentions.expected_refusal(it)]
+    meant = [
+        it for it in steps if not (intentions.expected_refusal(it) or _is_futile_cancel(batch, it))
+    ]
     agreeing = next((it for it in meant if it.type in _AGREEING), None)
     ending = next((it for it in meant if it.type != "DVP_ACCEPT"), None)
     if ending and ending.type in _SETTLING:
@@ -103,16 +99,10 @@ def _follow_trade(batch: Batch, steps: Sequence[RequestRow], intentions: Intenti
             batch.reason = "expired before it was agreed" + (f": {refusal}" if refusal else "")
 
 
-def _void_repeats(unsent: Sequence[Batch], steps: Sequence[RequestRow]) -> None:
-    """Void the rows without a receipt that repeat an earlier step under the same reference."""
-    referenced = [(key, it) for it in unsent if it.origin and (key := _reference(it.origin))]
-    first = {_reference(step): step for step in reversed(steps)} if referenced else {}
-    for key, batch in referenced:
-        if first[key] is not batch.origin:
-            void(batch, REPEAT)
-
-
-def _reference(step: RequestRow) -> tuple[str, str, bytes] | None:
-    if step.plan and (transaction := tx.decode(step.plan.operation)) and transaction.reference:
-        return step.plan.party, transaction.reference, content_of(transaction)
-    return None
+def _is_futile_cancel(batch: Batch, step: RequestRow) -> bool:
+    """Whether a step cancels a trade after its deadline, or without being one of its sides."""
+    if step.type != "DVP_CANCEL" or step.plan is None:
+        return False
+    proposal = batch.origin.plan if batch.origin else None
+    sides = (proposal.party, getattr(body_of(proposal), "counterparty", "")) if proposal else ()
+    return step.plan.party not in sides or step.due_us > (batch.due_us or 0)

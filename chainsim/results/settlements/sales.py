@@ -73,7 +73,7 @@ class Sales:
                 self._series.setdefault(body.id, Series(**asdict(body)))
             case tx.OfferOpen():
                 self._offers.setdefault(body.id, body)
-            case tx.OfferClose(cancel=True):
+            case tx.OfferClose(cancel=True) if step.succeeded or self._would_cancel(step, body):
                 self._cancelled.add(body.offer)
             case tx.AuctionOpen():
                 self._openings.setdefault(body.id, (step, body))
@@ -83,6 +83,15 @@ class Sales:
                 faces = {(it.dealer, it.reference): it.amount for it in body.allotments}
                 self._winners.setdefault(body.auction, faces)
                 self._allotting.setdefault(body.auction, step.step)
+
+    def _would_cancel(self, step: RequestRow, body: tx.OfferClose) -> bool:
+        """Whether a cancellation has no result, and no step before it settles its offer."""
+        earlier = (
+            it.plan for it in self._steps[: step.step] if it.type == "OFFER_SETTLE" and it.plan
+        )
+        return not step.code and all(
+            getattr(body_of(it), "offer", "") != body.offer for it in earlier
+        )
 
     def unallotted(self, clock: BusinessClock) -> Iterator[Batch]:
         """Yield a row for each auction that has allotted nothing, with the face value that the plan
@@ -225,7 +234,8 @@ class Sales:
             void(batch, "cancelled")
         elif not step.succeeded:
             batch.reason = refusal_of(step) or (MISSED_OFFER if is_closed else "")
-            batch.is_owed, batch.is_binding = not batch.reason, False  # the whole sale is held up
+            is_sale_lost = not batch.reason or (offer is None and order.offer in self._offers)
+            batch.is_owed, batch.is_binding = is_sale_lost, False
         elif is_closed or (offer and source not in offer.orders):
             void(batch, NOT_ALLOTTED)
         return batch
