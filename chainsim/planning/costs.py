@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import Counter
 from fractions import Fraction
 from functools import partial
+from itertools import groupby
 from typing import Final
 
 from msgspec.structs import replace
@@ -164,6 +165,8 @@ class _Sample:
         stored, service = sum(map(stored_size, blocks)), requests.service
         has_days = service.hours or has_real_days(self._scenario)
         if has_days and (window_us := service.counted_us(since_us, service.length_us)):
+            if not service.hours and not since_us and window_us > horizon.market_us:
+                window_us = _market_time_us(requests, horizon)
             excess_us = costs.virtual_time_us - window_us
             stored = idle.deduct(excess_us, stored, idle.archive_bytes)
             costs = costs.without_idle(excess_us)
@@ -193,6 +196,22 @@ class _Sample:
         stored = durable.find(host.disk.image(), host.id, formats).blocks
         snapshots = (r for r in stored if isinstance(r, SnapshotRecord))
         return [*self._blocks.values(), *(s for s in snapshots if s.header.height >= self._first)]
+
+
+def _market_time_us(requests: Requests, horizon: Horizon) -> int:
+    """The time within the horizon's market hours that real days without opening hours stand for.
+
+    A day's requests fall into those hours, unless they are spread over a longer time.
+    """
+    spreads_us = Counter[int]()
+    for day, rows in groupby(requests.rows, lambda row: row.due_us // DAY_US):
+        times_us = [row.due_us for row in rows]
+        spreads_us[day] = times_us[-1] - times_us[0]
+    length_us = requests.service.length_us
+    return sum(
+        min(length_us - start_us, max(horizon.market_us, spreads_us[day]))
+        for day, start_us in enumerate(range(0, length_us, DAY_US))
+    )
 
 
 def _state(node: object) -> tuple[State, State]:

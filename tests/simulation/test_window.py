@@ -61,3 +61,10 @@ def test_costs_are_the_same_for_early_and_late_payments(hours):
     early, late = costs(9), costs(38)
     assert early.per_day(early.final) == late.per_day(late.final) == 5
     assert early.years[0].traffic_bytes == pytest.approx(late.years[0].traffic_bytes, rel=0.05)
+
+
+def test_market_hours_keep_the_volume_of_real_days_without_opening_hours():
+    load = 'rate = "20/h", arrivals = "even", start = "9h", stop = "9h30m"'
+    scenario = two_days(f'workload = [{{ kind = "transfers", {load} }}]', "")
+    costs = measure(scenario, horizon_of(scenario, None, 8, None))
+    assert costs.per_day(costs.final) == 5
