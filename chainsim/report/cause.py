@@ -51,7 +51,8 @@ def _part_of_faults(observed: Observed) -> str:
     harmed = money.count("failed") + money.count("late")
     anyway = money.count("failed_anyway") + money.count("late_anyway")
     if changes and (changes.balance_count or (money.is_compared and harmed > anyway)):
-        causes = (*money.causes, *(cause for it in changes.balances for cause in it.causes))
+        of_rows = money.causes if harmed > anyway or not changes.balances else ()  # no mere delays
+        causes = (*of_rows, *(cause for it in changes.balances for cause in it.causes))
         named = first_few(observed.names.cause(it) for it in causes if it.kind != "unknown")
         if not named:
             return "the run without faults ends differently, but the record doesn't show why"

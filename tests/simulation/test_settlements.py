@@ -182,7 +182,8 @@ def test_cancellation_that_is_planned_after_the_settlement_hides_no_lost_order()
 
 
 def test_offer_that_never_opens_is_not_on_time():
-    summary = run(OFFER, down("treasury", 8), 'expect={obligations="on-time", refusals="ignore"}')
+    expect = 'expect={obligations="on-time", refusals="ignore"}'
+    summary = run(OFFER, down("treasury", 8), expect, 'workload[1].min_order="2000.00 EUR"')
     assert (euros(summary), summary.exit_code) == ({"failed": 1900}, 1)
 
 
@@ -270,6 +271,14 @@ def test_payment_that_fails_in_both_runs_is_not_attributed_to_the_outage():
         "9,000.00 EUR failed to settle (1 transfer), also without the faults; no service"
     )
     assert "10.00 EUR settled on time, but 60 min later than planned" in full_verdict(summary)
+
+
+def test_main_cause_is_that_of_the_largest_value_and_not_of_the_most_rows():
+    large = step(
+        12, "birch", "TRANSFER", 'source = "birch/a", target = "treasury/a", amount = "900.00 EUR"'
+    )
+    summary = run(pay(10, 1) + pay(11, 1) + large, down("alder birch", 9, 17), BESIDE)
+    assert "main cause: birch was absent" in verdict(summary)
 
 
 def test_money_that_moves_only_because_of_a_fault_leads_an_amber_closing_line():

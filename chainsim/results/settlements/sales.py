@@ -186,7 +186,8 @@ class Sales:
             order = step.type in ("SUBSCRIBE", "TENDER") and step.plan and body_of(step.plan)
             if not isinstance(order, tx.Subscribe | tx.Tender):
                 continue
-            if step.code in ("", OK, *TOO_LATE) and not self._intentions.expected_refusal(step):
+            is_valid = step.code in ("", OK, *TOO_LATE) or order.offer not in self._books.offers
+            if is_valid and not self._intentions.expected_refusal(step):
                 demand[order.offer] += order.amount.amount
             if step.succeeded and filled[order.offer, order.cash_account]:
                 filled[order.offer, order.cash_account] -= 1

@@ -16,6 +16,7 @@ from chainsim.results.changes import wording
 from chainsim.results.changes.values import MAX_CAUSES, Cause
 from chainsim.results.obligations.batch import Batch
 from chainsim.results.obligations.totals import summarise
+from chainsim.results.obligations.values import BREACHES
 from chainsim.results.settlements.sales import MISSED_AUCTION
 from chainsim.results.settlements.table import SettlementTable
 from chainsim.results.settlements.values import (
@@ -27,6 +28,7 @@ from chainsim.results.settlements.values import (
     Sum,
     Usage,
 )
+from scenarios.units import PPM
 
 MAX_PARTIES: Final = 30
 """The number of parties that a list names for each asset."""
@@ -172,14 +174,24 @@ def _has_missed_close(table: SettlementTable) -> bool:
 
 
 def _causes(table: SettlementTable) -> tuple[Cause, ...]:
-    """The causes that affected the most rows; those of mere delays only if there are no others."""
-    rows = [it for batch in table.batches for it in batch.comparisons.values() if it.cause]
-    serious = [it for it in rows if it.effect != "delayed"]
-    counts, first = Counter[str](), dict[str, Cause]()
-    for cause, count in Counter(it.cause for it in serious or rows if it.cause).items():
-        first.setdefault(text := wording.cause(cause), cause)  # several steps can share a root
-        counts[text] += count
-    return tuple(first[text] for text, _ in counts.most_common(MAX_CAUSES))
+    """The causes of late and failed rows, or else of other effects, by their shares of the affected
+    value. Amounts in different assets can't be added, but these shares can."""
+    rows = [
+        (batch, it.cause, batch.value(account) or it.value or 1)
+        for batch in table.batches
+        for account, it in batch.comparisons.items()
+        if it.cause
+    ]
+    values: dict[str, Counter[Cause]] = defaultdict(Counter)
+    for batch, cause, value in [it for it in rows if it[0].outcome in BREACHES] or rows:
+        values[batch.asset][cause] += value
+    shares, first = Counter[str](), dict[str, Cause]()
+    for own in values.values():
+        total = own.total()
+        for cause, value in own.items():
+            first.setdefault(text := wording.cause(cause), cause)  # several steps can share a root
+            shares[text] += value * PPM // total
+    return tuple(first[text] for text, _ in shares.most_common(MAX_CAUSES))
 
 
 def usage(table: SettlementTable) -> Iterator[Usage]:

@@ -106,7 +106,7 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     missed_close: bool = False
     """Whether there are late rows, and all of them settled after the market's close."""
     causes: tuple[Cause, ...] = ()
-    """The main causes of what the faults did to rows, the most serious first."""
+    """The main causes of what the faults did to rows, the largest by value first."""
     liquidity: tuple[Usage, ...] = ()
     """The largest extra needs of liquidity, and then the largest needs."""
     units: dict[str, str] = {}

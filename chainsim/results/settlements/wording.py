@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
@@ -143,18 +142,18 @@ def changed(changes: Changes, *, with_party: bool = True) -> str:
 
 
 def cause(found: Settlements) -> str:
-    """A phrase on the most frequent cause of what the faults did; empty if they did nothing."""
+    """A phrase on the largest cause of what the faults did; empty if they did nothing."""
     return _first_cause([changes_wording.cause(it) for it in found.causes])
 
 
 def cause_of_balances(changes: Changes) -> str:
-    """A phrase on the most frequent cause of the changed balances; empty if there are none."""
-    causes = Counter(changes_wording.cause(it.causes[0]) for it in changes.balances if it.causes)
-    return _first_cause([text for text, _ in causes.most_common()])
+    """A phrase on the cause of the largest changed balance; empty if there is none."""
+    causes = (changes_wording.cause(it.causes[0]) for it in changes.balances if it.causes)
+    return _first_cause(list(dict.fromkeys(causes)))
 
 
 def _first_cause(causes: Sequence[str]) -> str:
-    label = "most frequent cause" if causes[1:] else "cause"
+    label = "main cause" if causes[1:] else "cause"
     return f"{label}: {causes[0]}" if causes else ""
 
 
