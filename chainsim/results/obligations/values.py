@@ -29,7 +29,7 @@ Kind: TypeAlias = Literal[
 Outcome: TypeAlias = Literal[
     "unpaid", "failed", "unsold", "late", "open", "on-time", "unplanned", "void"
 ]
-"""What became of a row.
+"""The outcome of a row of the table of settlements.
 
 - unpaid: it is past due at the end.
 - failed: it ended without settlement.
@@ -48,7 +48,7 @@ FAILURES: Final[tuple[Outcome, ...]] = ("unpaid", "failed", "unsold")
 BREACHES: Final[tuple[Outcome, ...]] = (*FAILURES, "late")
 
 Effect: TypeAlias = Literal["lost", "extra", "changed", "late", "delayed"]
-"""What the faults did to a row.
+"""The difference between a row and the same row in the run without faults.
 
 - lost: it settles only without faults.
 - extra: it settles only with them.
