@@ -107,7 +107,9 @@ def baseline(summary: RunSummary) -> list[tuple[Number, Number, str]]:
         return []
     one, other = found.disturbed, found.undisturbed
     rates = one.throughput_per_hour, other.throughput_per_hour
-    rows = [(*_both("throughput", "throughput_per_hour", rates, per_second), percent(*rates))]
+    rows = [
+        (*_both("throughput", "throughput_per_hour", rates, per_second), summary.throughput_ratio)
+    ]
     for name in ("p50", "p99", "max"):
         times = getattr(one.finality_us, name), getattr(other.finality_us, name)
         pair = _both(f"finality {name}", f"finality_us.{name}", times, seconds)
