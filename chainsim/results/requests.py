@@ -85,7 +85,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def uncounted_us(self, row: RequestRow) -> int:
         """The part of a request's wait in which the network served, but a user's machine was down:
-        its own client, or one that it was held for."""
+        its own client, or one that it was held for. Time in which that was also cut off counts."""
         down = self._machines.of(row) if self.downtime else ()
         return sum(self._serving.within(*span) for span in down)
 
@@ -113,7 +113,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             return "executed" if row.code else "no-result"
         if row.ticket >= _NOT_DUE:
             return "not-due"
-        if row.sent_us is None and self._is_stranded(row, self.downtime.get(row.client, _NONE)):
+        if row.sent_us is None and self._is_stranded(row, self._only_down.get(row.client, _NONE)):
             return "never-sent"
         return "open" if row.offered_us is not None else "held"
 
@@ -186,8 +186,14 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return is_covered and row.due_us in self._serving
 
     @lazy
+    def _only_down(self) -> dict[NodeId, Spans]:
+        """The downtime of each client, less the time in which it was also cut off."""
+        cut_off = self.service.down_and_cut_off or {}
+        return {node: it & ~Spans(cut_off.get(node, ())) for node, it in self.downtime.items()}
+
+    @lazy
     def _machines(self) -> MachineWaits:
-        return MachineWaits(self.planned or self.rows, self.downtime, self.absent, self.end_us)
+        return MachineWaits(self.planned or self.rows, self._only_down, self.absent, self.end_us)
 
     @lazy
     def _serving(self) -> Spans:

@@ -105,12 +105,12 @@ class Availability:
 
     @property
     def is_unreachable(self) -> bool:
-        """Whether there are several clients, and all are cut off from a working quorum."""
-        return len(self.cut_off) == len(self.clients) > 1
+        """Whether several clients are cut off from a working quorum, and any others are down."""
+        return self._leaves_none(self.cut_off)
 
     @property
     def blocks_all(self) -> bool:
-        """Whether all clients are cut off or have their messages filtered, and none by itself."""
+        """Whether clients are blocked, none by itself, and any others are down."""
         return bool(self.blocked) and not self.singled_out
 
     def impaired(self) -> frozenset[NodeId]:
@@ -179,6 +179,8 @@ class Availability:
         if node in self.clients:
             was_stopped = node in self.down
             (self.down.add if is_stopped else self.down.discard)(node)
+            if self.blocked:
+                self._access_changed()
             return is_stopped != was_stopped
         self._stopped[node] = record.state if is_stopped else ""
         (self._changing if record.state == "down" else self.untraced).discard(node)
@@ -211,7 +213,7 @@ class Availability:
         slow = (node for node in links.machines if node in clients)
         selected = self._clients_on(links.degraded, 0).union(slow, self.cut_off)
         affected = selected | self.blocked
-        if self._is_shared(self.blocked, selected):
+        if self._is_shared(self.blocked, selected) or self._leaves_none(self.blocked):
             self.singled_out = frozenset()
         elif self._is_shared(affected | self._clients_on(links.lines, spare), selected):
             self.singled_out = self.blocked
@@ -227,6 +229,10 @@ class Availability:
         pairs = {link if link[0] in clients else link[::-1] for link in links}
         counts = Counter(node for node, peer in pairs if node in clients and peer in self.working)
         return frozenset(node for node, count in counts.items() if count > spare)
+
+    def _leaves_none(self, nodes: frozenset[NodeId]) -> bool:
+        """Whether ``nodes`` are several clients, and include all that are not down."""
+        return len(nodes) > 1 and len(nodes | self.down) == len(self.clients)
 
     def _is_shared(self, nodes: frozenset[NodeId], selected: frozenset[NodeId]) -> bool:
         """Whether ``nodes`` are all clients, and not a sole client that a fault ``selected``."""

@@ -120,8 +120,11 @@ def recount(folder: Path, *, borrow=True) -> Recount:
     known = [it for it in borrowed if it.state == "stalled"] + new_leaders
     known += [it for it in borrowed if _is_plausible(it, records)]
     states = _states(no_quorum, known, horizon_us)
+    steady = [it for it in records if it.get("kind") != "flapping"]
+    lasting_cuts = _cuts(scenario, steady, horizon_us)
+    excused = _only_stopped(scenario, lasting_cuts, stopped, requests, horizon_us)
     for request in requests:
-        _measure(request, stopped, states, end_us)
+        _measure(request, stopped, excused, states, end_us)
     periods = [
         Period(state, from_us, min(until_us, length_us))
         for state, from_us, until_us in states
@@ -207,7 +210,7 @@ def _cuts(scenario, records, horizon_us):
     """By pair of nodes, the spans in which their link failed in at least one direction. A pair is
     two validators in their order, or a client and a validator."""
     ids = [validator["id"] for validator in scenario["validators"]]
-    clients = {record["node"] for record in records if record["record"] == "offered"}
+    clients = {record["node"] for record in records if record["record"] in ("offered", "held")}
     cuts = defaultdict(list)
     for start, until_us in _windows(records, horizon_us):
         fault = scenario["faults"][start["index"]]
@@ -388,9 +391,28 @@ def _needed_machines(request, stops, end_us):
     return [it for it in _slices(spans, end_us) if _covers(spans, it[0])]
 
 
-def _measure(request, stops, states, end_us):
+def _only_stopped(scenario, cuts, stopped, requests, horizon_us):
+    """By client, the spans in which it was stopped, but had links to f+1 validators of a quorum."""
+    ids = [validator["id"] for validator in scenario["validators"]]
+    f = (len(ids) - 1) // 3
+    quorum = ceil(Fraction(len(ids) + f + 1, 2))
+    clients = {node for it in requests for node in (it.client, it.absent) if node}
+    changes = [span for spans in (*cuts.values(), *stopped.values()) for span in spans]
+    found = defaultdict(list)
+    for from_us, until_us in _slices(changes, horizon_us):
+        cut = {pair for pair, spans in cuts.items() if _covers(spans, from_us)}
+        groups = combinations((it for it in ids if not _covers(stopped[it], from_us)), quorum)
+        working = {node for it in groups if cut.isdisjoint(combinations(it, 2)) for node in it}
+        for client in clients:
+            is_cut_off = working and sum((client, node) not in cut for node in working) <= f
+            if _covers(stopped[client], from_us) and not is_cut_off:
+                found[client].append((from_us, until_us))
+    return found
+
+
+def _measure(request, stops, excused, states, end_us):
     due_us, stopped = request.due_us, stops[request.client]
-    needed = _needed_machines(request, stops, end_us)
+    needed = _needed_machines(request, excused, end_us)
     until_us = next(it for it in (request.final_us, request.refused_us, end_us) if it is not None)
     serving = [period[1:] for period in states if period.state == "serving"]
     outages = [period[1:] for period in states if period.state in DOWN]
@@ -399,7 +421,10 @@ def _measure(request, stops, states, end_us):
     request.down_us = _length(down)
     request.outage_us = _length(_within(outages, due_us, until_us))
     request.uncounted_us = sum(_length(_within(serving, *span)) for span in needed)
-    always_down = _covers(stopped, due_us) and request.down_us == request.wait_us
+    own = excused[request.client]
+    always_down = (
+        _covers(own, due_us) and _length(_within(own, due_us, until_us)) == request.wait_us
+    )
     if request.refused_us is not None:
         request.outcome = "no-result"
     elif request.sent_us is None and always_down and _covers(serving, due_us):

@@ -8,7 +8,7 @@ from typing import Final
 
 from chainsim.checks.liveness.requests import OpenRequests
 from chainsim.results.service.periods import ClientDowntime, Period
-from chainsim.results.spans import Spans
+from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.summary import MAX_CLIENTS
 from chainsim.trace.availability import Availability
 from consensus.types import NodeId
@@ -31,6 +31,9 @@ class Absences:
         self._singled_out: frozenset[NodeId] = frozenset()
         self._restored_us: Final[dict[NodeId, int]] = {}
         """When each client last ceased to be singled out."""
+        self._down_and_blocked: frozenset[NodeId] = frozenset()
+        self._overlaps: Final[dict[NodeId, list[tuple[int, int]]]] = {}
+        """The intervals in which each client was both down and blocked."""
 
     def update(self, at_us: int) -> None:
         """Take account of a change in the availability."""
@@ -47,6 +50,17 @@ class Absences:
         self._degraded = {node: self._degraded.get(node, at_us) for node in degraded}
         self._restored_us.update(dict.fromkeys(self._singled_out - now.singled_out, at_us))
         self._singled_out = now.singled_out
+        both = now.blocked & now.down
+        for node in both - self._down_and_blocked:
+            self._overlaps.setdefault(node, []).append((at_us, NEVER_US))
+        for node in self._down_and_blocked - both:
+            self._overlaps[node][-1] = self._overlaps[node][-1][0], at_us
+        self._down_and_blocked = both
+
+    def down_and_cut_off(self, now_us: int) -> dict[NodeId, list[tuple[int, int]]]:
+        """By client, the intervals up to ``now_us`` in which it was both down and blocked."""
+        found = ((node, Spans(it).between(0, now_us)) for node, it in self._overlaps.items())
+        return dict(sorted((node, list(spans)) for node, spans in found if spans))
 
     def was_singled_out(self, node: NodeId, since_us: int) -> bool:
         """Whether a fault has singled out a client at any time since ``since_us``."""

@@ -118,6 +118,8 @@ class Service(msgspec.Struct, frozen=True):
     """The first result after the end of the timeline, if the run went on to settle requests."""
     hours: OpeningHours | msgspec.UnsetType = msgspec.UNSET
     """If set, totals and shares count only these hours. Periods and outages keep their lengths."""
+    down_and_cut_off: dict[str, list[tuple[int, int]]] | msgspec.UnsetType = msgspec.UNSET
+    """By client, the intervals in which it was down, and could not have got a result anyway."""
 
     @property
     def length_us(self) -> int:

@@ -5,7 +5,8 @@ connected client has an open request, or f+1 validators are between views. A gap
 leader failed or was abandoned, if it follows a loss of the quorum, or if it is too long to be a
 retransmission. An idle network with a dead leader counts as serving: the next request replaces it.
 The request of a client that a fault singles out is waiting work only while it may have reached the
-validators, no block contains it, and the validators have a fault of their own.
+validators, no block contains it, and the validators have a fault of their own. While no client
+can get a result, every due request is waiting work, even if its client is down.
 
 A failed leader or a lost quorum does not always cause the gap around it, since a block may be under
 way already. It certainly does if it still blocks a request after the next block was due. Otherwise
@@ -114,6 +115,7 @@ class ServiceTracker:
 
     def listen(self, recorder: Recorder) -> None:
         subscribe = recorder.subscribe
+        subscribe(records.Offered, self._on_offer)
         subscribe(records.Submitted, self._on_request)
         subscribe(records.Refused, self._on_request)
         subscribe(records.Final, self._on_final)
@@ -141,7 +143,8 @@ class ServiceTracker:
         for period in overlay([Period("serving", 0, until_us)], periods):
             extend(merged, period)
         clients = self._absences.totals(until_us, periods)
-        return Service(tuple(merged), clients, hours=self.hours or UNSET)
+        both = self._absences.down_and_cut_off(until_us) or UNSET
+        return Service(tuple(merged), clients, hours=self.hours or UNSET, down_and_cut_off=both)
 
     def _saturated(self, now_us: int, outages: list[Period]) -> Iterable[Period]:
         sent = self._cluster.requests.sent.items()
@@ -167,6 +170,8 @@ class ServiceTracker:
     def _request_waits(self, at_us: int) -> bool:
         """Whether a request waits for the network, and not for its own client or links."""
         now, requests = self._availability, self._cluster.requests
+        if now.blocks_all and (requests.sent or requests.count):
+            return True
         for node, numbers in requests.sent.items():
             if node in now.down:
                 continue
@@ -318,6 +323,10 @@ class ServiceTracker:
     def _note_blocked(self, at_us: int) -> None:
         if self._request_waits(at_us):
             self._blocked_us = at_us
+
+    def _on_offer(self, record: records.Offered) -> None:
+        if self._availability.blocks_all:
+            self._update_gap(record.at_us)
 
     def _on_request(self, record: records.Record) -> None:
         self._update_gap(record.at_us)

@@ -1,0 +1,54 @@
+"""The crash of a client improves no figure of a run in which clients are cut off."""
+
+import pytest
+
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from tests.simulation.market_day import pay, scenario, script
+from tests.simulation.test_service import SECOND
+
+OTHERS = ("treasury", "cb", "vault", "b", "c")
+NO_REQUESTS = '{ kind = "mangle", type = "request", drop = true, at = "5s", until = "60s" }'
+
+
+def fault(kind, *nodes, at=5, until=60):
+    return f'{{ kind = "{kind}", nodes = {list(nodes)}, at = "{at}s", until = "{until}s" }}'
+
+
+def figure_s(name, *faults, protocol="pbft"):
+    """A figure, in seconds, of a run in which a pays at 10 s."""
+    settings = f"consensus.protocol={protocol}", "workload[0].start=2s"
+    steps = script(pay("10s", "a", "b", "1.00 EUR"))
+    case = scenario(steps, *faults, duration="2m", settings=settings)
+    return summarise(case, build(case).run(), 0).figures[name] / SECOND
+
+
+@pytest.mark.parametrize("shared", [fault("isolate", "a", *OTHERS), NO_REQUESTS])
+@pytest.mark.parametrize(
+    ("protocol", "own"),
+    [
+        ("raft", fault("crash", "a", at=11)),
+        ("pbft", fault("crash", "a", at=8, until=30)),
+        ("qbft", fault("pause", "a", at=11, until=90)),
+        ("pbft", fault("crash", "a", *OTHERS, at=8)),
+    ],
+)
+def test_the_crash_of_the_waiting_client_does_not_end_an_outage(shared, protocol, own):
+    assert 49.5 < figure_s("longest_recovery", shared, own, protocol=protocol) < 55
+
+
+@pytest.mark.parametrize(("at", "until", "seconds"), [(4, 60, 50), (20, 40, 20)])
+def test_cutting_off_all_running_clients_is_an_outage(at, until, seconds):
+    faults = fault("isolate", "a", *OTHERS[:-1]), fault("crash", "c", at=at, until=until)
+    assert figure_s("time_down", *faults) == pytest.approx(seconds, abs=0.5)
+
+
+@pytest.mark.parametrize("crashed", [("a",), OTHERS, ("a", *OTHERS)])
+def test_cutting_off_one_client_is_no_outage_whichever_clients_crash(crashed):
+    assert figure_s("time_down", fault("isolate", "a"), fault("crash", *crashed)) == 0
+
+
+@pytest.mark.parametrize(("at", "until"), [(5, 60), (11, 60), (4, 90)])
+def test_finality_counts_the_time_in_which_a_crashed_client_is_cut_off(at, until):
+    faults = fault("isolate", "a"), fault("crash", "a", at=at, until=until)
+    assert figure_s("finality_max", *faults) == pytest.approx(50, abs=0.5)
