@@ -16,6 +16,7 @@ from scenarios.errors import ScenarioErrors
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text, resolved_toml
+from scenarios.plan.probe import user_receipts
 from scenarios.plan.submissions import submissions
 from scenarios.rng import PPM
 from scenarios.schema import Scenario
@@ -154,9 +155,15 @@ def test_open_auction_settles_although_the_network_stalls_for_several_rounds():
     seeds = (replace(base, seed=seed) for seed in range(10))
     scenario = next(each for each in seeds if not never_succeed({"BID", "AUCTION_SETTLE"}, each, 1))
     result = build(scenario, memoise=True).run()
-    ran = {(r.client, r.number, r.type, r.code) for block in result.chain for r in block.receipts}
-    assert ran == {(r.client, r.number, r.type, r.code) for r in receipts_of(scenario)}
-    assert ("AUCTION_SETTLE", "OK") in {row[2:] for row in ran}
+
+    def in_order(receipts):  # the central bank's probes shift its request numbers
+        return [
+            (r.client, r.type, r.code) for r in sorted(receipts, key=lambda r: (r.client, r.number))
+        ]
+
+    ran = in_order(r for block in result.chain for r in user_receipts(block))
+    assert ran == in_order(receipts_of(scenario))
+    assert ("AUCTION_SETTLE", "OK") in {row[1:] for row in ran}
     assert result.exit_code == 0
 
 
