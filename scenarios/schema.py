@@ -294,7 +294,7 @@ class ClientSettings(Clients, frozen=True, kw_only=True):
 class Scenario(Table, frozen=True, kw_only=True):
     """A complete scenario file."""
 
-    schema: Literal[1, 2] = 1
+    schema: Literal[1, 2, 3] = 1
     """The version of this format. Under 2, a data file is refused unless every column is
     accounted for; under 1, that is a warning."""
     name: Name

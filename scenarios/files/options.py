@@ -109,7 +109,7 @@ class Reading(FileTable, frozen=True, kw_only=True):
     summary: FileSummary = msgspec.field(default_factory=lambda: FileSummary(file=""))
     earlier: EarlierReading = msgspec.field(default_factory=lambda: EarlierReading({}))
     is_strict: bool = False
-    """Whether ambiguities in the file are errors (``schema = 2``) rather than warnings."""
+    """Whether ambiguities in the file are errors (from schema 2 on) rather than warnings."""
     is_trial: bool = False
     """Whether this is a repeated read of a refused file, to find all the options that it needs."""
 

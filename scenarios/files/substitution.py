@@ -130,7 +130,7 @@ def fill(
         series_places=directory.genesis.series_places(),
         directory=directory,
         earlier=earlier,
-        is_strict=document.get("schema") == 2,
+        is_strict=document.get("schema") in (2, 3),
     )
 
     def content(named: Any, path: str, use: str, parent: dict[str, Any]) -> Content:
