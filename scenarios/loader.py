@@ -1,8 +1,9 @@
 """Loads a scenario from a path or by shipped name, reporting all errors at once.
 
 The stages are: parse the TOML with its bases (``sources``), apply ``--set`` overrides, expand
-shorthands and data files, convert each field (see ``scenarios.notation`` for dates), and validate
-across fields. After parsing, each stage continues with the parts that are still valid.
+shorthands and data files, convert each field (see ``scenarios.notation`` for dates), expand
+repeated auctions, and validate across fields. After parsing, each stage continues with the parts
+that are still valid.
 """
 
 from __future__ import annotations
@@ -35,6 +36,8 @@ from scenarios.genesis import (
 from scenarios.notation import Notation, written
 from scenarios.overridden import override_warnings
 from scenarios.plan.submissions import context_of
+from scenarios.programmes.expansion import Programmes
+from scenarios.programmes.rollover import rollover_warnings
 from scenarios.qbft_spec import expand_preset
 from scenarios.raw_genesis import RawGenesis
 from scenarios.schema import Calendar, Network, Scenario, declared, is_long
@@ -138,6 +141,8 @@ def load_text(
         check_depth(document, source)
     earlier = EarlierReading(document)
     placement = shorthands.CityPlacement(document)
+    programmes = Programmes(document)
+    programmes.declare_series()
     # Stored scenarios are in minor units, even where an earlier release kept a decimal point.
     places = {} if stored else RawGenesis(document).series_places()
     errors += from_minor(document, minor_codes(document.get("genesis")), places)
@@ -157,10 +162,12 @@ def load_text(
     errors += [e for e in converter.errors if not any(t.startswith(f"{e.path}.") for t in paths)]
     conflicts: list[ScenarioError] = []
     if isinstance(scenario, Scenario):
-        errors += notation.problems(scenario)
+        scenario = programmes.expand(scenario, is_sound=not errors)
+        errors += (*programmes.errors, *notation.problems(scenario))
         conflicts = problems(scenario, {error.path for error in errors})
         errors += conflicts
-    errors = [placement.located(it) for it in located(errors) if not (stored and it.only_new_runs)]
+    errors = located(programmes.located(errors))
+    errors = [placement.located(it) for it in errors if not (stored and it.only_new_runs)]
     if errors:
         raise ScenarioErrors(source, _with_lines(errors, parsed, settings, set(conflicts)))
     assert isinstance(scenario, Scenario)
@@ -172,6 +179,7 @@ def load_text(
         read += (*notation.warnings(imported), *code_warnings(document))
         read += (*parsed.warnings, *override_warnings(scenario, parsed))
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
+        read += rollover_warnings(scenario, programmes.auctions)
         for item in read:
             report(item)
     first = first_business_day(scenario, merged(scenario))

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from decimal import Decimal
 from functools import cache
 from itertools import pairwise
-from typing import Annotated
+from typing import Annotated, Final
 
 import msgspec
 
@@ -46,6 +46,11 @@ from scenarios.workload.auction_book import Book, within_limits
 from scenarios.workload.base import Context, Ordering, Submission, Workload, size_problems
 from scenarios.workload.days import Days
 
+MAX_ID: Final = 64
+"""The maximum length of an id on the ledger."""
+MAX_REPEATS: Final = 520
+"""The maximum number of auctions in a programme: ten years of weekly ones."""
+
 _MILLION_PAISA = 100_000_000
 _HIGHEST_PRICE_E4 = 10_000_000
 """Ten times par; a higher price is probably an amount in the wrong column."""
@@ -75,6 +80,15 @@ class BidSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """In place of a price: the yield or coupon rate in percent, if the series is bid in those."""
     account: AccountId | None = None
     """In place of a price: the account of the dealer's client, for a non-competitive bid."""
+
+
+class Repeat(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The repetition of an auction, with the same target and bids and a new series each time."""
+
+    count: Annotated[int, msgspec.Meta(ge=1, le=MAX_REPEATS)]
+    """The number of auctions, including the first."""
+    every_weeks: Annotated[int, msgspec.Meta(ge=1, le=52)] = 1
+    """The weeks from one settlement day to the next."""
 
 
 def bid_logs() -> tuple[str, ...]:
@@ -114,7 +128,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     """A primary auction from opening to settlement. Bids are assigned to dealers round-robin; each
     pays from ``DEALER/cash`` and receives securities in ``DEALER/bonds``."""
 
-    id: Annotated[str, msgspec.Meta(max_length=64)]
+    id: Annotated[str, msgspec.Meta(max_length=MAX_ID)]
     """The auction's name."""
     series: str
     """The security on offer."""
@@ -147,6 +161,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     """When the auction is settled; its settlement day must have opened by then."""
     settlement_days: Annotated[int, msgspec.Meta(ge=0, le=30)] | None = None
     """The business days from the auction to its settlement, n of T+n. Left out: 1."""
+    repeat: Repeat | None = None
+    """Makes this the first auction of a programme, like ``{ count = 13 }``. The later auctions and
+    their series are numbered copies, such as ``BILL-02``."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp, book = context.sender("sbp"), self._planned_book(context)

@@ -1,0 +1,1 @@
+"""Programmes of issues: auctions that repeat, with a new series each time."""

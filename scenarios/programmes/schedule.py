@@ -1,0 +1,100 @@
+"""The ids, dates and terms of the later auctions and series of a programme.
+
+The settlement days set the rhythm. One that is closed moves to the next business day, as a
+redemption does, and its auction is held the usual number of business days before it. So a bill that
+matures on a day of issue still does so after a holiday has moved both.
+"""
+
+from __future__ import annotations
+
+from datetime import date, datetime, timedelta
+from typing import Final, TypeVar
+
+import msgspec
+from msgspec.structs import replace
+
+from nodes.ledger.calendar import add_months, business_days_before, next_business_day
+from nodes.ledger.instruments.schedule import payment_day
+from scenarios.business_days import Timetable
+from scenarios.genesis import RULE_AMOUNTS
+from scenarios.genesis_spec import SeriesSpec
+from scenarios.units import Amount, parse_amount, show_amount
+from scenarios.workload.auction import Auction, Repeat
+
+TIMES: Final = ("opens", "first_bid", "closes", "allots", "settles")
+"""The fields of an auction that move with its date."""
+
+S = TypeVar("S", bound=msgspec.Struct)
+
+
+def numbered(name: str, number: int) -> str:
+    """The id of a programme's auction or series with this number, from 1."""
+    return name if number == 1 else f"{name}-{number:02d}"
+
+
+def copy_of(first: SeriesSpec, id_: str) -> SeriesSpec:
+    """A series with the terms and dates of ``first``, but without its name and ISIN."""
+
+    def in_own_units(table: S, *fields: str) -> S:
+        for field in fields:
+            if (text := getattr(table, field)) and (old := parse_amount(text)).asset == first.id:
+                table = replace(table, **{field: show_amount(Amount(old.minor, id_))})
+        return table
+
+    rules = first.rules and in_own_units(first.rules, *RULE_AMOUNTS)
+    return replace(in_own_units(first, "denomination"), id=id_, name=None, isin=None, rules=rules)
+
+
+class Schedule(msgspec.Struct, frozen=True):
+    """Derives the auctions of a programme, numbered from 1, from the first."""
+
+    first: Auction
+    repeat: Repeat
+    timetable: Timetable
+
+    def auction(self, number: int) -> Auction:
+        """The auction with this number. Each step keeps its clock time, and its distance in
+        business days from the opening."""
+        first, timetable, closed = self.first, self.timetable, self.timetable.closed
+        opens = business_days_before(self._settlement(number), self._lag, closed)
+        times_us = {}
+        for name in TIMES:
+            moment = timetable.moment_at(getattr(first, name))
+            old, new = timetable.date_at(first.opens), opens
+            while old < moment.date():
+                old, new = next_business_day(old, closed), next_business_day(new, closed)
+            times_us[name] = timetable.time_of(datetime.combine(new, moment.time()))
+        id_, series = numbered(first.id, number), numbered(first.series, number)
+        return replace(first, id=id_, series=series, repeat=None, **times_us)
+
+    def dated(self, series: SeriesSpec, number: int) -> SeriesSpec:
+        """Move a copy of the first series to the dates of the auction with this number.
+
+        A bill is priced by its actual days, so its dates move off closed days. Other instruments
+        keep regular dates, on which their coupons and tenors depend; only their payments move.
+        """
+        if series.issue_date is None or series.maturity_date is None:
+            return series  # a metal, which the ledger doesn't auction
+        start, end, closed = series.issue_date, series.maturity_date, self.timetable.closed
+        issue, maturity = start + self._shift(number), end + self._shift(number)
+        months = 12 * (end.year - start.year) + end.month - start.month
+        if series.instrument == "bill":
+            rule = (series.terms.business_day if series.terms else None) or "following"
+            issue, maturity = payment_day(issue, closed), payment_day(maturity, closed, rule)
+        elif series.instrument != "mtb" and add_months(start, months) == end:
+            maturity = add_months(issue, months)
+        return replace(series, issue_date=issue, maturity_date=maturity)
+
+    @property
+    def _lag(self) -> int:
+        """The business days from an auction to its settlement."""
+        return 1 if self.first.settlement_days is None else self.first.settlement_days
+
+    def _shift(self, number: int) -> timedelta:
+        return timedelta(weeks=(number - 1) * self.repeat.every_weeks)
+
+    def _settlement(self, number: int) -> date:
+        day, closed = self.timetable.date_at(self.first.opens), self.timetable.closed
+        for _ in range(self._lag):
+            day = next_business_day(day, closed)
+        return payment_day(day + self._shift(number), closed)

@@ -1,0 +1,122 @@
+"""Repeated auctions: their dates, series, errors and stored form."""
+
+from datetime import date
+
+import pytest
+
+from scenarios.loader import ScenarioErrors, load_text, resolved_toml
+from scenarios.timetable import timetable_of
+from scenarios.workload.auction import Auction
+
+TEXT = """schema = 3
+name = "bills"
+duration = 2027-03-10T18:00:00
+validators = 4
+calendar = { start = 2027-02-01, day = "24h", hours = "09:00-15:00" }
+[genesis]
+include = "none"
+currencies = ["USD"]
+parties = [
+  { id = "treasury", role = "ministry" }, { id = "central", role = "central-bank" },
+  { id = "east", role = "bank" },
+]
+accounts = [
+  { id = "treasury/cash", owner = "treasury" },
+  { id = "east/cash", owner = "east" }, { id = "east/bonds", owner = "east" },
+]
+[[genesis.series]]
+id = "BILL"
+instrument = "bill"
+issue_date = 2027-02-02
+maturity_date = 2027-02-16
+denomination = "100000 BILL"
+issuer_account = "treasury/cash"
+[[workload]]
+kind = "days"
+start = "0s"
+[[workload]]
+kind = "auction"
+id = "weekly"
+series = "BILL"
+repeat = { count = 4 }
+target = "1000000.00 USD"
+opens = 2027-02-01T09:00:00
+first_bid = 2027-02-01T10:00:00
+closes = 2027-02-01T11:00:00
+allots = 2027-02-01T13:00:00
+settles = 2027-02-02T13:00:00
+bids = [{ dealer = "east", amount = "1000000.00 USD", price = 99 }]
+"""
+COUPONS = '[[workload]]\nkind = "coupons"\nstart = "0s"\nseries = ["BILL"]\n'
+
+
+def schedule(*settings, text=TEXT):
+    """For each auction: its series, close, settlement, issue date and maturity."""
+    scenario = load_text(text, overrides=settings)
+    moment, series = timetable_of(scenario).moment_at, {s.id: s for s in scenario.genesis.series}
+    return [
+        f"{it.series} {moment(it.closes):%m-%d %H:%M} {moment(it.settles):%m-%d %H:%M} "
+        f"{series[it.series].issue_date:%m-%d} {series[it.series].maturity_date:%m-%d}"
+        for it in scenario.workload
+        if isinstance(it, Auction)
+    ]
+
+
+@pytest.mark.parametrize("setting", ["schema=3", "schema=2", "calendar.day=10s"])
+def test_holidays_advance_an_auction_and_postpone_an_issue_with_the_maturing_bill(setting):
+    assert schedule(setting, "genesis.calendar=[2027-02-08, 2027-02-23]") == [
+        "BILL 02-01 11:00 02-02 13:00 02-02 02-16",
+        "BILL-02 02-05 11:00 02-09 13:00 02-09 02-24",
+        "BILL-03 02-15 11:00 02-16 13:00 02-16 03-02",
+        "BILL-04 02-22 11:00 02-24 13:00 02-24 03-09",
+    ]
+
+
+def test_fortnightly_programme_issues_every_fourteen_days():
+    found = schedule("workload[1].repeat={count=3, every_weeks=2}")
+    assert found[2:] == ["BILL-03 03-01 11:00 03-02 13:00 03-02 03-16"]
+
+
+def test_bond_keeps_regular_dates_across_a_holiday_and_a_leap_day():
+    text = TEXT.replace('"bill"', '"pib"\ncoupon = 5').replace("2027-02-16", "2028-02-02")
+    found = schedule("workload[1].repeat.count=5", "genesis.calendar=[2027-03-02]", text=text)
+    assert found[-1] == "BILL-05 03-01 11:00 03-03 13:00 03-02 03-02"
+
+
+def test_later_series_can_be_changed_named_in_amounts_and_serviced_with_the_first():
+    own = '[[genesis.series]]\nid = "BILL-03"\nmaturity_date = 2027-04-01\n'
+    expect = 'expect.balance=[{account="east/bonds", amount="10.00 USD BILL-04"}]'
+    scenario = load_text(TEXT + COUPONS + own, overrides=[expect])
+    third = scenario.genesis.series[1]
+    assert (third.issue_date, third.maturity_date) == (date(2027, 2, 16), date(2027, 4, 1))
+    assert scenario.expect.balance[0].amount == "1000 BILL-04"
+    assert scenario.workload[2].series == ("BILL", "BILL-02", "BILL-03", "BILL-04")
+    assert load_text(resolved_toml(scenario)) == scenario
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ("count = 4", "count = 9", "raise duration, or lower count to 6"),
+        ("count = 4", "count = 0", "from 1 to 520"),
+        ('dealer = "east"', 'dealer = "eats"', 'did you mean "east"'),
+        ('series = "BILL"', 'series = "BIL"', 'did you mean "BILL"'),
+        ('instrument = "bill"', 'instrument = "bil"', 'did you mean "bill"'),
+        ('id = "weekly"', f'id = "{"w" * 63}"', "more than 64 characters"),
+        ("closes = 2027-02-01T11", "closes = 2027-02-01T08", "later than first_bid"),
+    ],
+)
+def test_mistake_in_a_programme_gives_one_error_on_its_own_line(old, new, message):
+    with pytest.raises(ScenarioErrors) as caught:
+        load_text(TEXT.replace(old, new))
+    (error,) = caught.value.errors
+    assert message in error.message
+    assert old in TEXT.splitlines()[error.line - 1]
+
+
+@pytest.mark.parametrize(("time", "count"), [("09:00:00", 1), ("09:01:00", 0)])
+def test_settlement_before_the_days_redemption_gets_a_warning(time, count):
+    read = []
+    settles = f"workload[1].settles=2027-02-02T{time}"
+    load_text(TEXT + COUPONS, overrides=[settles], report=read.append)
+    assert sum("BILL-03 is paid for before BILL is redeemed" in it for it in read) == count
