@@ -39,6 +39,7 @@ from chainsim.results.obligations.values import BREACHES
 from chainsim.results.outcome import Tone, outcome_of
 from chainsim.results.run_folder import SCENARIO
 from chainsim.results.service.periods import LABELS, Service, State
+from chainsim.results.settlement_values import auction_overview
 from chainsim.results.settlements import wording as money_wording
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, notes, verdict
@@ -154,6 +155,7 @@ def page(observed: Observed) -> str:
         wording=wording,
         changed=changes_wording,
         breaches=BREACHES,
+        auction_overview=auction_overview,
         figure_names=tables.figure_names,
         ledger=ledger.measures(observed.folder, observed.scenario) or ledger.EMPTY,
         evidence=_evidence(observed),

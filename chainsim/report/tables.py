@@ -175,6 +175,9 @@ def settlement(summary: RunSummary) -> dict[str, list[tuple[str, ...]]]:
     }
 
 
-def figure_names(auction: Auction) -> list[str]:
-    """The names of the figures reported for an auction's bids, as table column headings."""
-    return list(dict.fromkeys(name for row in auction.rows for name in row.figures))
+def figure_names(auction: Auction) -> dict[str, str]:
+    """The column heading for each figure of an auction's bids. The figures' keys are those of a
+    Pakistani log, whatever the currency."""
+    keys = (key for row in auction.rows for key in row.figures)
+    unit = f"{auction.currency} m".lstrip()
+    return {key: key.replace("_", " ").replace("pkr m", unit) for key in keys}

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import Final
 
 import msgspec
 
 from chainsim.results.obligations.values import Obligations, ValueDate
 from chainsim.text.names import names
 from chainsim.text.quantities import long_duration, plural
+
+MAX_DETAILED_AUCTIONS: Final = 3
+"""With more auctions than this, outputs give an overview before any table of bids."""
 
 
 class Figure(msgspec.Struct, frozen=True, kw_only=True):
@@ -72,6 +76,18 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
         is_unsold = all(row.outcome in ("rejected", "lapsed") for row in self.rows)
         return "unsold" if self.state == "SETTLED" and is_unsold else self.state.lower()
 
+    @property
+    def unit(self) -> str:
+        """The unit of the amounts, for display. Early releases recorded no currency."""
+        return f"millions of {self.currency}" if self.currency else "millions"
+
+    @property
+    def is_routine(self) -> bool:
+        """Whether the auction settled as planned, and has no published figures to compare."""
+        has_lapsed = any(row.outcome == "lapsed" for row in self.rows)
+        is_notable = has_lapsed or self.unsold or self.compared or any(self.remarks())
+        return self.standing == "settled" and not is_notable
+
     def remarks(self) -> Iterator[str]:
         """Clauses on the auction's delay and its late bids; none if it went as planned."""
         subject = f"the auction of {self.series}"
@@ -94,6 +110,19 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
     def differing(self) -> int:
         """The number of figures that differ from the published ones."""
         return sum(f.equal is False for row in self.rows for f in row.figures.values())
+
+
+def auction_overview(auctions: Sequence[Auction]) -> list[list[str]]:
+    """A row of headings and a row for each auction; empty if the auctions are few. Amounts are in
+    millions, and all columns after the third are numbers."""
+    if len(auctions) <= MAX_DETAILED_AUCTIONS:
+        return []
+    totals = dict.fromkeys(name for it in auctions for name in it.totals if name != "target")
+    rows = (
+        [it.series, it.standing, it.currency, *(it.totals.get(name, "") for name in totals)]
+        for it in auctions
+    )
+    return [["series", "state", "millions of", *totals], *rows]
 
 
 class QueueLine(msgspec.Struct, frozen=True, kw_only=True):

@@ -5,15 +5,22 @@ Amounts are in millions, as published. At 80 columns, bidder, price and amount a
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 import msgspec
-from rich.console import Console, ConsoleOptions, RenderResult
+from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.settlement_values import Auction, AuctionRow, Figure
-from chainsim.terminal.layout import grid
+from chainsim.results.settlement_values import (
+    MAX_DETAILED_AUCTIONS,
+    Auction,
+    AuctionRow,
+    Figure,
+    auction_overview,
+)
+from chainsim.terminal.layout import grid, section
 
 WIDE: Final = 120
 """The terminal width from which bidder, price and amount are shown."""
@@ -27,6 +34,24 @@ SHOWN: Final[dict[str, str]] = {
 """The headings of the figures that get a column; the others are compared too."""
 
 
+def auction_sections(auctions: Sequence[Auction], good: str, bad: str) -> Iterator[RenderableType]:
+    """A section for each auction. Many auctions share a table, and only a few notable ones get
+    a section too."""
+    if overview := auction_overview(auctions):
+        headings, *rows = overview
+        table = grid(*headings[:3], *(f">{name}" for name in headings[3:]))
+        for column in table.columns:
+            column.overflow = "fold"
+        for row in rows:
+            table.add_row(*map(Text, row))
+        yield section("Auctions (the report lists all bids)", table)
+        notable = [it for it in auctions if not it.is_routine]
+        auctions = sorted(notable, key=lambda it: not it.differing)[:MAX_DETAILED_AUCTIONS]
+    for auction in auctions:
+        title = f"Auction {auction.series}" + (f": {auction.title}" if auction.title else "")
+        yield section(title, AuctionView(auction, good, bad))
+
+
 class AuctionView(msgspec.Struct, frozen=True):
     """Renders an auction's bids and their comparison with the published figures."""
 
@@ -38,7 +63,7 @@ class AuctionView(msgspec.Struct, frozen=True):
         auction = self.auction
         if auction.totals:
             yield Text(
-                "in millions: "
+                f"in {auction.unit}: "
                 + ", ".join(f"{name} {value}" for name, value in auction.totals.items())
             )
         for remark in auction.remarks():

@@ -46,7 +46,7 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
         "transactions": list(_transactions(summary, gap)),
         **{row: [words] for row, words in figures.items()},
         "outages": list(_outages(summary.service, summary.clock)),
-        "auctions": _capped([_auction(auction) for auction in settlement.auctions]),
+        "auctions": _capped(_auctions(settlement.auctions)),
         "money": list(_money(summary, gap)) if summary.has_assets else [],
         "log delays": delay_lines(settlement.log, MAX_LINES - 1) if settlement.log else [],
         **_overdue(money.details),
@@ -126,6 +126,16 @@ def _outages(service: Service, clock: Clock) -> Iterator[str]:
         yield f"{outage.length} from {clock.at(outage.from_us)}, {outage.explanation}"
     if shorter := len(outages) - len(longest):
         yield f"and {plural(shorter, 'shorter one')}"
+
+
+def _auctions(auctions: Sequence[Auction]) -> list[str]:
+    """A line for each auction. If they don't fit, the routine ones share the first line."""
+    routine = [it for it in auctions if it.is_routine]
+    if len(auctions) <= MAX_LINES or not routine:
+        return list(map(_auction, auctions))
+    bids = plural(sum(len(it.rows) for it in routine), "bid")
+    others = (_auction(it) for it in auctions if not it.is_routine)
+    return [f"{len(routine)} of {len(auctions)} settled in full, {bids}", *others]
 
 
 def _auction(auction: Auction) -> str:

@@ -23,7 +23,7 @@ from chainsim.results.summary import (
     WatcherLine,
 )
 from chainsim.results.verdict import RESOURCES, counted, notes, outcome, verdict
-from chainsim.terminal.auction import AuctionView
+from chainsim.terminal.auction import auction_sections
 from chainsim.terminal.baseline import baseline_table, change_lists
 from chainsim.terminal.brief import overview
 from chainsim.terminal.layout import ASCII, COLOURS, UNICODE, Marks, figure_rows, grid, section
@@ -84,9 +84,7 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
             yield section("What the faults changed", Group(*change_lists(changes, summary.clock)))
     if summary.watchers:
         yield section("Light observers", _watchers(summary.watchers, marks))
-    for auction in summary.settlement.auctions:
-        title = f"Auction {auction.series}" + (f": {auction.title}" if auction.title else "")
-        yield section(title, AuctionView(auction, marks.good, marks.bad))
+    yield from auction_sections(summary.settlement.auctions, marks.good, marks.bad)
     if (money := summary.money).totals:
         yield section("Settlements", settlements_view(money, summary.clock, marks.dot))
     if money.liquidity:
