@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import msgspec
 
+from chainsim.results.settlement_values import MAX_DETAILED_AUCTIONS
 from chainsim.text.quantities import plural
 from scenarios.faults import Fault, NodeFault, When
 from scenarios.faults.base import STAGE_ENDED, LineFault, several
@@ -51,15 +52,19 @@ class Planned(msgspec.Struct, frozen=True):
 
 
 def loads(scenario: Scenario) -> Iterator[Load]:
-    """The submission times of each workload that submits anything."""
+    """The submission times of each workload that submits anything. Many auctions share a row."""
     keys = Keys(scenario.seed, "fast")
     genesis = make_genesis(scenario, keys)
-    for index, workload in enumerate(scenario.workload):
-        times = tuple(each.at_us for each in of_workload(scenario, genesis, keys, index))
+    kinds = [str(it.__struct_config__.tag) for it in scenario.workload]
+    auctions = kinds.count("auction")
+    rows: dict[tuple[str, int], list[int]] = {}
+    for index, kind in enumerate(kinds):
+        is_shared = kind == "auction" and auctions > MAX_DETAILED_AUCTIONS
+        row = rows.setdefault((f"{auctions} auctions", 0) if is_shared else (kind, index), [])
+        row += (each.at_us for each in of_workload(scenario, genesis, keys, index))
+    for (label, _), times in rows.items():
         if times:
-            yield Load(
-                str(workload.__struct_config__.tag), times, plural(len(times), "transaction")
-            )
+            yield Load(label, tuple(sorted(times)), plural(len(times), "transaction"))
 
 
 def planned(scenario: Scenario) -> Iterator[Planned]:

@@ -6,6 +6,7 @@ from rich.console import Console
 from chainsim.report.tables import figure_names
 from chainsim.runs.recorded import run_recorded
 from chainsim.terminal.auction import auction_sections
+from chainsim.terminal.timeline import loads
 from scenarios.loader import load_text
 from tests.unit.scenarios.test_programmes import TEXT
 
@@ -26,6 +27,11 @@ def test_summary_has_a_row_for_each_auction_and_bids_only_for_the_failed_one(auc
     assert "BILL-03 settled USD 1.000 0.990 99.0000 BILL-04 unsold USD" in text
     assert text.count("Auction BILL") == text.count("in millions of USD") == 1
     assert "Auction BILL-04" in text
+
+
+def test_chart_of_the_plan_has_one_row_for_all_auctions():
+    _, row = loads(load_text(TEXT))
+    assert (row.label, row.note) == ("4 auctions", "20 transactions")
 
 
 def test_report_headings_name_the_currency_of_the_series_and_the_keys_stay(auctions):
