@@ -6,7 +6,6 @@ package's version.
 
 from __future__ import annotations
 
-import re
 import warnings
 from collections import Counter
 from datetime import date
@@ -15,6 +14,13 @@ from typing import Any, Final
 
 from nodes.ledger.instruments.registry import EARLIEST_YEAR, LATEST_YEAR
 from scenarios.errors import did_you_mean, quoted
+from scenarios.files.bank_holidays import (
+    Named,
+    estimates,
+    further_bank_holidays,
+    possible_bank_holidays,
+    whole_days,
+)
 from scenarios.files.holidays import extent
 from scenarios.files.sheets import FileError
 from scenarios.files.summary import FileSummary, listed
@@ -24,49 +30,67 @@ YEARS_AHEAD: Final = 30
 
 _WEEKEND: Final = {5, 6}
 _SAMPLE_YEARS: Final = range(2023, 2026)
-_HALF_DAY: Final = re.compile(r"(?i)\((from |after |afternoon|half[- ]day|markets? close)")
-"""The remark on a day when banks only close early, as in "Twelfth Night (from 2pm)"."""
 
 
-def named_holidays(name: str, first_year: int, summary: FileSummary) -> list[date]:
+def named_holidays(name: str, first_year: int, summary: FileSummary, schema: int = 1) -> list[date]:
     """The holidays of ``country:CODE[-REGION]`` or ``market:CODE``, from the year before
     ``first_year``. Warnings go to ``summary``. Raises ``FileError``."""
     if not EARLIEST_YEAR <= first_year <= LATEST_YEAR:
         return []  # validation reports calendar.start
+    is_country = name.startswith("country:")
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
         calendar = _calendar(name, range(first_year - 1, first_year + YEARS_AHEAD + 1))
-    whole = (it for it in calendar if not all(map(_HALF_DAY.search, calendar.get_list(it))))
-    days: list[date] = sorted(whole)
+        further = further_bank_holidays(calendar) if is_country else {}
+        possible = possible_bank_holidays(calendar) if is_country else {}
+        estimated = [it for it in estimates(calendar).items() if it[0].year >= first_year]
+    days = sorted(whole_days(calendar) | (further if schema >= 3 else {}))
     if not any(day.year == first_year for day in days):
         known = f"{calendar.start_year} to {calendar.end_year}"
         raise FileError(f"{name} has no holidays in {first_year}; it covers {known}")
     summary.rows = len(days)
     summary.note(extent(days))
-    estimated = [d for d in days if d.year >= first_year and "estimated" in calendar[d].lower()]
     if estimated:
+        day, title = estimated[0]
         summary.note(
-            f"warning: {len(estimated)} dates are estimated, the first being {estimated[0]}, "
-            f"{calendar[estimated[0]]}; check them against the official list"
+            f"warning: {len(estimated)} dates are estimated, the first being {day}, "
+            f"{title}; check them against the official list"
         )
     if set(calendar.weekend) != _WEEKEND:
         summary.note("warning: its weekend differs from the ledger's, which is Saturday and Sunday")
     for warning in caught:
         if warning.category is UserWarning:
             summary.note(f"warning: {warning.message}")
-    if name.startswith("country:") and not calendar.subdiv:
-        _warn_of_regions(calendar, range(first_year, first_year + 2), summary)
+    if schema < 3 and (example := _example(further, first_year)):
+        text = f"banks also close on days that stay open here, such as {example}"
+        summary.note(f"warning: {text}; to close on them, set schema = 3{_or_market(calendar)}")
+    if example := _example(possible, first_year):
+        text = f"banks may also close on optional or government holidays, such as {example}"
+        summary.note(f"warning: {text}; to close on them, add their dates{_or_market(calendar)}")
+    if is_country and not calendar.subdiv:
+        _warn_of_regions(calendar, {*calendar, *days}, range(first_year, first_year + 2), summary)
     return days
 
 
-def _warn_of_regions(national: Any, years: range, summary: FileSummary) -> None:
+def _example(days: Named, first_year: int) -> str:
+    """The date and name of the first of some holidays from a year on; empty if there is none."""
+    return next((f"{day} ({name})" for day, name in days.items() if day.year >= first_year), "")
+
+
+def _or_market(country: Any) -> str:
+    """The end of a remedy that suggests the calendars of a country's markets, if it has any."""
+    markets = _markets_of(country)
+    return f", or name a market ({listed(markets, 4)})" if markets else ""
+
+
+def _warn_of_regions(national: Any, closed: set[date], years: range, summary: FileSummary) -> None:
     """Warn if regions close on further weekdays. If all do, the national calendar is right nowhere,
     so the closing line of a run repeats the warning."""
     further: dict[str, list[tuple[date, str]]] = {}
     for region in national.subdivisions:
         name = f"country:{national.country}-{region}"
         days = sorted(_calendar(name, years).items())
-        if own := [it for it in days if it[0] not in national and it[0].weekday() not in _WEEKEND]:
+        if own := [it for it in days if it[0] not in closed and not national.is_weekend(it[0])]:
             further[name] = own
     if not further:
         return
@@ -92,7 +116,7 @@ def _markets_of(national: Any) -> list[str]:
     parents = {name: getattr(it, "parent_entity", None) or () for name, it in markets.items()}
     if derived := [name for name, parent in parents.items() if isinstance(national, parent)]:
         return derived
-    days = [day for day in type(national)(years=_SAMPLE_YEARS) if day.weekday() not in _WEEKEND]
+    days = [day for day in type(national)(years=_SAMPLE_YEARS) if not national.is_weekend(day)]
     return [name for name, market in markets.items() if all(day in market for day in days)]
 
 

@@ -155,7 +155,7 @@ def fill(
                 if is_file(item) or isinstance(item, dict):
                     table[key] += content(item, path, use, table).value or ()
                 else:
-                    table[key] += _days(item, _first_year(document), report, errors)
+                    table[key] += _days(item, document, report, errors)
             origins.pop(path, None)
         elif (value := content(named, path, use, table).value) is not None:
             table[key] = value
@@ -169,13 +169,16 @@ def _currencies(directory: Directory) -> dict[str, str]:
     return {code: code for code in genesis.currencies} | {"": genesis.home} | series
 
 
-def _days(item: Any, year: int, report: Report, errors: list[ScenarioError]) -> list[Any]:
+def _days(
+    item: Any, document: dict[str, Any], report: Report, errors: list[ScenarioError]
+) -> list[Any]:
     """Expand a named calendar in ``genesis.calendar`` into dates; keep any other entry."""
     if not is_country_or_market(item):
         return list(shipped_holidays(item)) if item in shipped_calendars() else [item]
     summary = FileSummary(file=item, field="genesis.calendar")
+    schema = stated if isinstance(stated := document.get("schema"), int) else 1
     try:
-        days = named_holidays(item, year, summary)
+        days = named_holidays(item, _first_year(document), summary, schema)
     except FileError as error:
         errors.append(ScenarioError(summary.field, error.message))
         return []

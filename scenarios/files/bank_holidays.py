@@ -1,0 +1,74 @@
+"""Reads what the ``holidays`` package knows about a calendar but doesn't show by default: the bank
+holidays that it files under other categories, and which lunar dates are estimates."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from datetime import date
+from typing import Any, Final
+
+Named = dict[date, str]
+"""Holidays with their English names, in order of date."""
+
+_HALF_DAY: Final = re.compile(r"(?i)\((from |after |afternoon|half[- ]day|markets? close)")
+"""The remark on a day when banks only close early, as in "Twelfth Night (from 2pm)"."""
+
+_UNCLEAR: Final = ("optional", "government", "de_facto")
+"""The categories of holidays on which banks close in some countries, and open in others."""
+
+_BANKS_CLOSE: Final[dict[str, tuple[tuple[str, ...], str]]] = {
+    "BR": (("optional",), "Carnival|Corpus Christi"),
+    "CA": (("government", "optional"), ""),
+    "DK": (("optional",), "Constitution Day|Eve"),
+    "HK": (("optional",), ""),
+    "ID": (("government",), ""),
+    "MO": (("optional",), ""),
+}
+"""Country -> the categories with its nationwide bank holidays, and a pattern for their names if
+only some count. Those of Hong Kong and Macau are the general holidays, and the others follow
+QuantLib's calendars."""
+
+_LUNAR: Final = ("buddhist", "hindu", "islamic", "mongolian", "sinhala", "tibetan")
+"""The calendars whose future dates await an announcement. The Chinese one is computed exactly."""
+
+
+def whole_days(calendar: Any) -> Named:
+    """The holidays of a calendar without its half days."""
+    days = (it for it in sorted(calendar) if not all(map(_HALF_DAY.search, calendar.get_list(it))))
+    return {day: calendar[day] for day in days}
+
+
+def further_bank_holidays(country: Any) -> Named:
+    """The working days of a country's calendar on which its banks are known to close."""
+    categories, names = _BANKS_CLOSE.get(country.country, ((), ""))
+    found = _further(country, categories, None)
+    return {day: name for day, name in found.items() if re.search(names, name)}
+
+
+def possible_bank_holidays(country: Any) -> Named:
+    """The working days of a country's calendar on which its banks may close, if neither the package
+    nor ``further_bank_holidays`` says when they do."""
+    is_known = country.country in _BANKS_CLOSE or "bank" in country.supported_categories
+    return {} if is_known else _further(country, _UNCLEAR, country.subdiv)
+
+
+def estimates(calendar: Any) -> Named:
+    """The holidays of a calendar whose dates the package has not confirmed."""
+    labelled = type(calendar)(
+        subdiv=calendar.subdiv, categories=calendar.categories, language="en_US"
+    )
+    for name in _LUNAR:  # many countries hide the label, and few have a parameter for it
+        setattr(labelled, f"_{name}_calendar_show_estimated", True)
+    names = {day: labelled.get(day, "") for day in whole_days(calendar)}
+    return {day: name for day, name in names.items() if "estimated" in name.lower()}
+
+
+def _further(country: Any, categories: Iterable[str], region: str | None) -> Named:
+    """The holidays of some categories that fall on working days of a country's calendar."""
+    listed = [it for it in categories if it in country.supported_categories]
+    if not listed:
+        return {}
+    other = type(country)(years=country.years, subdiv=region, categories=listed, language="en_US")
+    closed, found = whole_days(country), whole_days(other).items()
+    return {day: name for day, name in found if day not in closed and not country.is_weekend(day)}
