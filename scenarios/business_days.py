@@ -13,11 +13,11 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from nodes.ledger.calendar import (
-    SATURDAY,
     is_business_day,
     next_business_day,
     previous_business_day,
 )
+from nodes.ledger.closed_days import ClosedDays
 from scenarios.units import PPM, UnitError
 
 CLOCK_DAY_US: Final = 86_400 * PPM
@@ -53,25 +53,26 @@ class DayGrid:
 
 
 class Timetable(DayGrid):
-    """The dates of a run's business days, from ``first``, without weekends and ``closed`` days."""
+    """The dates of a run's business days, from ``first``, without the ``closed`` days."""
 
     def __init__(
         self,
         first: datetime.date,
-        closed: Iterable[datetime.date],
+        closed: ClosedDays | Iterable[datetime.date],
         day_us: int,
         openings_us: Sequence[int] = (),
     ) -> None:
         super().__init__(day_us, openings_us)
         self.first: Final = first
-        self.closed: Final = frozenset(closed)
+        self.closed: Final = ClosedDays.of(closed)
         self.is_real: Final = day_us == CLOCK_DAY_US
         """Whether a business day takes 24 hours of virtual time."""
         self.has_days: Final = bool(openings_us)
         """Whether the scenario opens a day; otherwise the ledger never has a business date."""
         self._holidays: Final = sorted(
-            day.toordinal() for day in self.closed if day.weekday() < SATURDAY
+            day.toordinal() for day in self.closed.holidays if not self.closed.is_weekend(day)
         )
+        self._workdays: Final = [it for it in range(7) if it not in self.closed.weekend]
         self._skipped: Final = self._business_days_before(first.toordinal())
         self._dates: Final[dict[int, datetime.date]] = {}
 
@@ -107,7 +108,7 @@ class Timetable(DayGrid):
         if day > _LAST_DAY:
             raise UnitError(f"expected a date up to {_LAST_DAY}")
         if not is_business_day(day, self.closed):
-            why = "a holiday" if day.weekday() < SATURDAY else "on a weekend"
+            why = "on a weekend" if self.closed.is_weekend(day) else "a holiday"
             before = previous_business_day(day, self.closed)
             nearest = f"{before} and {next_business_day(day, self.closed)}"
             raise UnitError(f"{day} is {why}; expected a business day (the nearest are {nearest})")
@@ -123,4 +124,5 @@ class Timetable(DayGrid):
 
     def _business_days_before(self, ordinal: int) -> int:
         weeks, rest = divmod(ordinal - 1, 7)  # ordinal 1 is a Monday
-        return weeks * SATURDAY + min(rest, SATURDAY) - bisect_left(self._holidays, ordinal)
+        workdays = weeks * len(self._workdays) + bisect_left(self._workdays, rest)
+        return workdays - bisect_left(self._holidays, ordinal)

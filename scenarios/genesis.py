@@ -18,6 +18,7 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from nodes.ledger.calendar import ONE_DAY
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.currencies import PKR, USD
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Seat, TrustedIssuers
 from nodes.ledger.instruments.registry import EARLIEST_YEAR, LATEST_YEAR
@@ -103,6 +104,11 @@ def holidays(calendar: str | tuple[datetime.date, ...] | None) -> tuple[datetime
     if isinstance(calendar, str):
         return shipped_holidays(calendar)
     return tuple(sorted(set(calendar or ())))
+
+
+def closed_days(spec: GenesisSpec) -> ClosedDays:
+    """The weekend and the holidays of a merged genesis section."""
+    return ClosedDays(frozenset(holidays(spec.calendar)))
 
 
 def overlay(below: GenesisSpec, above: GenesisSpec) -> GenesisSpec:
@@ -193,8 +199,8 @@ def first_business_day(scenario: Scenario, spec: GenesisSpec) -> datetime.date:
     working day chosen to suit the genesis holiday calendar and follow its FX fixes."""
     if scenario.calendar.start is not None:
         return scenario.calendar.start
-    closed = frozenset(holidays(spec.calendar))
-    years = {day.year for day in closed if EARLIEST_YEAR <= day.year <= LATEST_YEAR}
+    closed = closed_days(spec)
+    years = {day.year for day in closed.holidays if EARLIEST_YEAR <= day.year <= LATEST_YEAR}
     first = USUAL_START
     if years and first.year not in years:
         first = datetime.date(min(years), 1, 1)

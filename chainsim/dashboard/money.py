@@ -18,6 +18,7 @@ from chainsim.results.request_log import Position, refusals_in
 from chainsim.results.settlement import DVP_STEPS, cancelled_by
 from chainsim.text.amounts import OUNCES, unit_of
 from nodes.block import Block
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.execution import Ledger
 from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.kinds import DAY, PARTY, PROGRAMME, SERIES, UPCOMING
@@ -158,8 +159,6 @@ def _series(ledger: Ledger, series: Series) -> SeriesStatus:
 
 
 @lru_cache(maxsize=256)
-def _payment_date(
-    series: Series, closed: frozenset[datetime.date], number: int
-) -> datetime.date | None:
+def _payment_date(series: Series, closed: ClosedDays, number: int) -> datetime.date | None:
     dates = schedule(series, closed)
     return dates[number - 1].payment_date if number <= len(dates) else None

@@ -12,7 +12,8 @@ import msgspec
 
 from chainsim.exit_codes import Refused
 from nodes.ledger.calendar import add_months, is_business_day
-from scenarios.genesis import first_business_day, holidays, merged
+from nodes.ledger.closed_days import ClosedDays
+from scenarios.genesis import closed_days, first_business_day, merged
 from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US
@@ -76,7 +77,7 @@ def horizon_of(
     else:
         raise Refused(f"market hours: expected a number from 0.25 to 24, got {market_hours!r}")
     spec = merged(scenario)
-    first, closed = first_business_day(scenario, spec), frozenset(holidays(spec.calendar))
+    first, closed = first_business_day(scenario, spec), closed_days(spec)
     if first.year + (years or 1) > date.max.year:
         raise Refused(f"years: the projection can't extend beyond {date.max.year}")
     starts = [add_months(first, 12 * n) for n in range((years or 1) + 1)]
@@ -92,9 +93,9 @@ def horizon_of(
     return Horizon(market_us, counted, f"{total:,} from {first} to {spans[-1][-1]}: {basis}")
 
 
-def _basis(closed: frozenset[date], years: range) -> str:
-    if not closed:
+def _basis(closed: ClosedDays, years: range) -> str:
+    if not closed.holidays:
         return "Monday to Friday, since genesis.calendar has no holidays"
-    lacking = sorted(set(years) - {day.year for day in closed})
+    lacking = sorted(set(years) - {day.year for day in closed.holidays})
     gaps = f", which has none for {', '.join(map(str, lacking))}" if lacking else ""
     return f"Monday to Friday without the holidays of genesis.calendar{gaps}"

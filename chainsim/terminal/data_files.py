@@ -96,8 +96,8 @@ class Preview:
             yield f"in all, {self._amount(total, asset)} is {partition}"
 
     def _holidays(self) -> Iterator[str]:
-        first = self._genesis.first_business_day
-        days = sorted(it for it in self._genesis.closed if it >= first and it.weekday() < 5)
+        first, calendar = self._genesis.first_business_day, self._genesis.closed
+        days = sorted(it for it in calendar.holidays if it >= first and not calendar.is_weekend(it))
         closed = (f"the market is closed on {day:%A} {day}" for day in days)
         return _first(closed, "first weekdays from the run's start:")
 

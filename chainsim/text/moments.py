@@ -9,6 +9,7 @@ import msgspec
 
 from chainsim.text.quantities import seconds
 from consensus.lazy import lazy
+from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from scenarios.schema import Scenario
 from scenarios.timetable import CLOCK_DAY_US, Timetable, timetable_of
 
@@ -22,6 +23,7 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     day_us: int = 0
     closed: tuple[datetime.date, ...] = ()
     openings_us: tuple[int, ...] = ()
+    weekend: Weekend = USUAL_WEEKEND
 
     @property
     def is_real(self) -> bool:
@@ -31,7 +33,8 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def timetable(self) -> Timetable:
         assert self.first is not None
-        return Timetable(self.first, self.closed, self.day_us, self.openings_us)
+        closed = ClosedDays(frozenset(self.closed), self.weekend)
+        return Timetable(self.first, closed, self.day_us, self.openings_us)
 
     def date(self, at_us: int) -> datetime.date | None:
         """The business date at a time; None if the run has no dates."""
@@ -86,6 +89,12 @@ def clock_of(scenario: Scenario) -> Clock:
         return Clock()
     # A run may go on past its duration to settle.
     last = days.date_at(2 * scenario.duration + days.day_us)
-    within = tuple(sorted(day for day in days.closed if days.first <= day <= last))
+    within = tuple(sorted(day for day in days.closed.holidays if days.first <= day <= last))
     openings_us = days.openings_us if days.has_days else ()
-    return Clock(first=days.first, day_us=days.day_us, closed=within, openings_us=openings_us)
+    return Clock(
+        first=days.first,
+        day_us=days.day_us,
+        closed=within,
+        weekend=days.closed.weekend,
+        openings_us=openings_us,
+    )

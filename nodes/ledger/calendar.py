@@ -4,21 +4,20 @@ from __future__ import annotations
 
 from calendar import monthrange
 from collections.abc import Iterator
-from collections.abc import Set as AbstractSet
 from datetime import date, timedelta
 from typing import Final
 
+from nodes.ledger.closed_days import Closed, ClosedDays
+
 ONE_DAY: Final = timedelta(days=1)
-SATURDAY: Final = 5
-"""``date.weekday()`` of the first day of the weekend."""
 
 
-def is_business_day(day: date, closed: AbstractSet[date]) -> bool:
-    """True unless ``day`` is a Saturday, a Sunday or listed in ``closed``."""
-    return day.weekday() < SATURDAY and day not in closed
+def is_business_day(day: date, closed: Closed) -> bool:
+    """True unless ``day`` is on the weekend or a holiday."""
+    return day not in ClosedDays.of(closed)
 
 
-def next_business_day(day: date, closed: AbstractSet[date]) -> date:
+def next_business_day(day: date, closed: Closed) -> date:
     """The first business day after ``day``."""
     day += ONE_DAY
     while not is_business_day(day, closed):
@@ -26,14 +25,14 @@ def next_business_day(day: date, closed: AbstractSet[date]) -> date:
     return day
 
 
-def business_days(first: date, closed: AbstractSet[date]) -> Iterator[date]:
+def business_days(first: date, closed: Closed) -> Iterator[date]:
     """Yield ``first`` and all business days after it."""
     while True:
         yield first
         first = next_business_day(first, closed)
 
 
-def previous_business_day(day: date, closed: AbstractSet[date]) -> date:
+def previous_business_day(day: date, closed: Closed) -> date:
     """The last business day before ``day``."""
     day -= ONE_DAY
     while not is_business_day(day, closed):
@@ -41,7 +40,7 @@ def previous_business_day(day: date, closed: AbstractSet[date]) -> date:
     return day
 
 
-def business_days_before(day: date, count: int, closed: AbstractSet[date]) -> date:
+def business_days_before(day: date, count: int, closed: Closed) -> date:
     """The business day that lies ``count`` business days before ``day``."""
     for _ in range(count):
         day = previous_business_day(day, closed)

@@ -17,6 +17,7 @@ import msgspec
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
 from nodes.ledger import kinds
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.codes import E_CAP, E_DATE, Refused
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.indexes import Written
@@ -156,8 +157,8 @@ class TxContext:
         return RuleSet(self.block.rules_version)
 
     @property
-    def closed(self) -> frozenset[date]:
-        """The calendar's holidays: those of genesis, and those added since."""
+    def closed(self) -> ClosedDays:
+        """The closed days of genesis, with the holidays added since."""
         return closed_days(self.block.genesis, self.get(kinds.HOLIDAYS))
 
     def party(self, id_: str) -> Party | None:

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
 from nodes.ledger.calendar import business_days, next_business_day
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.currencies import USD
 from nodes.ledger.execution import Ledger
 from nodes.ledger.instruments.periods import periods
@@ -58,7 +59,7 @@ class Step(msgspec.Struct, frozen=True):
     """Set by ``routine.with_costs`` for a coupon or redemption."""
 
 
-def servicing(series: Series, closed: frozenset[date]) -> Iterator[tuple[date, Servicing]]:
+def servicing(series: Series, closed: ClosedDays) -> Iterator[tuple[date, Servicing]]:
     """Yield the transactions that pay a series' coupons and redeem it, in order, with dates."""
     for coupon in schedule(series, closed):
         yield coupon.payment_date, tx.CouponDeclare(series=series.id, number=coupon.number)
@@ -144,7 +145,7 @@ def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[Step]:
             yield _step(day, tx.PriceFixing, "the price", date=str(day), metal=metal)
 
 
-def _rates(series: Series, closed: frozenset[date], today: date) -> Iterator[tuple[date, Step]]:
+def _rates(series: Series, closed: ClosedDays, today: date) -> Iterator[tuple[date, Step]]:
     """Yield (record date, step) for each floating coupon that can still be fixed. The step is due
     when the coupon's period starts. A stated coupon is the rate of the first period."""
     if not series.terms or series.terms.coupon_type != "floating":

@@ -8,7 +8,6 @@ outcome depends only on the block and the state before it.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import date
 from typing import Final
 
 from consensus.crypto import Verifier
@@ -19,6 +18,7 @@ from consensus.types import Digest
 from nodes import merkle
 from nodes.ledger import kinds
 from nodes.ledger.audit import audit
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.codes import OK
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.genesis import Genesis
@@ -134,8 +134,8 @@ class Ledger:
         return self._state.values.get(kinds.RULES_VERSION) or RULES_V1
 
     @property
-    def closed(self) -> frozenset[date]:
-        """The calendar's holidays: those of genesis, and those added since."""
+    def closed(self) -> ClosedDays:
+        """The closed days of genesis, with the holidays added since."""
         return closed_days(self.genesis, self._state.values.get(kinds.HOLIDAYS))
 
     def install(self, height: int, time_us: int, entries: StateTree, replies: StateTree) -> None:

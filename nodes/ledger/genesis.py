@@ -19,6 +19,7 @@ from consensus.encoding import digest_of
 from consensus.lazy import lazy
 from consensus.types import Committee, Digest, Member, Tolerance
 from nodes.ledger.calendar import is_business_day
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.currencies import CURRENCIES, MAX_DECIMALS, PKR
 from nodes.ledger.identifiers import valid_lei
 from nodes.ledger.instruments.bonds import is_discount_taxed
@@ -222,8 +223,8 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return Committee(0, members, self.fault_model)
 
     @lazy
-    def closed(self) -> frozenset[date]:
-        return frozenset(self.holidays)
+    def closed(self) -> ClosedDays:
+        return ClosedDays(frozenset(self.holidays))
 
     @lazy
     def roles(self) -> dict[str, str]:

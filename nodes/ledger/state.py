@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterable, Iterator, Mapping
-from datetime import date
 from functools import lru_cache
 from typing import Any, Final
 
@@ -19,6 +18,7 @@ from consensus.encoding import encode
 from consensus.types import Digest
 from nodes.ledger import kinds
 from nodes.ledger.agenda import Agenda
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.genesis import OPENING_ORDER, Genesis
 from nodes.ledger.indexes import GROUPED, LAST, TRACKED, groups_of, is_deletion, is_indexed
 from nodes.ledger.instruments.bonds import cash_value, taxed_discount
@@ -221,13 +221,13 @@ def latest_fx_key(genesis: Genesis, currency: str) -> KeyOf[FxFix, *Key]:
     return (kinds.FX,) if currency in ("", genesis.currency) else (kinds.FX, currency)
 
 
-def closed_days(genesis: Genesis, added: Holidays | None) -> frozenset[date]:
-    """The holidays of genesis and those added since."""
+def closed_days(genesis: Genesis, added: Holidays | None) -> ClosedDays:
+    """The closed days of genesis, with the holidays added since."""
     return genesis.closed if added is None else _union(genesis.closed, added)
 
 
 @lru_cache(maxsize=8)
-def _union(closed: frozenset[date], added: Holidays) -> frozenset[date]:
+def _union(closed: ClosedDays, added: Holidays) -> ClosedDays:
     return closed.union(added.dates)
 
 

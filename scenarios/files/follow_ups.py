@@ -8,7 +8,6 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Final
 
-from nodes.ledger.calendar import SATURDAY
 from scenarios.files.amounts import signed
 from scenarios.files.clock_times import zone_of
 from scenarios.files.formats import DateOrder, Dates, Unclear, written
@@ -68,7 +67,7 @@ def _entries(
             yield "dates", ""
         most = max(len(by_day), len(by_month))
         if any(
-            it.weekday() >= SATURDAY
+            it.weekday() in options.weekend
             for days in (by_day, by_month)
             if len(days) == most
             for it in days

@@ -9,7 +9,8 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.calendar import SATURDAY
+from nodes.ledger.calendar import next_business_day
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.files import names
 from scenarios.files.amounts import money
@@ -105,9 +106,10 @@ class _Reader:
             times.day(cells[k]) if k in cells else None for k in ("date", "settlement_date")
         )
         day, clock = times.moment(record.required("time"), stated or due, cells.get("zone"))
-        if day and day.weekday() >= SATURDAY and self._options.weekends:
-            day, clock = day + datetime.timedelta(days=7 - day.weekday()), datetime.time()
-            self._options.summary.note("rows on weekends are sent as the next Monday begins")
+        if day and day.weekday() in self._options.weekend and self._options.weekends:
+            day = next_business_day(day, ClosedDays(weekend=self._options.weekend))
+            clock = datetime.time()
+            self._options.summary.note(f"rows on weekends are sent as the next {day:%A} begins")
         when: dict[str, Any] = {"time": clock.isoformat()}
         if clock.microsecond:
             when["time"] = when["time"].rstrip("0")

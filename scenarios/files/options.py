@@ -9,6 +9,7 @@ from typing import Annotated, Any, Final, Literal
 import msgspec
 from msgspec.structs import asdict, replace
 
+from nodes.ledger.closed_days import USUAL_WEEKEND, Weekend
 from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark
 from scenarios.files.sheets import FileError, Remedy, same
@@ -112,6 +113,8 @@ class Reading(FileTable, frozen=True, kw_only=True):
     """Whether ambiguities in the file are errors (from schema 2 on) rather than warnings."""
     is_trial: bool = False
     """Whether this is a repeated read of a refused file, to find all the options that it needs."""
+    weekend: Weekend = USUAL_WEEKEND
+    """The weekend of the scenario's market."""
 
     def doubt(self, cause: str, question: str, line: int = 0, **remedy: Any) -> None:
         """Report an ambiguity in the file: warn under schema 1, raise ``OptionNeeded`` under 2."""

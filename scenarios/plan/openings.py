@@ -5,7 +5,8 @@ from __future__ import annotations
 import datetime
 
 from nodes.ledger.calendar import next_business_day
-from scenarios.genesis import first_business_day, holidays, merged
+from nodes.ledger.closed_days import ClosedDays
+from scenarios.genesis import closed_days, first_business_day, merged
 from scenarios.opening_hours import OpeningHours
 from scenarios.schema import Scenario
 from scenarios.workload.days import Days
@@ -21,11 +22,11 @@ def hours_of(scenario: Scenario) -> OpeningHours | None:
     return OpeningHours(calendar.hours, calendar.day, tuple(planned_days(scenario)[2]))
 
 
-def planned_days(scenario: Scenario) -> tuple[datetime.date, frozenset[datetime.date], list[int]]:
-    """Return (first business date, holidays that don't depend on the seed, days' opening times)."""
+def planned_days(scenario: Scenario) -> tuple[datetime.date, ClosedDays, list[int]]:
+    """Return (first business date, closed days that don't depend on the seed, opening times)."""
     spec, workloads = merged(scenario), scenario.workload
     first = first_business_day(scenario, spec)
-    closed = frozenset(holidays(spec.calendar)).union(*(it.holidays(first) for it in workloads))
+    closed = closed_days(spec).union(*(it.holidays(first) for it in workloads))
     days = next((it for it in workloads if isinstance(it, Days)), None)
     market = next((it for it in workloads if isinstance(it, Market)), None)
     opener = days or market

@@ -10,6 +10,7 @@ import msgspec
 
 from consensus.limits import MAX_OPERATION_BYTES
 from nodes.ledger.calendar import business_days
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.registry import term_problems
 from nodes.ledger.records import Series
@@ -54,8 +55,8 @@ class Context(msgspec.Struct, frozen=True):
         """The random stream of this workload for one purpose."""
         return Stream(self.seed, f"workload/{self.index}/{purpose}")
 
-    def closed(self) -> frozenset[datetime.date]:
-        """The holidays of genesis, and those that workloads add."""
+    def closed(self) -> ClosedDays:
+        """The closed days of genesis, with the holidays that workloads add."""
         first = self.genesis.first_business_day
         return self.genesis.closed.union(*(it.holidays(first) for it in self.workloads))
 

@@ -178,7 +178,7 @@ def _price_e4(auction: Auction, entry: Entry) -> Fraction | int:
 def _delivery(books: Books, auction: Auction, entry: Entry) -> Delivery:
     """The securities allotted to a bid, with their price including accrued interest."""
     series, due, cum = auction.security.terms, auction.due, auction.cum
-    skipped = terms.forgone(series, due, books.holidays)
+    skipped = terms.forgone(series, due, books.closed)
     if cum.binds:
         series = replace(auction.opened, coupon_e4=series.coupon_e4)
         skipped = cum.first - sum(day <= due for day in terms.periods(series))

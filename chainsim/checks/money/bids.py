@@ -44,7 +44,7 @@ def _open(step: Step, body: AuctionOpen) -> Objections:
         closes_us = None if body.closes_at_us is None else books.clock_us(body.closes_at_us)
         quote, kind = terms.term(series, "bids"), terms.term(series, "coupon_type")
         by_rate = quote == "yield" or (quote, kind, series.coupon_e4) == ("coupon", "fixed", 0)
-        skipped, cum = terms.forgone(series, due, books.holidays), books.cum(series, due)
+        skipped, cum = terms.forgone(series, due, books.closed), books.cum(series, due)
         pricer = terms.Pricer(series, due, skipped, books.rules.exact_simple_yields)
         books.auctions[body.id] = Auction(
             security, body.target, books.day(), due, closes_us, by_rate, pricer, series, cum

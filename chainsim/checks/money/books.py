@@ -30,6 +30,7 @@ from chainsim.checks.money.entries import (
 from chainsim.checks.money.versions import AuditRules, rules_of
 from chainsim.checks.money.wakeups import Alarms, Lines
 from chainsim.text import amounts
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.currencies import CURRENCIES
 from nodes.ledger.genesis import OPENING_ORDER, Genesis
 from nodes.ledger.receipts import Receipt
@@ -52,7 +53,7 @@ class Books:
         self.genesis: Final = genesis
         self.rules_version = genesis.rules_version
         self.policies: Final = genesis.policies
-        self.holidays = frozenset(genesis.holidays)
+        self.closed = ClosedDays(frozenset(genesis.holidays))
         self.counts: Final = Counter[str]()
         """Counts of audited events, for the detail lines of passed checks."""
 
@@ -196,13 +197,13 @@ class Books:
         """The business date, moved by ``offset`` business days."""
         if self.today is None:
             raise Unknown("no business day is open")
-        return terms.business_day(self.today, offset, self.holidays)
+        return terms.business_day(self.today, offset, self.closed)
 
     def days_late(self, series: Series, due: date) -> int:
         """The number of business days by which today is past the payment day for date ``due``."""
-        day = terms.payment_day(series, due, self.holidays)
+        day = terms.payment_day(series, due, self.closed)
         between = (day + timedelta(n + 1) for n in range((self.day() - day).days))
-        return sum(it.isoweekday() <= 5 and it not in self.holidays for it in between)
+        return sum(terms.is_open(it, self.closed) for it in between)
 
     def fixing(self, metal: str = "") -> int:
         """The latest metal price or exchange rate; raises ``Unknown`` if it is out of date."""
@@ -247,7 +248,7 @@ class Books:
 
     def cum(self, series: Series, due: date) -> Cum:
         """The first coupon that the buyer gets in a deal agreed now for settlement on ``due``."""
-        return Cum(terms.first_coupon(series, due, self.holidays), self.rules.coupons_fixed_at_deal)
+        return Cum(terms.first_coupon(series, due, self.closed), self.rules.coupons_fixed_at_deal)
 
     def clock_us(self, time_us: int) -> int:
         """Convert a block time to the clock for deadlines, which may exclude ledger pauses."""

@@ -67,8 +67,8 @@ def includes(
         return coupon.number >= cum.first
     if due is None or due <= coupon.recorded:
         return True
-    reopens = terms.business_day(coupon.recorded, 1, books.holidays)
-    is_added = due in books.holidays and due not in books.genesis.holidays
+    reopens = terms.business_day(coupon.recorded, 1, books.closed)
+    is_added = due in books.closed.holidays and due not in books.genesis.holidays
     return is_added and due < min(reopens, terms.periods(security.terms)[coupon.number])
 
 
@@ -81,11 +81,11 @@ def record_due(books: Books, security: Security, today: date, first_payment: dat
     for number, due in enumerate(terms.periods(series)[1:], 1):
         if number in security.coupons or today - due > RECORD_HORIZON:
             continue
-        day = terms.record_day(series, number, books.holidays)
+        day = terms.record_day(series, number, books.closed)
         if day >= today:
             return day
-        if terms.payment_day(series, due, books.holidays) >= first_payment:
-            with_claims = day >= terms.business_day(today, -1, books.holidays)
+        if terms.payment_day(series, due, books.closed) >= first_payment:
+            with_claims = day >= terms.business_day(today, -1, books.closed)
             record(books, security, number, day, with_claims)
     return None
 

@@ -67,7 +67,7 @@ class Entitlements(MoneyProperty):
 
 def _is_due(books: Books, security: Security, number: int) -> bool:
     due = terms.periods(security.terms)[number]
-    return books.day() >= terms.payment_day(security.terms, due, books.holidays)
+    return books.day() >= terms.payment_day(security.terms, due, books.closed)
 
 
 def _is_next(books: Books, security: Security, number: int) -> Objections:
@@ -136,7 +136,7 @@ def _fix_rate(step: Step, body: RateFixing) -> Objections:
     if body.number in rates:
         yield Objection(ENTITLEMENTS, f"coupon {body.number} is fixed already")
     earliest = dates[body.number - 1] - timedelta(days=31)
-    if not earliest <= books.day() <= terms.record_day(series, body.number, books.holidays):
+    if not earliest <= books.day() <= terms.record_day(series, body.number, books.closed):
         yield Objection(ENTITLEMENTS, f"coupon {body.number} can't be fixed on {books.day()}")
     if step.succeeded:
         fixings = tuple(Fixing(*it) for it in sorted({**rates, body.number: body.rate_e4}.items()))

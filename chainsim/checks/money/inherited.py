@@ -67,7 +67,7 @@ def _calendar(books: Books, entries: Entries) -> None:
     for day in entries["day"].values():
         books.today = day.date
     for added in entries["holidays"].values():
-        books.holidays = books.holidays.union(added.dates)
+        books.closed = books.closed.union(added.dates)
     stopped: Stopped = entries["stopped"].get((), Stopped())
     books.paused_total_us = stopped.total_us
     if entries["paused"]:
@@ -125,7 +125,7 @@ def _coupons(books: Books, entries: Entries) -> None:
     for (id_,), upcoming in entries["upcoming"].items():
         security = books.securities[id_]
         for number in range(upcoming.number, len(terms.periods(security.terms))):
-            day = terms.record_day(security.terms, number, books.holidays)
+            day = terms.record_day(security.terms, number, books.closed)
             if books.today is None or day >= books.today:
                 break
             coupon_books.record(books, security, number, day, with_claims=False)

@@ -69,7 +69,7 @@ def clean_price(books: Books, body: OfferOpen) -> Fraction:
 def unit_price(books: Books, body: OfferOpen, day: date) -> Fraction:
     """The offer's price per minor unit of face value, with interest accrued up to ``day``."""
     series = books.security(body.amount.asset).terms
-    accrued = terms.accrued(series, day, terms.forgone(series, day, books.holidays))
+    accrued = terms.accrued(series, day, terms.forgone(series, day, books.closed))
     return clean_price(books, body) + accrued
 
 
@@ -209,7 +209,7 @@ def _lapses(step: Step, offer: Offer, source: str, face: int, issued: int) -> bo
     series = offer.security.terms
     end = series.maturity_date
     if series.terms:
-        end = terms.payment_day(series, end, books.holidays)
+        end = terms.payment_day(series, end, books.closed)
     if books.day() >= min(end, series.maturity_date) or books.is_frozen(source):
         return True
     if any(eligibility.verified(books, books.account(source), books.account(target))):

@@ -191,7 +191,7 @@ def _open_day(step: Step, body: DayOpen) -> Objections:
     following = books.day(1) if books.today else books.genesis.first_business_day
     if body.date != following:
         yield Objection(REGISTERS, f"opens {body.date}, but the next business day is {following}")
-    if books.genesis.holidays and all(day.year != following.year for day in books.holidays):
+    if books.genesis.holidays and all(day.year != following.year for day in books.closed.holidays):
         yield Objection(REGISTERS, f"the calendar doesn't cover {following.year}")
     if not step.succeeded:
         return
@@ -205,13 +205,14 @@ def _open_day(step: Step, body: DayOpen) -> Objections:
 
 def _add_holidays(step: Step, body: HolidaysAdd) -> Objections:
     books = step.books
-    new, today = set(body.dates) - books.holidays, books.today or books.genesis.first_business_day
+    new = set(body.dates) - books.closed.holidays
+    today = books.today or books.genesis.first_business_day
     if not new:
         yield Objection(REGISTERS, "adds no holiday")
     for day in sorted(new):
         if day <= today or day.year > LAST_YEAR:
             yield Objection(REGISTERS, f"{day} can't become a holiday on {today}")
-    calendars = books.holidays, books.holidays | new
+    calendars = books.closed, books.closed.union(new)
     for series in (
         security.terms for security in books.securities.values() if security.terms.terms
     ):
@@ -221,7 +222,7 @@ def _add_holidays(step: Step, body: HolidaysAdd) -> Objections:
                 yield Objection(REGISTERS, f"moves the record date {before} of {series.id}")
     step.results["added"] = len(new)
     if step.succeeded:
-        books.holidays |= new
+        books.closed = books.closed.union(new)
         books.record_days.clear()
         books.record_days.update((date.min, id_) for id_ in books.securities)
 

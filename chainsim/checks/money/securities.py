@@ -163,7 +163,7 @@ def _redeem(step: Step, body: Redeem) -> Objections:
     series = security.terms
     if security.redeemed:
         yield Objection(SECURITIES, f"{series.id} is redeemed already")
-    if books.day() < terms.payment_day(series, series.maturity_date, books.holidays):
+    if books.day() < terms.payment_day(series, series.maturity_date, books.closed):
         yield Objection(SECURITIES, f"{series.id} doesn't mature before {series.maturity_date}")
     if not all(coupon.is_over for coupon in security.coupons.values()):
         yield Objection(SECURITIES, f"a coupon of {series.id} is unpaid")

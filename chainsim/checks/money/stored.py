@@ -115,7 +115,7 @@ def _of_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[tuple[K
         yield ("series", id_), it.terms
         yield ("isin", it.terms.isin), it.terms.isin and id_
         if coupon := entries.get(("upcoming", id_)):  # payments show whether its number is right
-            yield ("upcoming", id_), terms.record_day(it.terms, coupon.number, books.holidays)
+            yield ("upcoming", id_), terms.record_day(it.terms, coupon.number, books.closed)
         yield ("redeemed", id_), it.redeemed
         yield ("attestation", id_), it.vault and (it.vault, it.attested, it.metal)
     for id_, value in books.asset_values.items():
@@ -129,7 +129,7 @@ def _of_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[tuple[K
 def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
     yield ("day",), books.today
     yield ("configuration",), books.members
-    yield ("holidays",), tuple(sorted(books.holidays.difference(books.genesis.holidays)))
+    yield ("holidays",), tuple(sorted(books.closed.holidays.difference(books.genesis.holidays)))
     yield ("rules-version",), books.rules.version_in_state and books.rules_version
     yield ("paused",), books.paused_since_us is not None
     stopped = Stopped(books.paused_total_us, books.paused_since_us)

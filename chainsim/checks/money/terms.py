@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from bisect import bisect_right
 from calendar import isleap, monthrange
-from collections.abc import Container, Iterator
+from collections.abc import Iterator
 from datetime import date, timedelta
 from fractions import Fraction
 from functools import lru_cache
@@ -17,6 +17,7 @@ from itertools import pairwise, takewhile
 from typing import Any, Final
 
 from chainsim.checks.money.versions import AuditRules
+from nodes.ledger.closed_days import Closed, ClosedDays
 from nodes.ledger.records import OPEN_ENDED, Series
 
 PAR_E4: Final = 1_000_000
@@ -74,20 +75,26 @@ def half_up(value: Fraction) -> int:
     return (2 * value.numerator + value.denominator) // (2 * value.denominator)
 
 
-def business_day(day: date, offset: int, holidays: Container[date]) -> date:
+def is_open(day: date, closed: Closed) -> bool:
+    """Whether ``day`` is a business day."""
+    calendar = ClosedDays.of(closed)
+    return day.isoweekday() - 1 not in calendar.weekend and day not in calendar.holidays
+
+
+def business_day(day: date, offset: int, closed: Closed) -> date:
     """The business day ``offset`` business days after ``day``, or before it if negative."""
     stride = timedelta(days=1 if offset > 0 else -1)
     for _ in range(abs(offset)):
         day += stride
-        while day.isoweekday() > 5 or day in holidays:
+        while not is_open(day, closed):
             day += stride
     return day
 
 
-def payment_day(series: Series, due: date, holidays: Container[date]) -> date:
+def payment_day(series: Series, due: date, closed: Closed) -> date:
     """The business day on which a payment of the series that is ``due`` is made."""
-    later = business_day(due - timedelta(days=1), 1, holidays)
-    earlier = business_day(due + timedelta(days=1), -1, holidays)
+    later = business_day(due - timedelta(days=1), 1, closed)
+    earlier = business_day(due + timedelta(days=1), -1, closed)
     return {
         "following": later,
         "modified-following": later if later.month == due.month else earlier,
@@ -96,25 +103,25 @@ def payment_day(series: Series, due: date, holidays: Container[date]) -> date:
     }[term(series, "business_day")]
 
 
-def record_day(series: Series, number: int, holidays: Container[date]) -> date:
+def record_day(series: Series, number: int, closed: Closed) -> date:
     """The record date of coupon ``number``."""
-    paid = payment_day(series, periods(series)[number], holidays)
-    return business_day(paid, -term(series, "record_days"), holidays)
+    paid = payment_day(series, periods(series)[number], closed)
+    return business_day(paid, -term(series, "record_days"), closed)
 
 
-def forgone(series: Series, due: date, holidays: Container[date]) -> int:
+def forgone(series: Series, due: date, closed: Closed) -> int:
     """The number of upcoming coupons that a buyer misses by settling ex-coupon on ``due``."""
     dates = periods(series)
     recorded = (
-        record_day(series, it, holidays) for it in range(bisect_right(dates, due), len(dates))
+        record_day(series, it, closed) for it in range(bisect_right(dates, due), len(dates))
     )
-    return len(list(takewhile(lambda day: business_day(day, 1, holidays) <= due, recorded)))
+    return len(list(takewhile(lambda day: business_day(day, 1, closed) <= due, recorded)))
 
 
-def first_coupon(series: Series, due: date, holidays: Container[date]) -> int:
+def first_coupon(series: Series, due: date, closed: Closed) -> int:
     """The number of the first coupon that the buyer gets in a deal that is due on ``due``."""
     due = sorted((series.issue_date, due, series.maturity_date))[1]
-    return bisect_right(periods(series), due) + forgone(series, due, holidays)
+    return bisect_right(periods(series), due) + forgone(series, due, closed)
 
 
 def taxes_discount(series: Series) -> bool:

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Mapping
-from collections.abc import Set as AbstractSet
 from datetime import date, datetime, time
 from typing import Final, NamedTuple
 
 from nodes.ledger.calendar import ONE_DAY, next_business_day
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.transactions import DayOpen, decode
 from scenarios.opening_hours import OpeningHours
@@ -34,7 +34,7 @@ def starts_of(
     planned: Iterable[tuple[int, date]],
     opened: Mapping[date, int],
     first: date,
-    closed: AbstractSet[date],
+    closed: ClosedDays,
 ) -> dict[date, int]:
     """Map each business day to its start: the earlier of its planned and its actual opening."""
     starts, wanted = dict(opened), first
@@ -60,7 +60,7 @@ class RealCalendar(NamedTuple):
         """The local date and time for tables, in ISO 8601."""
         return None if at_us is None else f"{self.moment(at_us):%Y-%m-%d %H:%M:%S.%f}"
 
-    def end_of(self, day: date, closed: frozenset[date]) -> int:
+    def end_of(self, day: date, closed: ClosedDays) -> int:
         """The midnight that ends ``day``, or else the next business day."""
         midnight = datetime.combine(payment_day(day, closed) + ONE_DAY, time())
         return round(midnight.timestamp()) * 10**6 - self.origin_us

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from datetime import date
 from typing import Final, NamedTuple
 
 from chainsim.results.obligations.batch import Batch
 from chainsim.results.obligations.clock import BusinessClock, RealCalendar
+from nodes.ledger.closed_days import ClosedDays
 from scenarios.business_days import CLOCK_DAY_US
 
 _NEVER_US: Final = 1_000 * 365 * CLOCK_DAY_US
@@ -18,7 +18,7 @@ class Deadlines(NamedTuple):
 
     clock: BusinessClock
     real: RealCalendar | None
-    holidays: frozenset[date]
+    closed: ClosedDays
     end_us: int
     """The time up to which the delay of an unpaid row counts."""
     until_us: int
@@ -64,4 +64,4 @@ class Deadlines(NamedTuple):
             return None
         if batch.agreed_us is not None:  # a trade without a date isn't due before it is agreed
             day = max(day, real.moment(batch.agreed_us).date())
-        return real.end_of(day, self.holidays)
+        return real.end_of(day, self.closed)

@@ -79,11 +79,11 @@ def _taxed(books: Books, batch: Batch) -> Batch:
 
 
 def _coupons(books: Books, security: Security) -> tuple[CouponDate, ...]:
-    return schedule(security.terms, frozenset(books.holidays))
+    return schedule(security.terms, books.closed)
 
 
 def _maturity(books: Books, security: Security) -> date:
-    return redemption_day(security.terms, frozenset(books.holidays))
+    return redemption_day(security.terms, books.closed)
 
 
 def _holdings(books: Books, security: Security) -> dict[str, int]:

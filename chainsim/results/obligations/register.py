@@ -103,7 +103,7 @@ class Register:
     def clock(self) -> BusinessClock:
         books = self._books
         first = books.genesis.first_business_day
-        starts = starts_of(self._planned or (), self._opened, first, books.holidays)
+        starts = starts_of(self._planned or (), self._opened, first, books.closed)
         return BusinessClock(
             starts, self._day_us, timed=self._planned is not None, hours=self._hours
         )
@@ -124,7 +124,7 @@ class Register:
         clock, until_us = self.clock(), now_us
         if idle_until_us is not None:
             until_us = max(now_us, idle_until_us, clock.end_of_day_at(now_us))
-        return Deadlines(clock, self.real_calendar(), self._books.holidays, now_us, until_us)
+        return Deadlines(clock, self.real_calendar(), self._books.closed, now_us, until_us)
 
     def read(self, now_us: int, idle_until_us: int | None = None) -> list[Batch]:
         """The obligations on the ledger, with the outcomes that ``deadlines`` gives them."""

@@ -110,7 +110,7 @@ class Sales:
             elif not auction and step and opening:
                 lag = opening.settlement_days if isinstance(opening.settlement_days, int) else 1
                 day = clock.today(step.due_us)
-                batch.due_date = day and terms.business_day(day, lag, books.holidays)
+                batch.due_date = day and terms.business_day(day, lag, books.closed)
                 batch.reason = refusal_of(step)
                 if excuse := self._intentions.excuse(step):
                     void(batch, excuse)

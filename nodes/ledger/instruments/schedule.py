@@ -19,6 +19,7 @@ from nodes.ledger.calendar import (
     next_business_day,
     previous_business_day,
 )
+from nodes.ledger.closed_days import Closed, ClosedDays
 from nodes.ledger.instruments.bonds import coupon_dates
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.market_records import Upcoming
@@ -35,7 +36,7 @@ class CouponDate(msgspec.Struct, frozen=True):
     record_date: date
 
 
-def payment_day(day: date, closed: frozenset[date], rule: BusinessDay = "following") -> date:
+def payment_day(day: date, closed: Closed, rule: BusinessDay = "following") -> date:
     """``day`` if it is a business day, otherwise the one that ``rule`` selects."""
     if is_business_day(day, closed):
         return day
@@ -45,23 +46,23 @@ def payment_day(day: date, closed: frozenset[date], rule: BusinessDay = "followi
     return other if rule.startswith("modified") and moved.month != day.month else moved
 
 
-def redemption_day(series: Series, closed: frozenset[date]) -> date:
+def redemption_day(series: Series, closed: Closed) -> date:
     """The business day on which the face value is due."""
     return payment_day(series.maturity_date, closed, conventions(series).business_day)
 
 
-def schedule(series: Series, closed: frozenset[date]) -> tuple[CouponDate, ...]:
+def schedule(series: Series, closed: Closed) -> tuple[CouponDate, ...]:
     """All coupons of a series in date order; empty for bills."""
-    return _schedules(closed)(series)
+    return _schedules(ClosedDays.of(closed))(series)
 
 
 @lru_cache(maxsize=8)
-def _schedules(closed: frozenset[date]) -> Callable[[Series], tuple[CouponDate, ...]]:
-    """A cached function from a series to its coupon dates, under the holidays ``closed``."""
+def _schedules(closed: Closed) -> Callable[[Series], tuple[CouponDate, ...]]:
+    """A cached function from a series to its coupon dates, under the calendar ``closed``."""
     return lru_cache(maxsize=1 << 10)(partial(_schedule, closed=closed))
 
 
-def _schedule(series: Series, closed: frozenset[date]) -> tuple[CouponDate, ...]:
+def _schedule(series: Series, closed: Closed) -> tuple[CouponDate, ...]:
     terms, found = conventions(series), []
     for number, day in enumerate(coupon_dates(series), 1):
         pays = payment_day(day, closed, terms.business_day)
@@ -70,7 +71,7 @@ def _schedule(series: Series, closed: frozenset[date]) -> tuple[CouponDate, ...]
     return tuple(found)
 
 
-def ex_coupons(series: Series, closed: frozenset[date], settlement: date) -> int:
+def ex_coupons(series: Series, closed: Closed, settlement: date) -> int:
     """The number of coupons paid after ``settlement`` whose record date is before it."""
     day = payment_day(settlement, closed, "preceding")
     return sum(
@@ -78,7 +79,7 @@ def ex_coupons(series: Series, closed: frozenset[date], settlement: date) -> int
     )
 
 
-def first_coupon(series: Series, closed: frozenset[date], due: date) -> int:
+def first_coupon(series: Series, closed: Closed, due: date) -> int:
     """The number of the first coupon that goes to the buyer in a deal that is due on ``due``.
 
     Only this function decides between cum and ex coupon: ``accrued_e4`` charges for the same
@@ -88,7 +89,7 @@ def first_coupon(series: Series, closed: frozenset[date], due: date) -> int:
     return 1 + sum(day <= due for day in coupon_dates(series)) + ex_coupons(series, closed, due)
 
 
-def upcoming(series: Series, closed: frozenset[date], first_payment: date) -> Upcoming | None:
+def upcoming(series: Series, closed: Closed, first_payment: date) -> Upcoming | None:
     """The first coupon that is paid on ``first_payment`` or later; None if there is none."""
     for coupon in schedule(series, closed):
         if coupon.payment_date >= first_payment:
@@ -96,9 +97,7 @@ def upcoming(series: Series, closed: frozenset[date], first_payment: date) -> Up
     return None
 
 
-def recorded_by(
-    series: Series, closed: frozenset[date], number: int, today: date
-) -> Iterator[CouponDate]:
+def recorded_by(series: Series, closed: Closed, number: int, today: date) -> Iterator[CouponDate]:
     """Yield the coupons, from ``number`` on, whose record date is before ``today``."""
     for coupon in schedule(series, closed)[number - 1 :]:
         if coupon.record_date >= today:

@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.bodies import Body, Name
 from nodes.ledger.calendar import next_business_day
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.codes import E_DATE, E_DUP, E_FUNDS, E_LATE, E_NOT_DUE, E_TERMS, Refused
 from nodes.ledger.compliance.conditions import check_covered
 from nodes.ledger.context import TxContext
@@ -203,7 +204,7 @@ def _finish(ctx: TxContext, income: Income, coupon: Coupon) -> Coupon:
     return replace(coupon, paid_on=today)
 
 
-def days_late(due: date, paid: date, closed: frozenset[date]) -> int:
+def days_late(due: date, paid: date, closed: ClosedDays) -> int:
     """Business days between the day on which a payment was due and the day on which it was made."""
     count = 0
     while due < paid:

@@ -30,7 +30,7 @@ class DayOpen(Body, frozen=True, kw_only=True, tag="DAY_OPEN"):
 
 def has_calendar(ctx: TxContext, day: datetime.date) -> bool:
     """Whether the holidays of the year of ``day`` are known, so that its days can be opened."""
-    return ctx.genesis.knows(day) or any(it.year == day.year for it in ctx.closed)
+    return ctx.genesis.knows(day) or any(it.year == day.year for it in ctx.closed.holidays)
 
 
 def open_day(ctx: TxContext, body: DayOpen) -> None:

@@ -12,6 +12,7 @@ from typing import Annotated
 import msgspec
 
 from nodes.ledger.bodies import Body
+from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.codes import E_DATE, E_DUP, E_LATE, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.registry import LATEST_YEAR
@@ -35,7 +36,7 @@ class HolidaysAdd(Body, frozen=True, kw_only=True, tag="HOLIDAYS_ADD"):
 def add(ctx: TxContext, body: HolidaysAdd) -> None:
     """HOLIDAYS_ADD: dates that are listed already are ignored; E_DUP if all are."""
     before = ctx.closed
-    new = sorted(set(body.dates) - before)
+    new = sorted(set(body.dates) - before.holidays)
     if not new:
         raise Refused(E_DUP, "the calendar lists these holidays")
     day = ctx.get(DAY)
@@ -51,7 +52,7 @@ def add(ctx: TxContext, body: HolidaysAdd) -> None:
     ctx.note("added", len(new))
 
 
-def _reschedule(ctx: TxContext, id_: str, before: frozenset[date], today: date) -> None:
+def _reschedule(ctx: TxContext, id_: str, before: ClosedDays, today: date) -> None:
     """Update a series' next record date after holidays were added. E_LATE if it would move to or
     from a past day, whose holdings the ledger no longer has."""
     series, upcoming = ctx.existing((SERIES, id_)), ctx.existing((UPCOMING, id_))

@@ -194,7 +194,8 @@ def is_cum_coupon(ctx: TxContext, deal: Deal, due: date, coupon: CouponDate) -> 
     """
     if deal.first_coupon:
         return coupon.number >= deal.first_coupon
-    if due < coupon.unadjusted and due in ctx.closed and due not in ctx.genesis.closed:
+    is_added = due in ctx.closed.holidays and due not in ctx.genesis.closed.holidays
+    if due < coupon.unadjusted and is_added:
         due = previous_business_day(due, ctx.closed)
     return due <= coupon.record_date
 

@@ -74,7 +74,7 @@ class Plan:
         self.claimed: Final[set[str]] = set()
         """The names, such as series ids, that a generator has reserved with ``claim``."""
         self.closed = context.closed()
-        """The holidays, with those that the plan adds."""
+        """The closed days, with the holidays that the plan adds."""
         self._dates: Final = [self.genesis.first_business_day]
         self._names = 0
 
@@ -96,7 +96,7 @@ class Plan:
     def close(self, day: int) -> date:
         """Make the date of business day ``day`` a holiday, and return it; later days move on."""
         holiday = self.date_of(day)
-        self.closed |= {holiday}
+        self.closed = self.closed.union([holiday])
         del self._dates[day:]
         return holiday
 
