@@ -1,15 +1,16 @@
 """Converts between virtual time and the dates and clock times of a scenario's business days.
 
-Virtual time contains business days only. The planned opening of a day (DAY_OPEN) is 00:00 on its
-date, and the time until the next opening stands for its 24 hours. The ledger's date follows as soon
-as the opening is executed, so it lags while the chain is stalled.
+All arithmetic with days goes through these classes. Their virtual time contains business days only;
+``scenarios.real_weeks`` adds the closed ones. The planned opening of a day (DAY_OPEN) is 00:00 on
+its date, and the time until the next opening stands for its 24 hours. The ledger's date follows as
+soon as the opening is executed, so it lags while the chain is stalled.
 """
 
 from __future__ import annotations
 
 import datetime
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from nodes.ledger.calendar import (
@@ -21,9 +22,11 @@ from nodes.ledger.closed_days import ClosedDays
 from scenarios.units import PPM, UnitError
 
 CLOCK_DAY_US: Final = 86_400 * PPM
-_TICK: Final = datetime.timedelta(microseconds=1)
-_LAST_DAY: Final = datetime.date(9998, 12, 31)
+TICK: Final = datetime.timedelta(microseconds=1)
+LAST_DAY: Final = datetime.date(9998, 12, 31)
 """Later dates are out of range, so that a search for the next business day can't overflow."""
+_MAX_DAYS: Final = 10**9
+"""More real days than 63 bits of microseconds contain; only tiny compressed days get further."""
 
 
 class DayGrid:
@@ -40,7 +43,7 @@ class DayGrid:
         self.openings_us: Final = tuple(openings_us) or (0,)
 
     def number_at(self, at_us: int) -> int:
-        """The number, from 0, of the business day that contains a virtual time."""
+        """The number, from 0, of the last business day that begins by a virtual time."""
         listed = max(1, bisect_right(self.openings_us, at_us)) - 1
         return listed + max(0, at_us - self.openings_us[-1]) // self.day_us
 
@@ -50,6 +53,26 @@ class DayGrid:
         if number + 1 < len(openings):
             return openings[number], max(1, openings[number + 1] - openings[number])
         return openings[-1] + (number + 1 - len(openings)) * self.day_us, self.day_us
+
+    def end_of(self, number: int) -> int:
+        """The end of the business day with this number."""
+        return sum(self.span_us(number))
+
+    def end_after(self, at_us: int) -> int:
+        """The first time after ``at_us`` at which a business day ends."""
+        return self.end_of(self.number_at(at_us) + (at_us not in self))
+
+    def count_before(self, at_us: int) -> int:
+        """The number of business days that begin before a time."""
+        return self.number_at(at_us - 1) + 1 if at_us > self.openings_us[0] else 0
+
+    def __contains__(self, at_us: int) -> bool:
+        """Whether a time belongs to a business day."""
+        return True
+
+    def within(self, from_us: int, until_us: int) -> int:
+        """The part of a period that belongs to business days."""
+        return until_us - from_us
 
 
 class Timetable(DayGrid):
@@ -74,16 +97,27 @@ class Timetable(DayGrid):
         )
         self._workdays: Final = [it for it in range(7) if it not in self.closed.weekend]
         self._skipped: Final = self._business_days_before(first.toordinal())
-        self._dates: Final[dict[int, datetime.date]] = {}
+        self._ordinals: Final[dict[int, int]] = {}
+
+    def date_of(self, number: int) -> datetime.date:
+        """The date of the business day with this number."""
+        return datetime.date.fromordinal(min(self._ordinal_of(number), LAST_DAY.toordinal()))
+
+    def day_at(self, at_us: int) -> tuple[datetime.date, int, int]:
+        """The date, the start and the length of the day that contains a virtual time."""
+        number = self.number_at(at_us)
+        return (self.date_of(number), *self.span_us(number))
 
     def date_at(self, at_us: int) -> datetime.date:
-        """The business date at a virtual time; ``first`` before the first opening."""
-        number = self.number_at(at_us)
-        if number not in self._dates:
-            ordinals = range(self.first.toordinal() + 1, _LAST_DAY.toordinal())
-            passed = bisect_right(ordinals, self._skipped + number, key=self._business_days_before)
-            self._dates[number] = self.first + datetime.timedelta(days=passed)
-        return self._dates[number]
+        """The date at a virtual time; ``first`` before the first opening."""
+        return self.day_at(at_us)[0]
+
+    def dates(self, from_us: int, until_us: int) -> Iterator[tuple[datetime.date, int, int]]:
+        """Yield the date, the start and the length of each day that a period touches."""
+        while from_us < until_us:
+            day, start_us, length_us = self.day_at(from_us)
+            yield day, start_us, length_us
+            from_us = start_us + length_us
 
     def moment_at(self, at_us: int) -> datetime.datetime:
         """The naive local date and time at a virtual time; 00:00 before the first opening.
@@ -91,36 +125,55 @@ class Timetable(DayGrid):
         A microsecond of a compressed day spans many on the clock. A whole second is preferred among
         them, so that ``moment_at(time_of(moment))`` gives 10:15:00 again, and not 10:14:59.997.
         """
-        start_us, length_us = self.span_us(self.number_at(at_us))
+        day, start_us, length_us = self.day_at(at_us)
         passed_us = max(0, at_us - start_us)
         low, high = (-(-us * CLOCK_DAY_US // length_us) for us in (passed_us, passed_us + 1))
         second = -(-low // PPM) * PPM
         clock_us = second if second < high else min(low, high - 1)
-        return datetime.datetime.combine(self.date_at(at_us), datetime.time()) + clock_us * _TICK
+        return datetime.datetime.combine(day, datetime.time()) + clock_us * TICK
 
     def time_of(self, moment: datetime.datetime) -> int:
         """The virtual time of a naive local date and time, rounded down. Raises ``UnitError``, with
-        a remedy, if it is before the first day or on a closed day."""
+        a remedy, if it is before the first day or on a day that virtual time skips."""
         day = moment.date()
         if day < self.first:
             remedy = "expected a later date or an earlier calendar.start"
             raise UnitError(f"the date is before the run's first day, {self.first}; {remedy}")
-        if day > _LAST_DAY:
-            raise UnitError(f"expected a date up to {_LAST_DAY}")
+        if day > LAST_DAY:
+            raise UnitError(f"expected a date up to {LAST_DAY}")
         if not is_business_day(day, self.closed):
-            why = "on a weekend" if self.closed.is_weekend(day) else "a holiday"
-            before = previous_business_day(day, self.closed)
-            nearest = f"{before} and {next_business_day(day, self.closed)}"
-            raise UnitError(f"{day} is {why}; expected a business day (the nearest are {nearest})")
+            return self._time_on_closed_day(moment)
         midnight = datetime.datetime.combine(day, datetime.time())
-        return self.time_on(day, (moment - midnight) // _TICK)
+        return self.time_on(day, (moment - midnight) // TICK)
 
     def time_on(self, day: datetime.date, clock_us: int = 0) -> int:
         """The virtual time ``clock_us`` after midnight on ``day``, which is not before ``first``.
         A closed day stands for the next business day."""
-        number = self._business_days_before(day.toordinal()) - self._skipped
-        start_us, length_us = self.span_us(number)
+        start_us, length_us = self.span_us(self._number_from(day.toordinal()))
         return start_us + clock_us * length_us // CLOCK_DAY_US
+
+    def closed_day_problem(self, day: datetime.date) -> str:
+        """The message for a closed day that was given in place of a business day."""
+        why = "on a weekend" if self.closed.is_weekend(day) else "a holiday"
+        before = previous_business_day(day, self.closed)
+        nearest = f"{before} and {next_business_day(day, self.closed)}"
+        return f"{day} is {why}; expected a business day (the nearest are {nearest})"
+
+    def _time_on_closed_day(self, moment: datetime.datetime) -> int:
+        raise UnitError(self.closed_day_problem(moment.date()))
+
+    def _number_from(self, ordinal: int) -> int:
+        """The number of the first business day on or after a date, given as its ordinal."""
+        return self._business_days_before(ordinal) - self._skipped
+
+    def _ordinal_of(self, number: int) -> int:
+        """The ordinal of a business day's date, which may be past the last possible date."""
+        number = min(number, _MAX_DAYS)
+        if number not in self._ordinals:
+            first = self.first.toordinal()
+            later = range(first + 1, first + 7 * (number + len(self._holidays) + 1))
+            self._ordinals[number] = first + bisect_right(later, number, key=self._number_from)
+        return self._ordinals[number]
 
     def _business_days_before(self, ordinal: int) -> int:
         weeks, rest = divmod(ordinal - 1, 7)  # ordinal 1 is a Monday

@@ -53,6 +53,7 @@ from scenarios.syntax.minor_units import (
     to_minor,
 )
 from scenarios.syntax.toml_writer import to_toml
+from scenarios.validation.closed_days import closed_day_warnings
 from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
 from scenarios.validation.genesis import cheap_keys
@@ -180,6 +181,7 @@ def load_text(
         read += (*parsed.warnings, *override_warnings(scenario, parsed))
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
         read += rollover_warnings(scenario, programmes.auctions)
+        read += closed_day_warnings(scenario)
         for item in read:
             report(item)
     first = first_business_day(scenario, merged(scenario))

@@ -22,6 +22,7 @@ from nodes.ledger.codes import OK
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from nodes.ledger.transactions import BODIES
 from scenarios import default_times
+from scenarios.business_days import LAST_DAY
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.genesis import (
@@ -30,6 +31,7 @@ from scenarios.genesis import (
     merged,
 )
 from scenarios.raw_genesis import Raw, RawGenesis
+from scenarios.real_weeks import RealWeeks
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import token_decimals
@@ -49,6 +51,7 @@ from scenarios.units import (
     with_point,
     without_percent_sign,
 )
+from scenarios.validation.closed_days import SENDING_TIMES
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.bodies import convert_amounts, convert_fields, unit_of
 
@@ -151,7 +154,23 @@ class Notation:
             day = self._openings[path] or timetable.first
             if type(day) is datetime.date and moment.isoformat() != f"{day}T00:00:00":
                 raise UnitError(f"a business day starts at midnight; write {day}T00:00:00")
+        day = moment.date()
+        if timetable.first <= day <= LAST_DAY and not is_business_day(day, timetable.closed):
+            problem = timetable.closed_day_problem(day)
+            if path in self._sending_times:
+                raise UnitError(problem)
+            if timetable.is_real and not isinstance(timetable, RealWeeks):
+                raise UnitError(f"{problem}, or schema = 3, whose clock runs through closed days")
         return timetable.time_of(moment)
+
+    @cached_property
+    def _sending_times(self) -> set[str]:
+        """The paths of the fields that say when a workload sends a transaction."""
+        return {f"{path}.at" for path, _ in _steps(self._document)} | {
+            f"{path}.{field}"
+            for path, table in _tables(self._document, "workload")
+            for field in SENDING_TIMES.get(str(table.get("kind")), ())
+        }
 
     @cached_property
     def _openings(self) -> dict[str, Any]:
@@ -172,7 +191,7 @@ class Notation:
         dates = _read_timetable(self._document, lambda _: 0)
         if dates is None:
             return None
-        regular = Timetable(dates.first, dates.closed, dates.day_us)
+        regular = type(dates)(dates.first, dates.closed, dates.day_us)
         return _read_timetable(self._document, regular.time_of)
 
 
@@ -213,6 +232,7 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
     steps = [it for _, it in _steps(document) if it.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")]
     tables = (it for _, it in _tables(document, "workload") if it.get("kind") in ("days", "market"))
     part = {"name": "days", "duration": "0s", "validators": [], "genesis": genesis}
+    part["schema"] = 3 if document.get("schema") == 3 else 1
     given = document.get("calendar", {})  # wrong opening hours don't keep dates from being placed
     part["calendar"] = (
         given | {"hours": default_times.ALL_DAY} if isinstance(given, dict) else given

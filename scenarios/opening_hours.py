@@ -9,13 +9,14 @@ import msgspec
 
 from consensus.lazy import lazy
 from scenarios.business_days import CLOCK_DAY_US, DayGrid
+from scenarios.real_weeks import StoredWeeks
 from scenarios.units import parse_hours
 
 
 class OpeningHours(msgspec.Struct, frozen=True, dict=True):
     """The period of each business day in which the market is open; it doesn't include the close.
 
-    Virtual time has no closed days, so every day has one. A compressed day scales it.
+    A compressed day scales it.
     """
 
     text: str
@@ -23,6 +24,8 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
     day_us: int
     day_starts_us: tuple[int, ...] = ()
     """The times at which the first days begin, as in ``DayGrid``."""
+    real_weeks: StoredWeeks | msgspec.UnsetType = msgspec.UNSET
+    """Set if closed days take time."""
 
     @property
     def clock_us(self) -> int:
@@ -37,7 +40,7 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
         return opens_us, closes_us
 
     def of_day_at(self, at_us: int) -> tuple[int, int]:
-        """The opening and the close of the business day that contains a time."""
+        """The opening and the close of the last business day that begins by a time."""
         return self.of_day(self._days.number_at(at_us))
 
     def __contains__(self, at_us: int) -> bool:
@@ -67,6 +70,8 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def _days(self) -> DayGrid:
+        if self.real_weeks:
+            return self.real_weeks.timetable(self.day_starts_us)
         return DayGrid(self.day_us, self.day_starts_us)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from scenarios.business_days import CLOCK_DAY_US, Timetable
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
-from scenarios.plan.openings import planned_days
+from scenarios.plan.openings import planned_days, real_weeks_of
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
 from scenarios.workload.days import Days
@@ -19,6 +19,8 @@ def timetable_of(scenario: Scenario, *, drawn: bool = True) -> Timetable:
 
     The random holidays of a ``market`` workload are included only if ``drawn`` is set.
     """
+    if weeks := real_weeks_of(scenario):
+        return weeks
     first, closed, openings_us = planned_days(scenario)
     workloads = scenario.workload
     market = next((it for it in workloads if isinstance(it, Market)), None)

@@ -37,6 +37,7 @@ from nodes.state_tree import StateTree
 from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
 from scenarios.schema import Scenario, conduct
+from scenarios.timetable import Timetable, timetable_of
 from scenarios.workload.base import HOUR_US
 
 __all__ = ["DAY_US", "YEAR_DAYS", "Costs", "Meter", "Work", "measure", "measure_trades"]
@@ -166,7 +167,7 @@ class _Sample:
         has_days = service.hours or has_real_days(self._scenario)
         if has_days and (window_us := service.counted_us(since_us, service.length_us)):
             if not service.hours and not since_us and window_us > horizon.market_us:
-                window_us = _market_time_us(requests, horizon)
+                window_us = _market_time_us(requests, horizon, timetable_of(self._scenario))
             excess_us = costs.virtual_time_us - window_us
             stored = idle.deduct(excess_us, stored, idle.archive_bytes)
             costs = costs.without_idle(excess_us)
@@ -198,19 +199,19 @@ class _Sample:
         return [*self._blocks.values(), *(s for s in snapshots if s.header.height >= self._first)]
 
 
-def _market_time_us(requests: Requests, horizon: Horizon) -> int:
+def _market_time_us(requests: Requests, horizon: Horizon, days: Timetable) -> int:
     """The time within the horizon's market hours that real days without opening hours stand for.
 
     A day's requests fall into those hours, unless they are spread over a longer time.
     """
     spreads_us = Counter[int]()
-    for day, rows in groupby(requests.rows, lambda row: row.due_us // DAY_US):
+    for day, rows in groupby(requests.rows, lambda row: days.number_at(row.due_us)):
         times_us = [row.due_us for row in rows]
         spreads_us[day] = times_us[-1] - times_us[0]
     length_us = requests.service.length_us
     return sum(
-        min(length_us - start_us, max(horizon.market_us, spreads_us[day]))
-        for day, start_us in enumerate(range(0, length_us, DAY_US))
+        min(length_us - days.span_us(day)[0], max(horizon.market_us, spreads_us[day]))
+        for day in range(days.count_before(length_us))
     )
 
 

@@ -16,7 +16,8 @@ from msgspec.structs import replace
 from chainsim.results.requests import Requests
 from nodes.client import QUEUE_FULL
 from scenarios.opening_hours import OpeningHours
-from scenarios.plan.openings import hours_of
+from scenarios.plan.openings import hours_of, real_weeks_of
+from scenarios.real_weeks import RealWeeks
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.steady import Steady
@@ -157,8 +158,8 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
     """Groups the constant-rate workloads that overlap the workload of setting ``path`` (by default,
     the workload that stops last). None if no workload has a rate."""
-    hours, loads = hours_of(scenario), enumerate(scenario.workload)
-    steady = {i: _first_period(w, hours) for i, w in loads if isinstance(w, Steady)}
+    hours, weeks, loads = hours_of(scenario), real_weeks_of(scenario), enumerate(scenario.workload)
+    steady = {i: _first_period(w, hours, weeks) for i, w in loads if isinstance(w, Steady)}
     if not steady:
         return None
     named = _WORKLOAD.match(path)
@@ -176,9 +177,9 @@ def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
     )
 
 
-def _first_period(workload: Steady, hours: OpeningHours | None) -> Steady:
+def _first_period(workload: Steady, hours: OpeningHours | None, weeks: RealWeeks | None) -> Steady:
     """A copy of the workload that stops when the market first closes."""
-    start_us, stop_us = workload.periods(hours)[0]
+    start_us, stop_us = workload.periods(hours, weeks)[0]
     return replace(workload, start=start_us, stop=stop_us, within_hours=None)
 
 

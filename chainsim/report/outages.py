@@ -47,14 +47,9 @@ def days_with_outages(summary: RunSummary) -> Iterator[Day]:
     if summary.clock.first is None or service.unknown_us:
         return
     days = summary.clock.timetable
-    numbers = {
-        number
-        for it in interruptions(summary)
-        for number in range(days.number_at(it.from_us), days.number_at(it.until_us - 1) + 1)
-    }
+    touched = {day for it in interruptions(summary) for day in days.dates(it.from_us, it.until_us)}
     down = [it for it in service.periods if it.state in OUTAGE_STATES]
-    for number in sorted(numbers):
-        from_us, length_us = days.span_us(number)
+    for date, from_us, length_us in sorted(touched):
         day_us = service.counted_us(from_us, from_us + length_us)
         until_us = min(from_us + length_us, service.length_us)
         if (covered_us := service.counted_us(from_us, until_us)) > 0:
@@ -64,4 +59,4 @@ def days_with_outages(summary: RunSummary) -> Iterator[Day]:
                 if it.from_us < until_us and from_us < it.until_us
             )
             uptime_ppm = PPM * (covered_us - down_us) // covered_us
-            yield Day(uptime_ppm, days.date_at(from_us), 100 * covered_us >= 99 * day_us)
+            yield Day(uptime_ppm, date, 100 * covered_us >= 99 * day_us)

@@ -6,7 +6,6 @@ rest.
 
 from __future__ import annotations
 
-import datetime
 import gzip
 from base64 import b64encode
 from collections.abc import Sequence
@@ -181,16 +180,13 @@ def _strip(service: Service) -> list[tuple[State | None, int]]:
 
 
 def _days(summary: RunSummary) -> list[tuple[float, str]]:
-    """The opening time in seconds and the date of each business day, up to one past the end."""
-    clock, days = summary.clock, list[tuple[float, str]]()
-    if clock.first and (clock.is_real or summary.virtual_time_us < MAX_DAYS * clock.day_us):
-        day = clock.first
-        while len(days) < 2 or days[-2][0] < summary.virtual_time_us / 1e6:
-            opening_us = clock.timetable.time_on(day)
-            day = max(day, clock.timetable.date_at(opening_us))
-            days.append((opening_us / 1e6, day.isoformat()))
-            day += datetime.timedelta(days=1)
-    return days
+    """The start in seconds and the date of each day on the time axis, up to one past the end."""
+    clock, end_us = summary.clock, summary.virtual_time_us
+    if not clock.first or not (clock.is_real or end_us < MAX_DAYS * clock.day_us):
+        return []
+    days = clock.timetable
+    until_us = max(end_us, days.openings_us[-1]) + 2 * clock.day_us
+    return [(start_us / 1e6, day.isoformat()) for day, start_us, _ in days.dates(0, until_us)]
 
 
 def _diagram_note(observed: Observed) -> str:

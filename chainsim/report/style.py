@@ -124,7 +124,7 @@ def plot(height: int, label: str, **options: Any) -> Any:
 
 
 def timed(height: int, label: str, summary: RunSummary, **options: Any) -> Any:
-    """An empty figure whose x axis is the run's virtual time in seconds. That time skips closed
+    """An empty figure whose x axis is the run's virtual time in seconds. That time may skip closed
     days, so it is no datetime axis; ``page.js`` adds the dates as labels."""
     if "x_range" not in options:
         span_s = max(seconds(summary.virtual_time_us), 0.001)

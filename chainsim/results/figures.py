@@ -109,18 +109,17 @@ def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
     """The hourly rate at which requests reached a stage, whose time ``step`` returns.
 
     The period runs from the first planned request to the last activity, or to the end of the run if
-    a request is still pending. If there are opening hours, only they count.
+    a request is still pending. Only business days count or, if there are opening hours, only those.
     """
-    requests, rows, hours = tables.requests, tables.requests.rows, tables.service.hours
-    if hours:
-        rows = [row for row in rows if row.due_us in hours]
+    requests, counted = tables.requests, tables.service.hours or tables.settlements.clock.days
+    rows = [row for row in requests.rows if row.due_us in counted]
     if len(rows) < 2:
         return None
     times_us = [at_us for at_us in map(step, rows) if at_us is not None]
     is_behind = any(row.open and step(row) is None for row in rows)
     last_us = max(rows[-1].due_us, max(times_us, default=0), requests.end_us * is_behind)
-    span_us = tables.service.counted_us(rows[0].due_us, last_us)
-    steps = max(0, (sum(at_us in hours for at_us in times_us) if hours else len(times_us)) - 1)
+    span_us = counted.within(rows[0].due_us, last_us)
+    steps = max(0, sum(at_us in counted for at_us in times_us) - 1)
     return Fraction(steps * HOUR_US, span_us) if span_us > 0 else None
 
 

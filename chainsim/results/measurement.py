@@ -43,7 +43,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
 from consensus.types import NodeId
 from scenarios.genesis import decimals_of, has_assets
-from scenarios.plan.openings import hours_of
+from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
@@ -85,8 +85,9 @@ class Measurement:
         hours = None if plan is None else hours_of(scenario)
         self.service: Final = ServiceTracker(suite.cluster, self.log, world.faults.fault, hours)
         days = None if plan is None else planned_openings(plan)
+        weeks = None if plan is None else real_weeks_of(scenario)
         self.obligations: Final = Register(
-            suite, scenario.calendar.day, days, hours, self.log.planned_us
+            suite, scenario.calendar.day, days, hours, self.log.planned_us, weeks
         )
         self._settlements: Final = SettlementLog(
             scenario, suite, self.obligations, self.service.late_us

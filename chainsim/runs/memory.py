@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.exit_codes import Refused
-from scenarios.plan.openings import hours_of
+from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 
 BYTES_PER_SUBMISSION: Final = 2_000
@@ -29,8 +29,8 @@ def memory_limit() -> int:
 
 def require_memory(scenario: Scenario) -> None:
     """Raise ``Refused`` if the scenario's steady workloads need more memory than there is."""
-    hours = hours_of(scenario)
-    count = sum(workload.steady_count(hours) for workload in scenario.workload)
+    hours, weeks = hours_of(scenario), real_weeks_of(scenario)
+    count = sum(workload.steady_count(hours, weeks) for workload in scenario.workload)
     need = count * BYTES_PER_SUBMISSION
     if need > 10**8 and need > (limit := memory_limit()):
         raise Refused(

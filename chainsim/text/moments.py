@@ -10,6 +10,7 @@ import msgspec
 from chainsim.text.quantities import seconds
 from consensus.lazy import lazy
 from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
+from scenarios.real_weeks import RealWeeks
 from scenarios.schema import Scenario
 from scenarios.timetable import CLOCK_DAY_US, Timetable, timetable_of
 
@@ -24,6 +25,8 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     closed: tuple[datetime.date, ...] = ()
     openings_us: tuple[int, ...] = ()
     weekend: Weekend = USUAL_WEEKEND
+    real_weeks: bool = False
+    """Whether closed days take time."""
 
     @property
     def is_real(self) -> bool:
@@ -34,10 +37,11 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def timetable(self) -> Timetable:
         assert self.first is not None
         closed = ClosedDays(frozenset(self.closed), self.weekend)
-        return Timetable(self.first, closed, self.day_us, self.openings_us)
+        kind = RealWeeks if self.real_weeks else Timetable
+        return kind(self.first, closed, self.day_us, self.openings_us)
 
     def date(self, at_us: int) -> datetime.date | None:
-        """The business date at a time; None if the run has no dates."""
+        """The date at a time; None if the run has no dates."""
         return self.first and self.timetable.date_at(at_us)
 
     def moment(self, at_us: int) -> datetime.datetime | None:
@@ -97,4 +101,5 @@ def clock_of(scenario: Scenario) -> Clock:
         closed=within,
         weekend=days.closed.weekend,
         openings_us=openings_us,
+        real_weeks=isinstance(days, RealWeeks),
     )

@@ -4,14 +4,31 @@ from __future__ import annotations
 
 import datetime
 
+from msgspec import UNSET
+
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.closed_days import ClosedDays
+from scenarios.business_days import CLOCK_DAY_US, Timetable
 from scenarios.genesis import closed_days, first_business_day, merged
 from scenarios.opening_hours import OpeningHours
+from scenarios.real_weeks import RealWeeks, StoredWeeks
 from scenarios.schema import Scenario
 from scenarios.workload.days import Days
 from scenarios.workload.market import Market
 from scenarios.workload.script import Script
+
+
+def has_real_weeks(scenario: Scenario) -> bool:
+    """Whether the scenario's clock runs through weekends and holidays."""
+    return scenario.schema == 3 and scenario.calendar.day == CLOCK_DAY_US
+
+
+def real_weeks_of(scenario: Scenario) -> RealWeeks | None:
+    """The timetable of a scenario whose clock runs through closed days; otherwise None."""
+    if not has_real_weeks(scenario):
+        return None
+    first, closed, openings_us = planned_days(scenario)
+    return RealWeeks(first, closed, CLOCK_DAY_US, openings_us)
 
 
 def hours_of(scenario: Scenario) -> OpeningHours | None:
@@ -19,7 +36,10 @@ def hours_of(scenario: Scenario) -> OpeningHours | None:
     calendar = scenario.calendar
     if calendar.hours is None or not calendar.day:  # validation reports the latter
         return None
-    return OpeningHours(calendar.hours, calendar.day, tuple(planned_days(scenario)[2]))
+    first, closed, openings_us = planned_days(scenario)
+    coming = tuple(sorted(day for day in closed.holidays if day >= first))
+    weeks = StoredWeeks(first, coming, closed.weekend) if has_real_weeks(scenario) else UNSET
+    return OpeningHours(calendar.hours, calendar.day, tuple(openings_us), weeks)
 
 
 def planned_days(scenario: Scenario) -> tuple[datetime.date, ClosedDays, list[int]]:
@@ -34,9 +54,11 @@ def planned_days(scenario: Scenario) -> tuple[datetime.date, ClosedDays, list[in
     if opener is not None and not (scripted and days and days.count):
         return first, closed, [opener.start]
     openings_us, wanted = list[int](), first
-    while days is not None and len(openings_us) < (days.count or 0):  # a script opens later days
-        openings_us.append(days.start + len(openings_us) * scenario.calendar.day)
-        wanted = next_business_day(wanted, closed)
+    if days is not None and days.count:  # a script opens the later days
+        kind = RealWeeks if has_real_weeks(scenario) else Timetable
+        regular = kind(first, closed, scenario.calendar.day, [days.start])
+        openings_us = [regular.span_us(number)[0] for number in range(days.count)]
+        wanted = regular.date_of(days.count)
     for at_us, day in scripted:
         if day == wanted and (not openings_us or at_us >= openings_us[-1]):
             openings_us.append(at_us)

@@ -18,7 +18,7 @@ from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import RevokeLicence
 from scenarios.keys import Keys
 from scenarios.plan.membership import membership_changes
-from scenarios.plan.openings import hours_of
+from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.plan.unordered import earlier_ordering
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
@@ -56,6 +56,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
     attacks = entries("faults", scenario.faults, ClientFault)
     nodes = (name for _, fault in attacks if whole(fault) for name in fault.selectors())
     workloads = tuple(each for _, each in entries("workload", scenario.workload, Workload))
+    valid = msgspec.structs.replace(scenario, workload=workloads)
     return Context(
         genesis,
         keys,
@@ -65,7 +66,8 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
         index,
         workloads=workloads,
         attackers=frozenset(name.removesuffix(".desk") for name in nodes),
-        hours=hours_of(msgspec.structs.replace(scenario, workload=workloads)),
+        hours=hours_of(valid),
+        real_weeks=real_weeks_of(valid),
     )
 
 

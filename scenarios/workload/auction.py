@@ -394,8 +394,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             yield ScenarioError("settles", "this time is after the end of the run; raise duration")
         days = next((it for it in context.workloads if isinstance(it, Days)), None)
         if self.settlement_days and days and whole(days) and context.day_us:
-            number = (self.opens - days.start) // context.day_us + self.settlement_days
-            if self.settles <= (begins_us := days.start + number * context.day_us):
+            timetable = context.timetable(days.start)
+            number = timetable.count_before(self.opens + 1) - 1 + self.settlement_days
+            if self.settles <= (begins_us := timetable.span_us(number)[0]):
                 day = f"day T+{self.settlement_days} opens"
                 message = f"expected a time later than {show_duration(begins_us)}, when {day}"
                 yield ScenarioError("settles", message)

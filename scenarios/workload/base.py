@@ -9,7 +9,6 @@ from typing import Final, Literal
 import msgspec
 
 from consensus.limits import MAX_OPERATION_BYTES
-from nodes.ledger.calendar import business_days
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.registry import term_problems
@@ -17,9 +16,11 @@ from nodes.ledger.records import Series
 from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import TYPES, AnyBody, Transaction
 from nodes.ledger.versions import LATEST_RULES
+from scenarios.business_days import Timetable
 from scenarios.errors import ScenarioError, unknown
 from scenarios.keys import Keys
 from scenarios.opening_hours import OpeningHours
+from scenarios.real_weeks import RealWeeks
 from scenarios.rng import Stream
 from scenarios.units import show_duration
 from scenarios.workload.auction_book import Book, Decision
@@ -50,6 +51,8 @@ class Context(msgspec.Struct, frozen=True):
     attackers: frozenset[str] = frozenset()
     """The parties whose clients attack; they may have no workload."""
     hours: OpeningHours | None = None
+    real_weeks: RealWeeks | None = None
+    """The scenario's timetable if closed days take time."""
 
     def stream(self, purpose: str) -> Stream:
         """The random stream of this workload for one purpose."""
@@ -60,10 +63,16 @@ class Context(msgspec.Struct, frozen=True):
         first = self.genesis.first_business_day
         return self.genesis.closed.union(*(it.holidays(first) for it in self.workloads))
 
+    def timetable(self, start_us: int) -> Timetable:
+        """The business days of a workload whose first day begins at ``start_us``."""
+        kind = RealWeeks if self.real_weeks else Timetable
+        return kind(self.genesis.first_business_day, self.closed(), self.day_us, [start_us])
+
     def days(self, start_us: int) -> Iterator[tuple[int, datetime.date]]:
-        """The (start time, date) of each business day of the run."""
-        days = business_days(self.genesis.first_business_day, self.closed())
-        return zip(range(start_us, self.duration_us, self.day_us), days, strict=False)
+        """Yield the start time and the date of each business day of the run."""
+        days = self.timetable(start_us)
+        for number in range(days.count_before(self.duration_us)):
+            yield days.span_us(number)[0], days.date_of(number)
 
     def definitions(self) -> dict[str, Definition]:
         """The series known to the plan, by id: those of genesis, and then those that workloads
@@ -191,7 +200,9 @@ class Workload(
         """The ordering rule for this workload's steps, except those that state their own."""
         return "usual"
 
-    def steady_count(self, hours: OpeningHours | None = None) -> int:
+    def steady_count(
+        self, hours: OpeningHours | None = None, weeks: RealWeeks | None = None
+    ) -> int:
         """The approximate number of submissions of a workload with a ``rate``; otherwise 0."""
         return 0
 

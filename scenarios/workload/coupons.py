@@ -25,7 +25,7 @@ MAX_DAYS: Final = 10_000
 
 
 class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
-    """Pays coupons and redemptions when due. Day k begins at ``start + k * calendar.day``.
+    """Pays coupons and redemptions when due. The first business day begins at ``start``.
 
     On each payment day: COUPON_DECLARE ``declare_after`` the beginning, COUPON_PAY ``pay_after``,
     then REDEEM if the series matures. The issuer's account must hold the money.
@@ -125,7 +125,7 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
         if self.redeem_after >= context.day_us:
             yield ScenarioError("redeem_after", "expected a time shorter than calendar.day")
             return
-        if context.duration_us // context.day_us > MAX_DAYS:
+        if context.timetable(0).number_at(context.duration_us) > MAX_DAYS:
             message = f"the run would have more than {MAX_DAYS} business days"
             yield ScenarioError("", f"{message}: make calendar.day longer or duration shorter")
             return

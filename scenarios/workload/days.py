@@ -18,7 +18,7 @@ from scenarios.workload.base import Context, Submission, Workload
 
 
 class Days(Workload, frozen=True, kw_only=True, tag="days"):
-    """Opens business days: day k (from 0) at ``start + k * calendar.day``.
+    """Opens business days: the first at ``start``, and each later one at its midnight.
 
     Dates begin at ``calendar.start`` and follow the genesis calendar. FX_FIX is sent ``fx_after``
     later.

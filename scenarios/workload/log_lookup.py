@@ -15,7 +15,6 @@ from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.records import MAX_AMOUNT, Account
 from nodes.ledger.transactions import Money
 from scenarios.business_days import CLOCK_DAY_US as CLOCK_DAY_US  # noqa: PLC0414
-from scenarios.business_days import Timetable
 from scenarios.errors import ScenarioError, WithRemedy, did_you_mean, nearest, option_advice, quoted
 from scenarios.units import parse_amount, show_duration
 from scenarios.workload.base import Context
@@ -59,10 +58,7 @@ class Clock:
         self.first: Final = context.genesis.first_business_day
         self.opens_days: Final = days is not None
         self._context: Final = context
-        openings_us = [days.start] if days else []
-        self._timetable: Final = Timetable(
-            self.first, context.closed(), context.day_us, openings_us
-        )
+        self._timetable: Final = context.timetable(days.start if days else 0)
 
     def inside_us(self, day: datetime.date, clock_us: int, margin_us: int) -> int:
         """The virtual time of a clock time. Raises ``BadRow`` unless it is on a business day of the

@@ -86,7 +86,8 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         owners = (it.owner for it in context.genesis.accounts if it.id == series.issuer_account)
         issuer = next(owners, context.sender("mof"))
         yield Submission.of(self.start, issuer, opening, sbp)
-        periods = list(context.hours.periods(self.start, self.close)) if context.hours else []
+        opened = context.hours or context.real_weeks
+        periods = list(opened.periods(self.start, self.close)) if opened else []
         periods = periods or [(self.start, self.close)]
         quarter_us, count = total_us(periods) // 4, len(accounts)
         if self.deposit is not None:

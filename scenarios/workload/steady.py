@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from scenarios.errors import ScenarioError
 from scenarios.opening_hours import OpeningHours, placed, total_us
+from scenarios.real_weeks import RealWeeks
 from scenarios.units import Rate, Time, show_rate
 from scenarios.workload.base import HOUR_US, Context, Workload
 
@@ -32,7 +33,7 @@ class Steady(Workload, frozen=True, kw_only=True):
     timer."""
     within_hours: bool | None = None
     """Whether the load pauses outside ``calendar.hours``. Left out: it does, unless both ``start``
-    and ``stop`` are given."""
+    and ``stop`` are given. It always pauses on weekends and holidays."""
 
     @property
     def each(self) -> int:
@@ -44,19 +45,24 @@ class Steady(Workload, frozen=True, kw_only=True):
         """The time that one transfer or trade takes, which must fit before the market closes."""
         return 0
 
-    def periods(self, hours: OpeningHours | None) -> list[tuple[int, int]]:
+    def periods(
+        self, hours: OpeningHours | None, weeks: RealWeeks | None = None
+    ) -> list[tuple[int, int]]:
         """The start and the end of each period in which the load runs."""
-        if hours is None or not self.within_hours:
+        opened = hours if hours and self.within_hours else weeks
+        if opened is None:
             return [(self.start, self.stop)]
         found = (
-            (from_us, min(until_us, hours.close_after(from_us) - self.lasts_us))
-            for from_us, until_us in hours.periods(self.start, self.stop)
+            (from_us, until_us - self.lasts_us)
+            for from_us, until_us in opened.periods(self.start, self.stop + self.lasts_us)
         )
         return [(from_us, until_us) for from_us, until_us in found if from_us < until_us]
 
-    def even_times(self, hours: OpeningHours | None = None) -> Iterator[int]:
+    def even_times(
+        self, hours: OpeningHours | None = None, weeks: RealWeeks | None = None
+    ) -> Iterator[int]:
         """Yield the times of evenly spaced arrivals."""
-        periods = self.periods(hours)
+        periods = self.periods(hours, weeks)
         count = -(-total_us(periods) * self.rate // HOUR_US)
         return placed((index * HOUR_US // self.rate for index in range(count)), periods)
 
@@ -66,15 +72,20 @@ class Steady(Workload, frozen=True, kw_only=True):
         Given their number, the arrivals of a Poisson process are independent and uniform over the
         period. They have their own stream, so senders and amounts don't depend on ``arrivals``.
         """
-        even = self.even_times(context.hours)
+        even = self.even_times(context.hours, context.real_weeks)
         if self.arrivals != "random":
             return even
-        stream, periods = context.stream("arrivals"), self.periods(context.hours)
+        stream, periods = (
+            context.stream("arrivals"),
+            self.periods(context.hours, context.real_weeks),
+        )
         length_us = total_us(periods)
         return placed(sorted(stream.below(length_us) for _ in even), periods)
 
-    def steady_count(self, hours: OpeningHours | None = None) -> int:
-        return self.each * self.rate * total_us(self.periods(hours)) // HOUR_US
+    def steady_count(
+        self, hours: OpeningHours | None = None, weeks: RealWeeks | None = None
+    ) -> int:
+        return self.each * self.rate * total_us(self.periods(hours, weeks)) // HOUR_US
 
     def period_problems(self, context: Context) -> Iterator[ScenarioError]:
         """Report a period that is empty, outlasts the run or plans too many submissions."""
@@ -87,7 +98,9 @@ class Steady(Workload, frozen=True, kw_only=True):
             yield ScenarioError("stop", "expected a time later than `start`")
         elif self.stop > context.duration_us:
             yield ScenarioError("stop", "this time is after the end of the run; raise duration")
-        if (count := clipped.steady_count(hours)) > MAX_SUBMISSIONS:
+        elif not self.periods(hours, context.real_weeks):
+            yield ScenarioError("", "the market is closed from start to stop; change the times")
+        if (count := clipped.steady_count(hours, context.real_weeks)) > MAX_SUBMISSIONS:
             planned = f"{show_rate(self.rate)} until stop comes to {count:,} submissions"
             yield ScenarioError(
                 "rate",

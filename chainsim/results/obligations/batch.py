@@ -81,6 +81,8 @@ class Batch(msgspec.Struct, kw_only=True, gc=False):
     outcome: Outcome = "open"
     late_us: int = 0
     """The time from the due time until settlement or, if unpaid, until the end of the run."""
+    closed_us: int = 0
+    """The part of ``late_us`` that falls on weekends and holidays."""
     opened_by: bytes = b""
     """The digest of the request that states the movement: a payment, a proposal or a bid."""
     origin: RequestRow | None = None
@@ -102,6 +104,11 @@ class Batch(msgspec.Struct, kw_only=True, gc=False):
     def settled_us(self) -> int | None:
         """When the value moved; None if it has not."""
         return None if self.reason else self.ended_us
+
+    @property
+    def business_late_us(self) -> int:
+        """The part of ``late_us`` that falls on business days."""
+        return self.late_us - self.closed_us
 
     @property
     def asset(self) -> str:

@@ -15,7 +15,9 @@ from nodes.ledger.calendar import ONE_DAY, next_business_day
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.transactions import DayOpen, decode
+from scenarios.business_days import DayGrid
 from scenarios.opening_hours import OpeningHours
+from scenarios.real_weeks import RealWeeks
 from scenarios.workload import Submission
 
 
@@ -76,13 +78,16 @@ class BusinessClock:
         *,
         timed: bool = True,
         hours: OpeningHours | None = None,
+        real_weeks: RealWeeks | None = None,
     ) -> None:
-        """``starts`` has each day's opening time. With ``timed``, the last day lasts ``day_us``."""
+        """``starts`` has each day's opening time. With ``timed``, the last day lasts ``day_us``.
+        ``real_weeks`` is the scenario's timetable if closed days take time."""
         self.day_us: Final = day_us
         self.timed: Final = timed
         self.hours: Final = hours
         self._days: Final = sorted(starts)
         self._starts: Final = sorted(starts.values())
+        self.days: Final = real_weeks or DayGrid(day_us, self._starts)
 
     def today(self, at_us: int) -> date | None:
         """The business date at a time; None before the first day."""
@@ -109,8 +114,8 @@ class BusinessClock:
 
     def cut_off(self, at_us: int) -> int:
         """When a payment that is requested at a time is due: at the next close or, without opening
-        hours, at the end of the day."""
-        return self.hours.close_after(at_us) if self.hours else self.end_of_day_at(at_us)
+        hours, at the next end of a business day."""
+        return self.hours.close_after(at_us) if self.hours else self.days.end_after(at_us)
 
     def end_of(self, day: date) -> int | None:
         """When ``day``, or else the next business day, ends or closes; None if that is unknown."""
@@ -121,16 +126,15 @@ class BusinessClock:
             return self._starts[0]
         if self.hours:
             return self.hours.close_after(self._starts[place])
-        if place + 1 < len(self._days):
-            return self._starts[place + 1]
-        return self._starts[place] + self.day_us if self.timed else None
+        following_us = self._starts[place + 1 : place + 2]
+        if not following_us and not self.timed:
+            return None
+        return min([self.days.end_after(self._starts[place]), *following_us])
 
     def end_of_day_at(self, at_us: int) -> int:
-        """The time at which the business day that contains ``at_us`` ends. After the last opening,
-        days last ``day_us`` each; time before the first opening belongs to the first day."""
-        starts = self._starts
-        following = max(1, bisect_right(starts, at_us))
-        if following < len(starts):
-            return starts[following]
-        last_us = starts[-1] if starts else 0
-        return last_us + (max(0, at_us - last_us) // self.day_us + 1) * self.day_us
+        """The end of the last business day that began by ``at_us``, or else of the first."""
+        return self.days.end_of(self.days.number_at(at_us))
+
+    def closed_us(self, from_us: int, until_us: int) -> int:
+        """The part of a period that falls on weekends and holidays."""
+        return until_us - from_us - self.days.within(from_us, until_us)

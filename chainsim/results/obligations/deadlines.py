@@ -40,12 +40,14 @@ class Deadlines(NamedTuple):
             batch.outcome = "late" if batch.late_us else "on-time"
         if batch.kind == "auction" and batch.outcome in ("failed", "unpaid"):
             batch.outcome, batch.late_us = "unsold", 0
+        batch.closed_us = batch.late_us and self.clock.closed_us(end_us - batch.late_us, end_us)
         return batch
 
     def _set_due_time(self, batch: Batch) -> None:
         clock, limits = self.clock, [batch.due_us, self._real_end_us(batch)]
         if (agreed_us := batch.agreed_us) is not None and clock.timed:
-            if clock.hours:  # after the close, it is the next day's trade
+            # After the close or on a closed day, it is the next business day's trade.
+            if clock.hours or agreed_us not in clock.days:
                 limits.append(close_us := clock.cut_off(agreed_us))
                 agreed_us = close_us - 1
             # If the scenario opens no further day, there is no value date to miss.

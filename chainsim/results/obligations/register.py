@@ -28,6 +28,7 @@ from consensus.types import Digest
 from nodes.ledger import transactions as tx
 from nodes.ledger.receipts import NETTING, Receipt
 from scenarios.opening_hours import OpeningHours
+from scenarios.real_weeks import RealWeeks
 
 
 class Register:
@@ -40,6 +41,7 @@ class Register:
         planned: Sequence[tuple[int, date]] | None,
         hours: OpeningHours | None = None,
         planned_us: Callable[[Digest], int | None] = lambda _request: None,
+        real_weeks: RealWeeks | None = None,
     ) -> None:
         """Subscribe to the money audit of ``suite``. ``planned`` lists the planned openings of
         business days, if there is a plan. ``planned_us`` returns a request's planned time."""
@@ -51,6 +53,7 @@ class Register:
         self._day_us: Final = day_us
         self._planned: Final = planned
         self._hours: Final = hours
+        self._real_weeks: Final = real_weeks
         self._planned_us: Final = planned_us
         self._opened: Final[dict[date, int]] = {}
         self._today: date | None = None
@@ -104,8 +107,9 @@ class Register:
         books = self._books
         first = books.genesis.first_business_day
         starts = starts_of(self._planned or (), self._opened, first, books.closed)
+        timed = self._planned is not None
         return BusinessClock(
-            starts, self._day_us, timed=self._planned is not None, hours=self._hours
+            starts, self._day_us, timed=timed, hours=self._hours, real_weeks=self._real_weeks
         )
 
     def real_calendar(self) -> RealCalendar | None:

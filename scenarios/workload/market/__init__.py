@@ -88,7 +88,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
             yield ScenarioError("stop", "expected a time later than `start`")
         elif self.stop > context.duration_us:
             yield ScenarioError("stop", "later than the end of the run; raise duration")
-        elif self.stop - self.start > MAX_DAYS * context.day_us:
+        elif not context.day_us or context.timetable(self.start).count_before(self.stop) > MAX_DAYS:
             remedy = "stop earlier, or make calendar.day longer"
             yield ScenarioError("stop", f"more than {MAX_DAYS} business days: {remedy}")
         for index, name in enumerate(self.features):

@@ -25,15 +25,15 @@ from scenarios.workload.transfers import Transfers
 def holidays(cycle: Cycle) -> None:
     """Plan a transaction that makes a coming business day a holiday, often at a day's notice.
 
-    If other workloads depend on the genesis calendar, the holiday lies after the end of the run.
+    If other workloads or the clock depend on the genesis calendar, the holiday lies after the run.
     """
     plan, sbp = cycle.plan, cycle.plan.participants.sbp
     cycle.keep_day(2)
     dated = [it for it in plan.context.workloads if not isinstance(it, Transfers | EvidenceDesk)]
-    if plan.genesis.rules.added_holidays and len(dated) == 1:
+    if plan.genesis.rules.added_holidays and len(dated) == 1 and not plan.context.real_weeks:
         day = plan.close(cycle.day + plan.pick(1, 1, 2, 3))
     else:
-        day = plan.date_of(plan.context.duration_us // plan.context.day_us + 30)
+        day = plan.date_of(plan.context.timetable(0).number_at(plan.context.duration_us) + 30)
     body = tx.HolidaysAdd(dates=(day, day + timedelta(days=plan.pick(0, 366))))
     cycle.add(sbp, body)
     cycle.wait()

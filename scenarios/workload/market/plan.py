@@ -65,8 +65,8 @@ class Plan:
         self.participants: Final = participants
         self.near_misses: Final = near_misses
         self.stream: Final = context.stream("market")
-        self._start_us: Final = start_us
-        count = -((start_us - stop_us) * ROUNDS_PER_DAY // context.day_us)
+        self._timetable: Final = context.timetable(start_us)
+        count = -(-self._timetable.within(start_us, stop_us) * ROUNDS_PER_DAY // context.day_us)
         self.rounds: Final[list[list[Draft]]] = [[] for _ in range(count)]
         self.days: Final = -(-count // ROUNDS_PER_DAY)
         self.paused: Final[set[int]] = set()
@@ -85,7 +85,9 @@ class Plan:
 
     def time_us(self, round_: int) -> int:
         """The earliest virtual time at which a round is sent."""
-        return self._start_us + round_ * self.context.day_us // ROUNDS_PER_DAY
+        day, place = divmod(round_, ROUNDS_PER_DAY)
+        start_us, length_us = self._timetable.span_us(day)
+        return start_us + place * length_us // ROUNDS_PER_DAY
 
     def date_of(self, day: int) -> date:
         """The date of business day ``day``, counted from 0."""

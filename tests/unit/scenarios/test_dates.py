@@ -218,7 +218,7 @@ def test_face_value_without_a_currency_is_read_as_major_units_with_a_warning() -
     reported: list[object] = []
     scenario = holdings(f"10000000.00 {BOND}", report=reported.append)
     assert scenario.genesis == holdings(f"10000000.00 PKR {BOND}").genesis
-    assert [f'write "1000000000 {BOND}"' in str(it) for it in reported] == [True]
+    assert [f'write "1000000000 {BOND}"' in str(it) for it in reported].count(True) == 1
 
 
 def test_text_that_looks_like_a_face_value_or_a_date_is_left_alone() -> None:

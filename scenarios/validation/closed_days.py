@@ -1,0 +1,52 @@
+"""Warns where weekends and holidays don't pass as the author of a scenario probably expects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import islice
+from typing import Final
+
+from nodes.ledger.calendar import ONE_DAY
+from scenarios.real_weeks import RealWeeks
+from scenarios.schema import Scenario
+from scenarios.timetable import Timetable, timetable_of
+from scenarios.workload.script import Script
+
+SENDING_TIMES: Final = {
+    "auction": ("opens", "first_bid", "closes", "allots", "settles"),
+    "offer": ("start", "close"),
+    "onboarding": ("start",),
+}
+"""For each kind of workload except scripts, the fields that say when a transaction is sent."""
+
+
+def closed_day_warnings(scenario: Scenario) -> Iterator[str]:
+    """Warn of the first closed day that real days skip, or of the first step on a closed day."""
+    days = timetable_of(scenario, drawn=False)
+    if isinstance(days, RealWeeks):
+        yield from islice(_steps_on_closed_days(scenario, days), 1)
+    elif days.is_real:
+        yield from islice(_skipped_days(scenario, days), 1)
+
+
+def _skipped_days(scenario: Scenario, days: Timetable) -> Iterator[str]:
+    for number in range(1, days.count_before(scenario.duration)):
+        if (skipped := days.date_of(number - 1) + ONE_DAY) < days.date_of(number):
+            yield (
+                f"time stands still on weekends and holidays, first on {skipped}, so timers and "
+                "repairs pause there; with schema = 3 the clock runs through them"
+            )
+
+
+def _steps_on_closed_days(scenario: Scenario, days: RealWeeks) -> Iterator[str]:
+    for index, workload in enumerate(scenario.workload):
+        fields = SENDING_TIMES.get(str(workload.__struct_config__.tag), ())
+        times_us = {it: getattr(workload, it) for it in fields}
+        if isinstance(workload, Script):
+            times_us = {f"steps[{n}].at": step.at for n, step in enumerate(workload.steps)}
+        for field, at_us in times_us.items():
+            if at_us not in days:
+                yield (
+                    f"workload[{index}].{field} falls on {days.date_at(at_us)}, when the market is "
+                    "closed; the clock runs through closed days, so write a date and time instead"
+                )
