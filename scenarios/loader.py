@@ -53,6 +53,7 @@ from scenarios.syntax.minor_units import (
     to_minor,
 )
 from scenarios.syntax.toml_writer import to_toml
+from scenarios.timetable import timetable_of
 from scenarios.validation.closed_days import closed_day_warnings
 from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
@@ -181,7 +182,7 @@ def load_text(
         read += (*parsed.warnings, *override_warnings(scenario, parsed))
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
         read += rollover_warnings(scenario, programmes.auctions)
-        read += closed_day_warnings(scenario)
+        read += closed_day_warnings(scenario, timetable_of(scenario, drawn=False))
         for item in read:
             report(item)
     first = first_business_day(scenario, merged(scenario))

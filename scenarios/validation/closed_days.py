@@ -7,9 +7,9 @@ from itertools import islice
 from typing import Final
 
 from nodes.ledger.calendar import ONE_DAY
+from scenarios.business_days import Timetable
 from scenarios.real_weeks import RealWeeks
 from scenarios.schema import Scenario
-from scenarios.timetable import Timetable, timetable_of
 from scenarios.workload.script import Script
 
 SENDING_TIMES: Final = {
@@ -20,9 +20,8 @@ SENDING_TIMES: Final = {
 """For each kind of workload except scripts, the fields that say when a transaction is sent."""
 
 
-def closed_day_warnings(scenario: Scenario) -> Iterator[str]:
+def closed_day_warnings(scenario: Scenario, days: Timetable) -> Iterator[str]:
     """Warn of the first closed day that real days skip, or of the first step on a closed day."""
-    days = timetable_of(scenario, drawn=False)
     if isinstance(days, RealWeeks):
         yield from islice(_steps_on_closed_days(scenario, days), 1)
     elif days.is_real:

@@ -18,6 +18,7 @@ from tests.properties.settlement_markets import (
     _exchanges,
     _issues,
     _payments,
+    over_long_weekend,
 )
 
 TENDERMINT = shlex.join([sys.executable, str(files("chainsim") / "examples" / "tendermint.py")])
@@ -44,6 +45,8 @@ def in_real_days(seed: int) -> Scenario:
     # Raft's heartbeats and the child's gossip follow the time-out, and would dominate the cost.
     timeout = draw.pick(("2m", "10m") if protocol in ("pbft", "qbft") else ("20m", "30m"))
     found["consensus"] |= dict.fromkeys(("request_timeout", "view_change_timeout"), timeout)
+    if days > 1 and seed % 3 == 2:
+        found = over_long_weekend(found)
     if protocol == "child":
         return load(found, command=TENDERMINT)
     found["consensus"]["protocol"] = protocol

@@ -7,6 +7,7 @@ from datetime import date, datetime, time, timedelta
 from typing import Any
 
 from scenarios.rng import Stream
+from scenarios.units import parse_duration
 
 Table = dict[str, Any]
 
@@ -32,7 +33,31 @@ def market(seed: int) -> Table:
     if draw.below(2):
         found["expect"]["beside"] = "undisturbed"
     found["workload"].append({"kind": "script", "steps": list(_exchanges(draw))})
-    return found
+    return over_long_weekend(found) if seed % 3 == 2 else found
+
+
+def over_long_weekend(found: Table) -> Table:
+    """The same market under schema 3, with three closed days after its first.
+
+    Workloads keep their business days. Faults keep their times, so some fall on the weekend.
+    """
+
+    def moved(value: Any, key: str = "") -> Any:
+        if isinstance(value, dict):
+            return {name: moved(it, name) for name, it in value.items()}
+        if isinstance(value, list):
+            return [*map(moved, value)]
+        if key in ("duration", "at", "start", "stop", "close", "settles"):
+            minutes = parse_duration(value) // 60_000_000
+            return f"{minutes + 3 * DAY * (minutes >= DAY)}m"
+        return value
+
+    return found | {
+        "schema": 3,
+        "calendar": found["calendar"] | {"start": START - timedelta(3)},
+        "genesis": found["genesis"] | {"calendar": [START]},
+        **{key: moved(found[key], key) for key in ("duration", "workload")},
+    }
 
 
 def nested_outages(seed: int) -> list[Table]:
