@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from math import isnan
 from typing import Final, Literal, TypeAlias, get_args
 
 from consensus.errors import InvalidClaim
 
-Rule = Literal["same", "grows", "at-least", "at-most"]
+Rule = Literal["same", "grows", "at-least", "at-most", "backed", "covers"]
 """The comparison that a claimed value must pass against the value stored for its key.
 
 ``same`` forbids another value and ``grows`` a smaller one; both then store the new value.
 ``at-least`` forbids a smaller value and ``at-most`` a larger one; they store nothing.
+``backed`` requires that a quorum has claimed this value for the key, and ``covers`` that a quorum
+has claimed at most this value; they store nothing either.
 """
 Scope = Literal["node", "cluster"]
 """Whether a claim's key is private to each node, or shared by all nodes."""
 Value: TypeAlias = "int | float | str | bytes | tuple[Value, ...] | None"
 
 RULES: Final = get_args(Rule)
+QUORUM_RULES: Final = ("backed", "covers")
 SCOPES: Final = get_args(Scope)
 MAX_DEPTH: Final = 8
 """The deepest nesting of lists in a value."""
@@ -35,6 +39,17 @@ def frozen(value: object, depth: int = 0) -> Value:
     if depth == MAX_DEPTH:
         raise InvalidClaim(f"the value is nested more than {MAX_DEPTH} deep. Claim a flat list")
     return tuple([frozen(item, depth + 1) for item in value])
+
+
+def signers_of(by: object, rule: Rule) -> tuple[str, ...]:
+    """Return a claim's signers in sorted order, repetitions included. Raises ``InvalidClaim``."""
+    if rule not in QUORUM_RULES:
+        raise InvalidClaim(f"the rule {rule} takes no signers. Use backed or covers, or omit `by`")
+    if isinstance(by, Iterable) and not isinstance(by, str):
+        signers = list(by)
+        if all(isinstance(it, str) for it in signers):
+            return tuple(sorted(signers))
+    raise InvalidClaim('`by` is not a list of names. List the ids of the signers, as in ["n1"]')
 
 
 def is_below(one: Value, other: Value) -> bool:

@@ -15,7 +15,7 @@ from typing import Any, Literal
 
 import msgspec
 
-from consensus.claims import RULES, SCOPES, Rule, Scope, frozen
+from consensus.claims import RULES, SCOPES, Rule, Scope, frozen, signers_of
 from consensus.errors import InvalidClaim
 from consensus.messages import Batch, Certificate, CertifiedState, Message
 from consensus.misbehaviour import Misbehaviour
@@ -151,6 +151,8 @@ class Claim(Effect, frozen=True):
     scope: Scope = "node"
     waits_for_disk: bool = True
     """If false, the claim counts at once, like a message whose ``WAITS_FOR_DISK`` is false."""
+    by: tuple[NodeId, ...] | None = None
+    """For ``backed`` and ``covers``: the signers that the node counted; None if it can't tell."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.key, str):
@@ -162,6 +164,8 @@ class Claim(Effect, frozen=True):
         if self.scope not in SCOPES:
             raise InvalidClaim(f"unknown scope {self.scope!r}. Use {' or '.join(SCOPES)}")
         msgspec.structs.force_setattr(self, "value", frozen(self.value))
+        if self.by is not None:
+            msgspec.structs.force_setattr(self, "by", signers_of(self.by, self.rule))
 
 
 class Report(Effect, frozen=True):

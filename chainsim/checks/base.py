@@ -68,7 +68,8 @@ class Finding(msgspec.Struct, frozen=True):
     stall: Stall | None = None
     """The parts of ``what``, if the finding is about missing progress."""
     claims: tuple[Claimed, ...] = ()
-    """The earlier and the later claim, if the finding is about two that contradict each other."""
+    """The earlier and the later claim, if the finding is about two that contradict each other;
+    or the one claim that lacks a quorum."""
 
     def __str__(self) -> str:
         place = f"at {self.when or seconds(self.at_us)}"
@@ -104,6 +105,8 @@ class CheckResult(msgspec.Struct, frozen=True):
     """A statement of how a split of the chain has ended; empty unless the trace proves an end."""
     reverted: bool = False
     """Whether the repair undid a block that came first. Checks and exports follow such blocks."""
+    claim_rules: tuple[str, ...] = ()
+    """For the check ``claims``: the rules that honest nodes used, in the order of ``RULES``."""
 
     def selection(self) -> list[Finding]:
         """Select up to ``FINDINGS_SHOWN`` findings to show, in their original order. Those that

@@ -259,7 +259,7 @@ class ExternalReplica:
         if len(claim.value) <= wire.MAX_CLAIM_BYTES:
             try:
                 value = json.decode(claim.value)
-                return [do.Claim(claim.key, value, rule, scope, waits_for_disk=False)]
+                return [do.Claim(claim.key, value, rule, scope, waits_for_disk=False, by=claim.by)]
             except (InvalidClaim, DecodeError, ValueError, RecursionError) as error:
                 problem = str(error)
         return self._fail("misuse", f'made an invalid claim about "{claim.key}": {problem}')

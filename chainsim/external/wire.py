@@ -177,6 +177,7 @@ class Claim(Line, frozen=True, tag="claim"):
     value: Raw
     rule: Annotated[Name, Meta(extra_json_schema={"enum": list(RULES)})] = "same"
     scope: Annotated[Name, Meta(extra_json_schema={"enum": list(SCOPES)})] = "node"
+    by: tuple[Name, ...] | None = None
 
 
 class Panic(Line, frozen=True, tag="panic"):

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from chainsim.external import wire
 from chainsim.timeline import steps
-from chainsim.timeline.steps import UNSENT, Item, Step, Timeline
+from chainsim.timeline.steps import ALTERED, UNSENT, Item, Step, Timeline
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Executed,
@@ -130,6 +130,7 @@ class Collector:
             self._last[node] = step
             if arrival is not None:
                 step.cause, step.event.peer = arrival[0].number, arrival[0].lane
+                step.event.fate = _fate_on_arrival(arrival)
             for (to, sent), item in zip(sends, items, strict=True):
                 item.fate = UNSENT
                 self._leaving[node, to].append((sent, (step, item)))
@@ -159,7 +160,8 @@ class Collector:
                 origin = awaited.popleft() if is_local else arrival
                 if origin is not None:
                     step.cause, sender = origin[0].number, origin[0].lane
-                    step.event = replace(origin[1], what="receive", peer=sender, fate="")
+                    step.event = replace(origin[1], what="receive", peer=sender)
+                    step.event.fate = _fate_on_arrival(origin)
             for effect, item in zip(answer, items, strict=True):
                 packet = _take(sends, effect) if isinstance(effect, wire.Send) else None
                 if isinstance(effect, wire.Sync) or (item.peer == node and packet is None):
@@ -183,12 +185,17 @@ class Collector:
             sending[1].fate, self._flights[record.flight] = "", sending
         elif node in self._last:
             item = steps.of_message("send", record.peer, message)
-            item.fate, self._flights[record.flight] = "altered", (self._last[node], item)
+            item.fate, self._flights[record.flight] = ALTERED, (self._last[node], item)
             self._last[node].effects.append(item)
 
 
 def _waiting() -> Waiting:
     return deque(maxlen=WAITING)
+
+
+def _fate_on_arrival(sending: Sending) -> str:
+    """The mark of a received message, which omits the loss of any other copy."""
+    return ALTERED if sending[1].fate.startswith(ALTERED) else ""
 
 
 def _find(waiting: Waiting, message: Message, fate: str = "") -> Sending | None:

@@ -11,6 +11,7 @@ import msgspec
 from chainsim.results.summary import ClaimLine, FaultLine, FirstViolation, RunSummary
 from chainsim.timeline import causes
 from chainsim.timeline.steps import CHANGES, LEADERSHIP, OUTAGES, Item, Step, Timeline
+from consensus.claims import QUORUM_RULES
 
 MAX_SHOWN: Final = 400
 """The limit on the steps that are shown, unless all are asked for."""
@@ -162,7 +163,8 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[Step]:
     if timeline.is_cut and steps[-1].at_us < violation.at_us:
         return []
     before = [it for it in honest_steps(steps, summary.faults) if it.at_us <= violation.at_us]
-    if claimed := [step for claim in violation.claims for step in _claiming(before, claim)]:
+    is_quorum = len(violation.claims) == 1
+    if claimed := [step for it in violation.claims for step in _claiming(before, it, is_quorum)]:
         return claimed
     own = [it for it in before if it.lane == violation.node]
     what = "elected" if violation.check == "one-leader-per-term" else "decide"
@@ -183,7 +185,7 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[Step]:
     return own[-1:] or [step for step, _ in outcomes[:1]] or before[-1:]
 
 
-def _claiming(steps: list[Step], claim: ClaimLine) -> list[Step]:
+def _claiming(steps: list[Step], claim: ClaimLine, is_quorum: bool) -> list[Step]:
     """Find the step that made ``claim``; empty if it is no longer in ``steps``. Claims take effect
     only once durable, so this need not be the last step that claimed the same key."""
     found = [
@@ -192,6 +194,7 @@ def _claiming(steps: list[Step], claim: ClaimLine) -> list[Step]:
         if step.lane == claim.node and step.at_us <= claim.at_us
         for item in step.effects
         if item.what == "claim" and item.name == claim.key
+        if (item.kind in QUORUM_RULES) == is_quorum
     ]
     return [max(found, key=lambda it: it[:2])[2]] if found else []
 

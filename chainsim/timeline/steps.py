@@ -18,6 +18,7 @@ from consensus.external import Packet
 from consensus.messages import Batch, Message, Request
 
 UNSENT: Final = "not sent"
+ALTERED: Final = "altered"
 NO_OP: Final = "no-op"
 OUTAGES: Final = ("begins", "ends", "boot", "down", "paused", "resumed", "panic")
 LEADERSHIP: Final = ("elected", "view-change-started", "new-view-entered")
@@ -63,6 +64,8 @@ class Item(Struct, omit_defaults=True):
     name: str = ""
     """The name of a timer, or the key of a claim."""
     after_us: int = 0
+    by: tuple[str, ...] = ()
+    """The signers that a claim about a quorum lists."""
 
     @property
     def shape(self) -> tuple[str, str]:
@@ -139,7 +142,7 @@ def of_line(line: wire.Line, node: str) -> Item:
             tokens = (token,) if token else ()
             return Item("decide", text, index=index, tokens=tokens, digest=digest or "")
         case wire.Claim(key, value, rule):
-            return Item("claim", shortened(_text(value)), rule, name=key)
+            return Item("claim", shortened(_text(value)), rule, name=key, by=line.by or ())
         case wire.Snapshot(index):
             return Item("snapshot", index=index)
         case wire.Leader(term, leader) if leader == node:
@@ -184,7 +187,7 @@ def of_effect(effect: do.Effect) -> Iterator[Item]:
         case do.CancelTimer(key):
             yield Item("cancel", ":".join(key), name=":".join(key))
         case do.Claim(key, _, rule):
-            yield Item("claim", claimed_value(effect), rule, name=key)
+            yield Item("claim", claimed_value(effect), rule, name=key, by=effect.by or ())
         case do.Milestone("committed", _, sequence, digest):
             yield Item("decide", _text(digest), index=sequence, tokens=(_text(digest),))
         case do.Milestone(event, view, sequence) if event == LEADER_ELECTED:

@@ -165,7 +165,8 @@ def _words(same: list[Item], length: int, tokens: set[str]) -> str:
     if item.what in ("stderr", "note", "panic"):
         return f"{item.what}: {text if length == BRIEF else item.text}{times}"
     if item.what == "claim":
-        return f"claim {item.name} = {text} ({item.kind})"
+        signers = f", signers {', '.join(item.by)}" if item.by else ""
+        return f"claim {item.name} = {text} ({item.kind}{signers})"
     if item.what in ("begins", "ends"):
         return f"fault {item.what}: {text}"
     index = f"index={item.index}" if item.index else ""

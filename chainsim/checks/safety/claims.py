@@ -1,4 +1,4 @@
-"""No claim of an honest validator contradicts an earlier one, restarts included.
+"""No claim of an honest validator contradicts an earlier one, or relies on a false quorum.
 
 A claim is an invariant that the protocol states itself, such as "my vote in term 4 is v2". It
 usually breaks long before two chains differ. A run without claims doesn't list this property.
@@ -8,21 +8,24 @@ from __future__ import annotations
 
 import json
 import re
-from collections import OrderedDict
+from collections import Counter, OrderedDict
 from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import FINDINGS_KEPT, Check, moment
-from chainsim.checks.context import CheckContext
-from chainsim.trace.records import Claimed, Record, VotesLost
-from consensus.claims import Value, is_below
+from chainsim.checks.base import FINDINGS_KEPT, Check, CheckResult, moment
+from chainsim.checks.context import CheckContext, RunEnd
+from chainsim.checks.safety.claimed_votes import ClaimedVotes
+from chainsim.trace.epochs import Epochs
+from chainsim.trace.records import Claimed, Executed, NodeChanged, Record, VotesLost
+from consensus.claims import QUORUM_RULES, RULES, Value, is_below
 from consensus.errors import IncomparableClaims
-from consensus.types import NodeId
+from consensus.types import Committee, NodeId
 
 MAX_KEYS: Final = 100_000
 """Beyond this many keys, the one that was stored longest ago is forgotten. That may hide a
-violation, but never causes one: every claim about a key without a value passes."""
+violation, but never causes one: every claim about a key without a value passes. The same
+number of votes is kept."""
 SHOWN_CHARACTERS: Final = 120
 """A finding abbreviates longer keys and values."""
 
@@ -37,40 +40,115 @@ _FORBIDDEN: Final = {
 
 
 class Claims(Check):
-    """Compares each claim with the one that is stored for its key."""
+    """Compares each claim with the one that is stored for its key, or with the votes for it."""
 
     name = "claims"
     phrase = "a validator broke a rule that its protocol states about itself"
-    subscribes = (Claimed, VotesLost)
+    subscribes = (Claimed, VotesLost, Executed, NodeChanged)
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._stored: Final[OrderedDict[tuple[NodeId, str], Claimed]] = OrderedDict()
         """The first claim of each key's present value, by node (empty for the cluster) and key."""
-        self._count = 0
+        self._votes: Final = ClaimedVotes(MAX_KEYS)
+        self._epochs: Final = Epochs(context.committee)
+        self._observed: Final = set(context.honest)
+        """The nodes whose votes are all in the trace."""
+        self._postponed: Final[list[Claimed]] = []
+        """Claims without a quorum so far, whose votes or committee the trace may show late."""
+        self._rules: Final[Counter[str]] = Counter()
         self._has_forgotten = False
 
     def on_record(self, record: Record) -> None:
         """Check one claim. Raises ``IncomparableClaims`` if the claims themselves are malformed."""
-        if type(record) is not Claimed:
-            self._release(record.node)
-            return
         if record.node not in self.context.honest:
             return
-        self._count += 1
+        if type(record) is Claimed:
+            self._rules[record.claim.rule] += 1
+            if record.claim.rule in QUORUM_RULES:
+                is_final = self.context.lossless and not self._epochs.is_changing
+                self._count_votes(record, is_final=is_final)
+            else:
+                self._compare(record)
+        elif type(record) is Executed and record.block:
+            self._epochs.learn(record.block)
+        elif type(record) is VotesLost:
+            self._release(record.node)
+        elif type(record) is NodeChanged and record.state == "down" and not self.context.lossless:
+            self._observed.discard(record.node)  # a killed process may lose its last records
+
+    def at_end(self, end: RunEnd) -> None:
+        for record in self._postponed:
+            self._count_votes(record, is_final=True)
+        self.findings.sort(key=lambda finding: finding.at_us)
+
+    def _compare(self, record: Claimed) -> None:
         claim = record.claim
         key = record.node if claim.scope == "node" else "", claim.key
         earlier = self._stored.get(key)
         if earlier is not None and earlier.claim.value == claim.value:
             return
         if earlier is not None and self._contradicts(earlier, record):
-            self._report(earlier, record)
+            what = (
+                f"claimed {_shown(claim.key)} = {_shown(claim.value)}, but {self._origin(earlier)} "
+                f"{_shown(earlier.claim.value)}. The rule {claim.rule} forbids "
+                f"{_FORBIDDEN[claim.rule]} value"
+            )
+            self._report(what, earlier, record)
         elif claim.rule in ("same", "grows"):
+            if earlier is None and claim.scope == "node":
+                self._votes.add(record)
             self._stored[key] = record
             self._stored.move_to_end(key)
             if len(self._stored) > MAX_KEYS:
                 self._stored.popitem(last=False)
                 self._has_forgotten = True
+
+    def _count_votes(self, record: Claimed, *, is_final: bool) -> None:
+        """Check a claim about a quorum. It names no epoch, so any committee so far may back it."""
+
+        def matches(vote: Claimed) -> bool:
+            return vote.claim.value == record.claim.value or not self._contradicts(vote, record)
+
+        backers: list[NodeId] = []
+        for committee in self._epochs.all():
+            backers = self._votes.backers(record.claim, committee, self._observed, matches)
+            if len(backers) >= committee.quorum:
+                return
+        if is_final:
+            self._report(self._shortfall(record, committee, backers), record)
+        elif len(self._postponed) < MAX_KEYS:
+            self._postponed.append(record)
+
+    def _shortfall(self, record: Claimed, committee: Committee, backers: list[NodeId]) -> str:
+        """Describe who backs a claim that lacks a quorum, and why the others don't count."""
+        claim, honest = record.claim, self.context.honest
+        counted = ", ".join(it if it in honest else f"Byzantine {it}" for it in backers) or "none"
+        relation = "=" if claim.rule == "backed" else "<="
+        opening = (
+            f"relied on a quorum for {_shown(claim.key)} {relation} {_shown(claim.value)}, but has "
+            f"{len(backers)} of the {committee.quorum} votes needed ({counted})"
+        )
+        sentences = [opening]
+        signers = Counter(committee.ids if claim.by is None else claim.by)
+        votes = {vote.node: vote.claim.value for vote in self._votes.of(claim.key)}
+        absent = []
+        for node, count in signers.items():
+            if node not in committee:
+                sentences.append(f"The signer {_shown(node)} is not a validator")
+            elif node in backers:
+                sentences += [f"{node} is listed {count} times"] * (count > 1)
+            elif node in votes:
+                sentences.append(f"{node} claimed {_shown(votes[node])}")
+            else:
+                absent.append(node)
+        if len(signers) < committee.quorum:
+            unlisted = ", ".join(it for it in committee.ids if it not in signers)
+            sentences.append(f"The signers don't include {unlisted}")
+        if absent:
+            sentences.append(f"{', '.join(absent)} claimed no vote for this key")
+            sentences.append("A vote must be claimed before any node counts it")
+        return ". ".join(sentences)
 
     def _release(self, node: NodeId) -> None:
         """Forget the claims of a node whose disk is lost: it can only return as a new node."""
@@ -81,7 +159,7 @@ class Claims(Check):
         """Whether two claims of different values break the rule of the later one."""
         rule, old, new = later.claim.rule, earlier.claim.value, later.claim.value
         try:
-            return rule == "same" or is_below(new, old) != (rule == "at-most")
+            return rule in ("same", "backed") or is_below(new, old) != (rule == "at-most")
         except TypeError:
             raise IncomparableClaims(
                 f"The protocol's claims about {_shown(later.claim.key)} can't be ordered: "
@@ -92,26 +170,24 @@ class Claims(Check):
     def _origin(self, record: Claimed) -> str:
         return f"at {moment(self.context.clock, record.at_us)} {record.node} claimed"
 
-    def _report(self, earlier: Claimed, later: Claimed) -> None:
-        claim, is_kept = later.claim, len(self.findings) < FINDINGS_KEPT
-        self.fail(later.at_us, later.node, 0, "", _LEMMA.findall(claim.key)[0])
+    def _report(self, what: str, *claims: Claimed) -> None:
+        last, is_kept = claims[-1], len(self.findings) < FINDINGS_KEPT
+        self.fail(last.at_us, last.node, 0, "", _LEMMA.findall(last.claim.key)[0])
         if is_kept:  # set here, because ``fail`` would translate words within the key
-            what = (
-                f"claimed {_shown(claim.key)} = {_shown(claim.value)}, but {self._origin(earlier)} "
-                f"{_shown(earlier.claim.value)}. The rule {claim.rule} forbids "
-                f"{_FORBIDDEN[claim.rule]} value"
-            )
-            self.findings[-1] = replace(self.findings[-1], what=what, claims=(earlier, later))
+            self.findings[-1] = replace(self.findings[-1], what=what, claims=claims)
+
+    def result(self) -> CheckResult:
+        return replace(super().result(), claim_rules=tuple(it for it in RULES if it in self._rules))
 
     def is_listed(self) -> bool:
-        return self._count > 0
+        return bool(self._rules)
 
     def empty(self) -> str:
-        return "" if self._count else "the protocol made no claim"
+        return "" if self._rules else "the protocol made no claim"
 
     def held(self) -> str:
         limit = f"; only the latest {MAX_KEYS:,} keys were kept" if self._has_forgotten else ""
-        return f"no contradiction among {self._count:,} claims{limit}"
+        return f"no contradiction among {self._rules.total():,} claims{limit}"
 
 
 def _shown(value: Value) -> str:
