@@ -18,7 +18,7 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from nodes.ledger.calendar import ONE_DAY
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays
 from nodes.ledger.currencies import PKR, USD
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Seat, TrustedIssuers
 from nodes.ledger.instruments.registry import EARLIEST_YEAR, LATEST_YEAR
@@ -36,7 +36,7 @@ from nodes.ledger.records import (
 )
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.terms import CountryRate, Fixing, HolderRate, Tax, Terms
-from nodes.ledger.versions import LATEST_RULES
+from nodes.ledger.versions import LATEST_RULES, RULES_V4
 from scenarios.data_files import data_names, data_text, shipped_holidays
 from scenarios.genesis_spec import (
     PARTY_ROLES,
@@ -59,6 +59,7 @@ from scenarios.schema import MatrixLatency, Scenario, declared, ledger_nodes, se
 from scenarios.syntax.conversion import FAILED, Converter, whole
 from scenarios.syntax.shorthands import city_key
 from scenarios.units import Amount, Decimals, parse_amount, ten_thousandths
+from scenarios.weekdays import weekend_of
 
 NOTHING: Final = "none"
 """``include = "none"``: start from an empty ledger."""
@@ -108,7 +109,7 @@ def holidays(calendar: str | tuple[datetime.date, ...] | None) -> tuple[datetime
 
 def closed_days(spec: GenesisSpec) -> ClosedDays:
     """The weekend and the holidays of a merged genesis section."""
-    return ClosedDays(frozenset(holidays(spec.calendar)))
+    return ClosedDays(frozenset(holidays(spec.calendar)), weekend_of(spec.weekend))
 
 
 def overlay(below: GenesisSpec, above: GenesisSpec) -> GenesisSpec:
@@ -250,6 +251,7 @@ def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
             for currency, rate in rates_per_usd(fix.pkr_per_usd, fix.per_usd)
         ),
         holidays=holidays(spec.calendar),
+        weekend=weekend_of(spec.weekend),
         policies=_policies(spec.policies, home),
         checkpoint_interval=scenario.consensus.checkpoint_interval,
         window=scenario.consensus.window,
@@ -262,8 +264,11 @@ def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
 
 
 def rules_version(scenario: Scenario) -> int:
-    """The version of the ledger's rules with which the scenario's chain starts."""
-    return scenario.genesis.rules_version or LATEST_RULES
+    """The version of the ledger's rules with which the scenario's chain starts. The version is part
+    of the chain id, so older schemas get version 5 only if they need it, and keep their digests."""
+    genesis = scenario.genesis
+    is_new = scenario.schema == 3 or weekend_of(genesis.weekend) != USUAL_WEEKEND
+    return genesis.rules_version or (LATEST_RULES if is_new else RULES_V4)
 
 
 def under_rules(scenario: Scenario, version: int) -> Scenario:

@@ -18,6 +18,7 @@ from nodes.ledger.records import Role as LedgerRole
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.table import Table
 from scenarios.units import Money, Percent, takes_file
+from scenarios.weekdays import Weekday
 
 LEDGER_ROLES: Final[tuple[str, ...]] = get_args(LedgerRole)
 
@@ -369,7 +370,11 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     balances: Annotated[tuple[BalanceSpec, ...], takes_file("balances")] = ()
     """Opening balances, as a list or a file."""
     rules_version: Annotated[int, msgspec.Meta(ge=RULES_V1, le=LATEST_RULES)] | None = None
-    """The version of the ledger's rules: by default the latest, 1 for those of release 0.2.0."""
+    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: 5 under schema 3
+    or if the genesis needs it, otherwise 4."""
     decimals: dict[str, int] | None = None
     """The decimal places of tokens among ``currencies``, from 0 to 6, like ``{ USDC = 2 }``. Left
     out: a token is counted in whole units."""
+    weekend: tuple[Weekday, ...] | None = None
+    """The days that are closed in every week, like ``["friday", "saturday"]``. Left out: under
+    schema 3, those of the countries and markets in ``calendar``; otherwise Saturday and Sunday."""

@@ -228,7 +228,8 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
 
     genesis = document.get("genesis", {})
     if isinstance(genesis, dict):
-        genesis = {key: genesis[key] for key in ("include", "calendar", "fx") if key in genesis}
+        dated = ("include", "calendar", "weekend", "fx")
+        genesis = {key: genesis[key] for key in dated if key in genesis}
     steps = [it for _, it in _steps(document) if it.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")]
     tables = (it for _, it in _tables(document, "workload") if it.get("kind") in ("days", "market"))
     part = {"name": "days", "duration": "0s", "validators": [], "genesis": genesis}

@@ -16,6 +16,7 @@ from nodes.ledger.closed_days import ClosedDays
 from scenarios.genesis import closed_days, first_business_day, merged
 from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
+from scenarios.weekdays import show_week
 from scenarios.workload.base import HOUR_US
 
 DAY_US: Final = 24 * HOUR_US
@@ -94,8 +95,9 @@ def horizon_of(
 
 
 def _basis(closed: ClosedDays, years: range) -> str:
+    week = show_week(closed.weekend)
     if not closed.holidays:
-        return "Monday to Friday, since genesis.calendar has no holidays"
+        return f"{week}, since genesis.calendar has no holidays"
     lacking = sorted(set(years) - {day.year for day in closed.holidays})
     gaps = f", which has none for {', '.join(map(str, lacking))}" if lacking else ""
-    return f"Monday to Friday without the holidays of genesis.calendar{gaps}"
+    return f"{week} without the holidays of genesis.calendar{gaps}"

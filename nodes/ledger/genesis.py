@@ -19,7 +19,7 @@ from consensus.encoding import digest_of
 from consensus.lazy import lazy
 from consensus.types import Committee, Digest, Member, Tolerance
 from nodes.ledger.calendar import is_business_day
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from nodes.ledger.currencies import CURRENCIES, MAX_DECIMALS, PKR
 from nodes.ledger.identifiers import valid_lei
 from nodes.ledger.instruments.bonds import is_discount_taxed
@@ -140,6 +140,7 @@ _HASHED_IF_SET: Final = (
     "rules_version",
     "fault_model",
     "decimals",
+    "weekend",
 )
 """Fields of ``Genesis`` and ``Policies`` that the chain id leaves out at their defaults, so that
 older chains keep their id."""
@@ -181,7 +182,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     fx_fixes: tuple[FxFix, ...] = ()
     """Rates fixed before the chain began, oldest first."""
     holidays: tuple[date, ...] = ()
-    """Bank holidays in ascending order; Saturdays and Sundays need not be listed."""
+    """Bank holidays in ascending order; days of the weekend need not be listed."""
     regulations_commenced: bool = False
     checkpoint_interval: int = 10
     """The checkpoint interval K; the last slot of an epoch is a multiple of it (rule 27)."""
@@ -196,6 +197,8 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Set if the chain starts from another's state; see ``succession``."""
     decimals: tuple[tuple[str, int], ...] = ()
     """(token, decimal places). Tokens that aren't listed are counted in whole units."""
+    weekend: Weekend = USUAL_WEEKEND
+    """The days that are closed in every week, from 0 for Monday."""
 
     @property
     def rules(self) -> RuleSet:
@@ -224,7 +227,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def closed(self) -> ClosedDays:
-        return ClosedDays(frozenset(self.holidays))
+        return ClosedDays(frozenset(self.holidays), self.weekend)
 
     @lazy
     def roles(self) -> dict[str, str]:
@@ -259,6 +262,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return [
             *_check_names(self),
             *_check_dates_and_policies(self),
+            *_check_weekend(self),
             *_check_decimals(self),
             *_check_parties(self),
             *_check_assets(self),
@@ -324,6 +328,15 @@ def _check_dates_and_policies(genesis: Genesis) -> Iterator[str]:
     whole = lcm(*(instrument.DENOMINATION for instrument in INSTRUMENTS.values()))
     if not genesis.rules.custom_terms and genesis.policies.pro_rata_step % whole:
         yield f"policies.pro_rata_step: must be a multiple of {whole}"
+
+
+def _check_weekend(genesis: Genesis) -> Iterator[str]:
+    weekend = genesis.weekend
+    if weekend != USUAL_WEEKEND and not genesis.rules.any_weekend:
+        since = RuleSet.any_weekend.since
+        yield f"weekend: any other than Saturday and Sunday needs rules version {since}"
+    if len(weekend) > 6 or weekend != tuple(day for day in range(7) if day in weekend):
+        yield "weekend: must be at most six days from 0 to 6, in ascending order"
 
 
 def _check_decimals(genesis: Genesis) -> Iterator[str]:

@@ -65,3 +65,5 @@ class RuleSet:
 
     ministry_accounts = Rule(4)  # The ministry can open its own accounts.
     holder_rates = Rule(4)  # A holder can have a tax rate of its own.
+
+    any_weekend = Rule(5)  # Genesis can close other weekdays than Saturday and Sunday.

@@ -14,6 +14,8 @@ RULES_V2: Final = 2
 RULES_V3: Final = 3
 """The rules of release 0.4.0."""
 RULES_V4: Final = 4
-"""Version 3, with accounts that the ministry opens and tax rates for single holders."""
-LATEST_RULES: Final = RULES_V4
-"""The version of new runs and new deployments."""
+"""The rules of release 0.5.0."""
+RULES_V5: Final = 5
+"""Version 4, with any weekend, markets without a cap, and cash accounts for income."""
+LATEST_RULES: Final = RULES_V5
+"""The highest version that this release executes."""

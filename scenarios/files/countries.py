@@ -24,17 +24,24 @@ from scenarios.files.bank_holidays import (
 from scenarios.files.holidays import extent
 from scenarios.files.sheets import FileError
 from scenarios.files.summary import FileSummary, listed
+from scenarios.files.weekends import Weekends, weekly_closures
 
 YEARS_AHEAD: Final = 30
 """The years after the first business day that a calendar covers: the life of a long bond."""
 
-_WEEKEND: Final = {5, 6}
 _SAMPLE_YEARS: Final = range(2023, 2026)
 
 
-def named_holidays(name: str, first_year: int, summary: FileSummary, schema: int = 1) -> list[date]:
+def named_holidays(
+    name: str,
+    first_year: int,
+    summary: FileSummary,
+    schema: int = 1,
+    weekends: Weekends | None = None,
+) -> list[date]:
     """The holidays of ``country:CODE[-REGION]`` or ``market:CODE``, from the year before
-    ``first_year``. Warnings go to ``summary``. Raises ``FileError``."""
+    ``first_year``. Warnings go to ``summary``, and the weekend to ``weekends``.
+    Raises ``FileError``."""
     if not EARLIEST_YEAR <= first_year <= LATEST_YEAR:
         return []  # validation reports calendar.start
     is_country = name.startswith("country:")
@@ -56,8 +63,8 @@ def named_holidays(name: str, first_year: int, summary: FileSummary, schema: int
             f"warning: {len(estimated)} dates are estimated, the first being {day}, "
             f"{title}; check them against the official list"
         )
-    if set(calendar.weekend) != _WEEKEND:
-        summary.note("warning: its weekend differs from the ledger's, which is Saturday and Sunday")
+    if weekends:
+        weekends.add(weekly_closures(calendar.is_weekend, first_year, days[-1].year), summary)
     for warning in caught:
         if warning.category is UserWarning:
             summary.note(f"warning: {warning.message}")

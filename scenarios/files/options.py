@@ -51,7 +51,7 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     negative: Literal["debit", "credit", "ignore"] | None = None
     """For a log: whether ``from`` pays or receives the negative amounts, or pays all amounts."""
     weekends: Literal["monday"] | None = None
-    """For a log: sends the rows of Saturdays and Sundays as the next Monday begins."""
+    """For a log: sends the rows of a weekend as the day after it begins, usually a Monday."""
     columns: dict[str, str | int] = {}
     """The header, or the number from 1, of each field's column: ``{ amount = "Nennwert" }``."""
     units: dict[str, str] = {}

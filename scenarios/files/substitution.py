@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from msgspec.structs import asdict, replace
 
+from nodes.ledger.closed_days import ClosedDays
 from scenarios.data_files import shipped_calendars, shipped_holidays
 from scenarios.errors import ScenarioError, option_advice, printable
 from scenarios.files.countries import named_holidays
@@ -31,11 +32,13 @@ from scenarios.files.references import Located, is_country_or_market, is_file
 from scenarios.files.remedies import explained, skipping
 from scenarios.files.sheets import WORKBOOK, FileError, Remedy, Sheet, decoded, file_bytes, sheets
 from scenarios.files.summary import FileSummary, Report
+from scenarios.files.weekends import Weekends
 from scenarios.genesis import USUAL_START
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
 from scenarios.syntax.toml_writer import inline
+from scenarios.weekdays import weekend_of
 
 _STAND_INS: Final[dict[str, Any]] = {
     "latency": {"kind": "constant", "value": "1ms"},
@@ -138,7 +141,11 @@ def fill(
         named = {"file": named} if isinstance(named, str) else named
         if (options := _options(answered(named), path, errors)) is not None:
             summary = FileSummary(file=options.file, field=path, decimals=context.decimals)
-            reading = replace(context, **asdict(options), parent=parent, summary=summary)
+            # The calendar, which may add this field, is read before any log.
+            weekend = weekend_of(genesis.get("weekend") if isinstance(genesis, dict) else None)
+            reading = replace(
+                context, **asdict(options), parent=parent, summary=summary, weekend=weekend
+            )
             if (
                 found := _content(use, reading, answered(named, is_open=True), folder, errors)
             ) is not None:
@@ -150,12 +157,14 @@ def fill(
     for table, key, path, use in places:
         named = table.pop(key)
         if isinstance(named, list) or is_country_or_market(named):
-            table[key] = []
+            table[key], weekends = [], Weekends(document)
             for item in named if isinstance(named, list) else [named]:
                 if is_file(item) or isinstance(item, dict):
                     table[key] += content(item, path, use, table).value or ()
                 else:
-                    table[key] += _days(item, document, report, errors)
+                    table[key] += _days(item, document, weekends, report, errors)
+            if warning := weekends.apply():
+                report(warning)
             origins.pop(path, None)
         elif (value := content(named, path, use, table).value) is not None:
             table[key] = value
@@ -170,15 +179,22 @@ def _currencies(directory: Directory) -> dict[str, str]:
 
 
 def _days(
-    item: Any, document: dict[str, Any], report: Report, errors: list[ScenarioError]
+    item: Any,
+    document: dict[str, Any],
+    weekends: Weekends,
+    report: Report,
+    errors: list[ScenarioError],
 ) -> list[Any]:
     """Expand a named calendar in ``genesis.calendar`` into dates; keep any other entry."""
-    if not is_country_or_market(item):
-        return list(shipped_holidays(item)) if item in shipped_calendars() else [item]
     summary = FileSummary(file=item, field="genesis.calendar")
+    if item in shipped_calendars():
+        weekends.add(ClosedDays(), summary)
+        return list(shipped_holidays(item))
+    if not is_country_or_market(item):
+        return [item]
     schema = stated if isinstance(stated := document.get("schema"), int) else 1
     try:
-        days = named_holidays(item, _first_year(document), summary, schema)
+        days = named_holidays(item, _first_year(document), summary, schema, weekends)
     except FileError as error:
         errors.append(ScenarioError(summary.field, error.message))
         return []

@@ -13,7 +13,7 @@ from functools import cache
 from typing import Any, Final
 
 from nodes.ledger.currencies import CURRENCIES
-from nodes.ledger.versions import LATEST_RULES, RULES_V1
+from nodes.ledger.versions import RULES_V1, RULES_V4
 from scenarios.data_files import data_text
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.units import Amount, UnitError, parse_amount, show_amount
@@ -84,7 +84,7 @@ class EarlierReading:
             return ""
         return (
             f"release 0.2.0 read {self._changed}. Set genesis.rules_version = {RULES_V1} for the "
-            f"old amounts, or {LATEST_RULES} to confirm the new ones"
+            f"old amounts, or {RULES_V4} to confirm the new ones"
         )
 
 

@@ -42,6 +42,7 @@ from scenarios.keys import Keys
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.units import UnitError, as_written, parse_amount, ten_thousandths
+from scenarios.weekdays import WEEKDAYS
 
 MAX_CROWD_ID: Final = 56
 """The maximum length of a crowd's id, so that its investors' ids fit 64 characters."""
@@ -89,6 +90,8 @@ def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
                     place, f'duplicate id "{name}"; genesis.{field}[{seen[name]}] also has it'
                 )
             seen.setdefault(name, index)
+    if whole(spec.weekend) and set(spec.weekend or ()) == set(WEEKDAYS):
+        yield ScenarioError("genesis.weekend", "expected at most six days, so that one is open")
     yield from _number_problems(spec)
 
 

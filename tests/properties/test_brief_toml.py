@@ -12,7 +12,7 @@ from chainsim.explore.shrink.passes import spelt_out
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.runs.build import build
 from chainsim.testing.generator import generate, validated
-from nodes.ledger.versions import LATEST_RULES
+from nodes.ledger.versions import RULES_V4
 from scenarios.genesis import rules_version
 from scenarios.loader import brief_toml, load, load_text, shipped
 from scenarios.schema import Scenario
@@ -69,7 +69,7 @@ def test_brief_toml_adds_only_schema_seed_rules_version_and_start_date_to_the_in
         "schema": 1,
         "seed": 1,
         "calendar": {"start": scenario.calendar.start},
-        "genesis": {"rules_version": LATEST_RULES},
+        "genesis": {"rules_version": RULES_V4},
     }
 
 

@@ -140,7 +140,9 @@ async def upgrade_to_the_latest_rules(network: Network, rules: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("commit", "rules"), [("f4a4dff", 1), ("8c7a066", 2), ("835668c", 3)])
+@pytest.mark.parametrize(
+    ("commit", "rules"), [("f4a4dff", 1), ("8c7a066", 2), ("835668c", 3), ("560c052", 4)]
+)
 def test_a_released_deployment_upgrades_to_the_latest_rules_and_pays_a_reference_once(
     chainsim, tmp_path: Path, commit: str, rules: int
 ) -> None:

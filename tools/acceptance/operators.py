@@ -33,7 +33,7 @@ SEQUENCES: Final = 15
 FIRST_SEED: Final = 300
 STEPS: Final = 12
 """The least number of steps in a sequence, without the deployment and the final audit."""
-RELEASES: Final = {"f4a4dff": 1, "8c7a066": 2, "835668c": 3}
+RELEASES: Final = {"f4a4dff": 1, "8c7a066": 2, "835668c": 3, "560c052": 4}
 """The version of the rules that each release deploys."""
 SPLITS: Final = ((1, 0), (1, 5), (2, 0), (2, 2))
 """(stale validators, payments after the upgrade). With five, the stale validator stops voting at a

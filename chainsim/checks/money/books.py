@@ -53,7 +53,7 @@ class Books:
         self.genesis: Final = genesis
         self.rules_version = genesis.rules_version
         self.policies: Final = genesis.policies
-        self.closed = ClosedDays(frozenset(genesis.holidays))
+        self.closed = ClosedDays(frozenset(genesis.holidays), genesis.weekend)
         self.counts: Final = Counter[str]()
         """Counts of audited events, for the detail lines of passed checks."""
 

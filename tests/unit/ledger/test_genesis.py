@@ -32,6 +32,7 @@ OTHER: dict[str, Any] = {
     "policies": Policies(programme_cap_cents=1),
     "checkpoint_interval": 5,
     "window": 40,
+    "weekend": (4, 5),
     "rules_version": 1,
     "fault_model": "crash",
     "decimals": (("USDC", 2),),
