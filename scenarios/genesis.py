@@ -21,12 +21,14 @@ from nodes.ledger.calendar import ONE_DAY
 from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays
 from nodes.ledger.currencies import PKR, USD
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Seat, TrustedIssuers
+from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.instruments.registry import EARLIEST_YEAR, LATEST_YEAR
 from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.records import (
     MAX_AMOUNT,
     NO_RULES,
     OPEN_ENDED,
+    UNKNOWN_COUNTRY,
     Account,
     FederalAsset,
     FxFix,
@@ -37,6 +39,7 @@ from nodes.ledger.records import (
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.terms import CountryRate, Fixing, HolderRate, Tax, Terms
 from nodes.ledger.versions import LATEST_RULES, RULES_V4
+from scenarios.cash_accounts import usual_cash_accounts
 from scenarios.data_files import data_names, data_text, shipped_holidays
 from scenarios.genesis_spec import (
     PARTY_ROLES,
@@ -115,13 +118,14 @@ def closed_days(spec: GenesisSpec) -> ClosedDays:
 def overlay(below: GenesisSpec, above: GenesisSpec) -> GenesisSpec:
     """Merge two genesis sections; fields set in ``above`` override those in ``below``."""
     tables = {
-        name: _by_key(getattr(below, name), getattr(above, name), key) for name, key in KEYS.items()
+        name: by_key(getattr(below, name), getattr(above, name), key) for name, key in KEYS.items()
     }
     policies = _over(below.policies, above.policies)
     return replace(_over(below, above), include=NOTHING, balances=(), policies=policies, **tables)
 
 
-def _by_key(below: Iterable[S], above: Iterable[S], key: str) -> tuple[S, ...]:
+def by_key(below: Iterable[S], above: Iterable[S], key: str) -> tuple[S, ...]:
+    """Merge two arrays of tables, whose entries the field ``key`` identifies."""
     items = {getattr(item, key): item for item in below}
     for item in above:
         if not whole(getattr(item, key, FAILED)):
@@ -220,6 +224,7 @@ def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
     accounts = (*spec.accounts, *(item for crowd in spec.crowds for item in unlisted(crowd, spec)))
     free = ((it.id, text, None) for it in accounts for text in it.balance or ())
     frozen = ((row.account, row.amount, row.frozen_by) for row in spec.balances)
+    cash_accounts = _cash_accounts(scenario, spec)
     return Genesis(
         chain=scenario.name,
         validators=tuple(
@@ -229,7 +234,12 @@ def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
         parties=tuple(_parties(scenario, spec, keys)),
         first_business_day=first_business_day(scenario, spec),
         accounts=tuple(
-            Account(id=item.id, owner=item.owner or "", custodian=item.custodian or "")
+            Account(
+                id=item.id,
+                owner=item.owner or "",
+                custodian=item.custodian or "",
+                cash_account=cash_accounts.get(item.id, msgspec.UNSET),
+            )
             for item in accounts
         ),
         series=tuple(_series(_with_zero_coupon(scenario, item), home) for item in spec.series),
@@ -252,7 +262,7 @@ def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
         ),
         holidays=holidays(spec.calendar),
         weekend=weekend_of(spec.weekend),
-        policies=_policies(spec.policies, home),
+        policies=_policies(spec.policies, home, is_neutral=is_neutral(scenario)),
         checkpoint_interval=scenario.consensus.checkpoint_interval,
         window=scenario.consensus.window,
         currencies=("PKR",) if spec.currencies is None else spec.currencies,
@@ -268,7 +278,34 @@ def rules_version(scenario: Scenario) -> int:
     of the chain id, so older schemas get version 5 only if they need it, and keep their digests."""
     genesis = scenario.genesis
     is_new = scenario.schema == 3 or weekend_of(genesis.weekend) != USUAL_WEEKEND
+    is_new |= any(getattr(it, "cash_account", None) for it in genesis.accounts)
     return genesis.rules_version or (LATEST_RULES if is_new else RULES_V4)
+
+
+def has_new_defaults(scenario: Scenario) -> bool:
+    """Whether the genesis gets the defaults of schema 3, which need rules version 5."""
+    return scenario.schema == 3 and RuleSet(rules_version(scenario)).cash_accounts
+
+
+def new_defaults_setting(scenario: Scenario) -> str:
+    """The settings that a scenario lacks for ``has_new_defaults``, for a warning's remedy."""
+    version = RuleSet.cash_accounts.since
+    settings = ["schema = 3"] if scenario.schema != 3 else []
+    if (scenario.genesis.rules_version or version) < version:
+        settings.append(f"genesis.rules_version = {version}")
+    return " and ".join(settings)
+
+
+def is_neutral(scenario: Scenario) -> bool:
+    """Whether the genesis takes no policy and no party's country from Pakistan."""
+    return scenario.genesis.include == NOTHING and has_new_defaults(scenario)
+
+
+def _cash_accounts(scenario: Scenario, spec: GenesisSpec) -> dict[str, str]:
+    """Map the accounts whose income goes to another account to that one."""
+    found = usual_cash_accounts(spec.accounts) if has_new_defaults(scenario) else {}
+    found.update((it.id, it.cash_account) for it in spec.accounts if it.cash_account)
+    return {holding: cash for holding, cash in found.items() if cash != holding}
 
 
 def under_rules(scenario: Scenario, version: int) -> Scenario:
@@ -361,12 +398,13 @@ def _parties(scenario: Scenario, spec: GenesisSpec, keys: Keys) -> Iterator[Part
     parties = {party.id: party for party in spec.parties}
     for node in ledger_nodes(scenario):
         parties.setdefault(node.id, PartySpec(id=node.id, role="validator"))
+    defaults: dict[str, Any] = {"country": UNKNOWN_COUNTRY} if is_neutral(scenario) else {}
     for party in parties.values():
-        fields = _written(replace(party, role=PARTY_ROLES[party.role or ""], city=None))
+        fields = defaults | _written(replace(party, role=PARTY_ROLES[party.role or ""], city=None))
         yield Party(public_key=keys.party(party.id).public_key, **fields)
     for crowd in spec.crowds:
         fields = {"role": "investor", "custodian": crowd.custodian or ""}
-        fields |= {"country": crowd.country} if crowd.country else {}
+        fields |= {"country": crowd.country} if crowd.country else defaults
         for id_ in _investors(crowd):
             yield Party(id=id_, public_key=keys.party(id_).public_key, **fields)
 
@@ -474,9 +512,11 @@ POLICY_AMOUNTS: Final = {
 """The policies that are amounts, with the currency of each; empty for the home currency."""
 _NEUTRAL_AMOUNTS: Final = {"pro_rata_step": 1, "ncb_floor": 0, "ncb_limit": MAX_AMOUNT}
 """The default policy amounts for a market without PKR."""
+_NO_LIMITS: Final = {"programme_cap": None, "ncb_share": PER_100_E4}
+"""The further defaults of a market that takes nothing from Pakistan."""
 
 
-def _policies(spec: PolicySpec, home: str) -> Policies:
+def _policies(spec: PolicySpec, home: str, *, is_neutral: bool) -> Policies:
     fields = _written(spec)
     for name, value in fields.items():
         if name in POLICY_AMOUNTS:
@@ -485,6 +525,8 @@ def _policies(spec: PolicySpec, home: str) -> Policies:
             fields[name] = ten_thousandths(value)
         elif name == "claim_topics":
             fields[name] = tuple(TrustedIssuers(topic=t, issuers=ids) for t, ids in value.items())
-    if home != PKR:
+    if is_neutral:
+        fields = _NO_LIMITS | fields
+    if is_neutral or home != PKR:
         fields = _NEUTRAL_AMOUNTS | fields
     return Policies(**{_POLICY_NAMES.get(name, name): value for name, value in fields.items()})

@@ -94,6 +94,9 @@ class AccountSpec(Table, frozen=True, kw_only=True):
     """For a client's account: the exchange or dealer that keeps it."""
     balance: tuple[Money, ...] | None = None
     """The opening balances, replacing those of an included account."""
+    cash_account: AccountId | None = None
+    """The owner's account that receives this one's coupons and redemptions. Left out: under schema
+    3, the one that pays for its purchases, such as NAME/cash for NAME/bonds; otherwise itself."""
 
 
 class BalanceSpec(Table, frozen=True, kw_only=True):
@@ -256,8 +259,8 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     name: str | None = None
     """The full name of the series."""
     pkr_per_usd: Decimal | None = None
-    """The exchange rate at which holdings at the start count towards the programme. Left out: the
-    series was issued outside the programme."""
+    """The exchange rate at which holdings at the start count towards the programme. Left out: they
+    don't count, unless the scenario has schema 3 and states a cap. With 0 they never count."""
     rules: RulesSpec | None = None
     """Restrictions on holders and transfers."""
     underlying: str | None = None
@@ -310,7 +313,8 @@ class PolicySpec(Table, frozen=True, kw_only=True):
     """Market rules that public sources leave open. Omitted fields keep their defaults."""
 
     programme_cap: Money | None = None
-    """The maximum outstanding value of all securities, in USD at their issue-day rates."""
+    """The maximum outstanding value of all securities, in USD at their issue-day rates. Left out:
+    2 billion, but no cap under schema 3 with ``include = "none"``."""
     request_window: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
     """The maximum number of a party's request numbers that may be open at once."""
     fx_max_age_business_days: Annotated[int, msgspec.Meta(ge=0, le=366)] | None = None

@@ -33,6 +33,8 @@ from scenarios.genesis import (
     merged,
     rules_version,
 )
+from scenarios.implied import with_implied
+from scenarios.market_warnings import market_warnings
 from scenarios.notation import Notation, written
 from scenarios.overridden import override_warnings
 from scenarios.plan.submissions import context_of
@@ -168,6 +170,8 @@ def load_text(
         errors += (*programmes.errors, *notation.problems(scenario))
         conflicts = problems(scenario, {error.path for error in errors})
         errors += conflicts
+        if not errors:
+            scenario, errors = with_implied(scenario)
     errors = located(programmes.located(errors))
     errors = [placement.located(it) for it in errors if not (stored and it.only_new_runs)]
     if errors:
@@ -181,6 +185,7 @@ def load_text(
         read += (*notation.warnings(imported), *code_warnings(document))
         read += (*parsed.warnings, *override_warnings(scenario, parsed))
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
+        read += market_warnings(scenario)
         read += rollover_warnings(scenario, programmes.auctions)
         read += closed_day_warnings(scenario, timetable_of(scenario, drawn=False))
         for item in read:

@@ -109,6 +109,7 @@ class LedgerStatus(msgspec.Struct, frozen=True):
     day: datetime.date | None = None
     cap_used_cents: int = 0
     cap_cents: int = 0
+    """0 if the market has no cap."""
     licences: tuple[tuple[str, str], ...] = ()
     """(firm, licence state) of every firm that needs a licence, in genesis order."""
     series: tuple[SeriesStatus, ...] = ()
@@ -130,7 +131,7 @@ def ledger_status(
     ledger: Ledger | None, assets: Iterable[str], before: LedgerStatus
 ) -> LedgerStatus:
     """Reads the ledger's status for the money panel; returns ``before`` if no block is new."""
-    if ledger is None or (before.cap_cents and ledger.height == before.height):
+    if ledger is None or (before != LedgerStatus() and ledger.height == before.height):
         return before
     day = ledger.get(*DAY)
     programme = ledger.get(*PROGRAMME)
@@ -139,7 +140,7 @@ def ledger_status(
         height=ledger.height,
         day=None if day is None else day.date,
         cap_used_cents=0 if programme is None else programme.locked_cents,
-        cap_cents=ledger.genesis.policies.programme_cap_cents,
+        cap_cents=ledger.genesis.policies.programme_cap_cents or 0,
         decimals=ledger.genesis.decimals,
         licences=tuple((p.id, p.licence) for p in parties if p is not None and p.role == "vasp"),
         series=tuple(

@@ -27,6 +27,7 @@ from chainsim.export.chain import Chain, Entry
 from chainsim.export.goaml_settings import Settings, decimals
 from nodes.ledger.calendar import ONE_DAY
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.records import UNKNOWN_COUNTRY
 
 PHYSICAL: Final = ("CASH_MINT", "CASH_BURN")
 _BANKS: Final = ("dealer", "sbp")
@@ -138,7 +139,10 @@ class _Clients:
     """Tracks the owner and custodian of each account while the chain is read."""
 
     def __init__(self, genesis: Genesis) -> None:
-        self._parties = {p.id: (p.role == "investor", p.country) for p in genesis.parties}
+        self._parties = {
+            p.id: (p.role == "investor", "-" if p.country == UNKNOWN_COUNTRY else p.country)
+            for p in genesis.parties
+        }
         self._banks = {p.id for p in genesis.parties if p.role in _BANKS}
         self._before = (genesis.first_business_day - ONE_DAY).isoformat()
         self._accounts = {

@@ -111,7 +111,7 @@ def _programme(genesis: Genesis, state: State, entries: _ByKind) -> Iterator[str
     locked_cents = sum(balance.locked_cents for _, balance in entries[kinds.BALANCE])
     if locked_cents != used.locked_cents:
         yield f"programme: holdings take {locked_cents} US cents, {used.locked_cents} are counted"
-    if used.locked_cents > genesis.policies.programme_cap_cents:
+    if genesis.policies.exceeds_cap(used.locked_cents):
         yield f"programme: {used.locked_cents} US cents outstanding, above the cap"
 
 

@@ -133,6 +133,8 @@ def _opening(ledger: Ledger, day: date, rates: list[tuple[date, Step]]) -> Step:
 def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[Step]:
     """The missing rates and prices of ``day`` that issues of the ``live`` series depend on."""
     genesis = ledger.genesis
+    if not genesis.policies.has_cap:
+        return
     for currency in sorted({genesis.currency if it.metal else it.currency for it in live} - {USD}):
         fix = ledger.get(*latest_fx_key(genesis, currency))
         if fix is None or fix.date < day:

@@ -88,8 +88,9 @@ CLAIM_TOPICS: Final = (
 class Policies(msgspec.Struct, frozen=True, kw_only=True):
     """Configurable market rules that public sources leave open; part of the chain id."""
 
-    programme_cap_cents: int = 200_000_000_000
-    """The cap on outstanding securities in US cents, at issue-day rates: USD 2 billion."""
+    programme_cap_cents: int | None = 200_000_000_000
+    """The cap on outstanding securities in US cents, at issue-day rates: USD 2 billion. With
+    None there is no cap, and issues are not valued."""
     request_window: int = 64
     """The number of requests that one party may have open at once (PBFT rule 30)."""
     fx_max_age_business_days: int = 1
@@ -118,6 +119,13 @@ class Policies(msgspec.Struct, frozen=True, kw_only=True):
     target at a licensed firm is always required."""
     deadlines_while_paused: Literal["run", "stop"] = "run"
     """Whether trade and auction deadlines keep running during a pause."""
+
+    @property
+    def has_cap(self) -> bool:
+        return self.programme_cap_cents is not None
+
+    def exceeds_cap(self, cents: int) -> bool:
+        return self.programme_cap_cents is not None and cents > self.programme_cap_cents
 
 
 class Predecessor(msgspec.Struct, frozen=True, kw_only=True):
@@ -265,6 +273,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             *_check_weekend(self),
             *_check_decimals(self),
             *_check_parties(self),
+            *_check_cash_accounts(self),
             *_check_assets(self),
         ]
 
@@ -325,6 +334,8 @@ def _check_dates_and_policies(genesis: Genesis) -> Iterator[str]:
         value = getattr(genesis.policies, name)
         if value is not None and not low <= value <= high:
             yield f"policies.{name}: must be from {low} to {high}"
+    if not (genesis.policies.has_cap or genesis.rules.optional_cap):
+        yield f"policies.programme_cap_cents: needed before version {RuleSet.optional_cap.since}"
     whole = lcm(*(instrument.DENOMINATION for instrument in INSTRUMENTS.values()))
     if not genesis.rules.custom_terms and genesis.policies.pro_rata_step % whole:
         yield f"policies.pro_rata_step: must be a multiple of {whole}"
@@ -364,6 +375,20 @@ def _check_parties(genesis: Genesis) -> Iterator[str]:
         for field, name in (("owner", account.owner), ("custodian", account.custodian)):
             if name not in parties and (name or field == "owner"):
                 yield f'accounts[{index}].{field}: unknown party "{name}"'
+
+
+def _check_cash_accounts(genesis: Genesis) -> Iterator[str]:
+    accounts = {account.id: account for account in genesis.accounts}
+    for index, account in enumerate(genesis.accounts):
+        if not account.cash_account:
+            continue
+        path, cash = f"accounts[{index}].cash_account", accounts.get(account.cash_account)
+        if not genesis.rules.cash_accounts:
+            yield f"{path}: this needs rules version {RuleSet.cash_accounts.since}"
+        elif cash is None:
+            yield f'{path}: unknown account "{account.cash_account}"'
+        elif (cash.owner, cash.custodian) != (account.owner, account.custodian):
+            yield f"{path}: {cash.id} must have the same owner and custodian as {account.id}"
 
 
 def _check_assets(genesis: Genesis) -> Iterator[str]:
@@ -415,7 +440,7 @@ def _check_assets(genesis: Genesis) -> Iterator[str]:
             scale = genesis.minor_per_unit(genesis.currency_of(balance.asset))
             locked_cents += locked_value_cents(balance.amount, balance.fx_rate_e4, scale)
         totals[balance.asset] = totals.get(balance.asset, 0) + balance.amount
-    if locked_cents > genesis.policies.programme_cap_cents:
+    if genesis.policies.exceeds_cap(locked_cents):
         yield f"balances: {locked_cents} US cents of the programme exceed its cap"
     for asset, total in totals.items():
         if total > MAX_SUPPLY:

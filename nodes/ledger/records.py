@@ -38,6 +38,10 @@ MAX_RATE_E4: Final = 10**9
 """Largest exchange rate, in units of a currency per USD, 10^-4."""
 
 
+UNKNOWN_COUNTRY: Final = "ZZ"
+"""A code that ISO 3166 leaves to users, for a party whose country is not stated."""
+
+
 class Party(msgspec.Struct, frozen=True, kw_only=True):
     """A registered sender of transactions, with its role, key and licence."""
 
@@ -78,6 +82,8 @@ class Account(msgspec.Struct, frozen=True, kw_only=True):
     owner: str
     custodian: str = ""
     verified: bool = True
+    cash_account: str | msgspec.UnsetType = msgspec.UNSET
+    """The owner's account that receives this one's coupons and redemptions, if it is another."""
 
 
 class Rules(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

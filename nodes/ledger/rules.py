@@ -67,3 +67,5 @@ class RuleSet:
     holder_rates = Rule(4)  # A holder can have a tax rate of its own.
 
     any_weekend = Rule(5)  # Genesis can close other weekdays than Saturday and Sunday.
+    optional_cap = Rule(5)  # Genesis can have no programme cap; issues then need no fixing.
+    cash_accounts = Rule(5)  # Genesis can direct an account's income to another account.

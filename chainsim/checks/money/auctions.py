@@ -202,7 +202,7 @@ def _settle(step: Step, body: AuctionSettle) -> Objections:
         yield Objection(AUCTIONS, f"settles before {auction.due}")
     if security.redeemed:
         yield Objection(AUCTIONS, f"{series.id} is redeemed")
-    step.unit_cents = books.unit_cents(series.currency)
+    step.unit_cents = securities.unit_cents(books, books.security(series.id))
     issued = paid = 0
     for entry in (entry for entry in _ranked(auction) if entry.allotted):
         face, payer, buyer = entry.allotted, entry.bid.cash_account, entry.bid.securities_account
@@ -217,7 +217,8 @@ def _settle(step: Step, body: AuctionSettle) -> Objections:
         yield from coupon_books.deliver_issue(step, security, issue)
         issued, paid = issued + face, paid + cost
     step.results.update(settled=Amount(issued, series.id), paid=Amount(paid, series.currency))
-    step.results["fx_e4"] = books.fixing(books.rate_name(series.currency))
+    if books.policies.has_cap:
+        step.results["fx_e4"] = books.fixing(books.rate_name(series.currency))
     yield from programme_cap.fits(step, issued, len(auction.entries))
 
 

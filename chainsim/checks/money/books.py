@@ -282,6 +282,10 @@ class Books:
         owner = self.accounts[id_].owner if id_ in self.accounts else ""
         return (id_, "") in self.full_freezes or ("", owner) in self.full_freezes
 
+    def paid_into(self, id_: str) -> str:
+        """The account that gets the free part of an account's coupons and redemptions."""
+        return id_ if (id_, "") in self.full_freezes else self.account(id_).cash_account or id_
+
     def describe_freeze(self, id_: str) -> str:
         """Name the orders that block a whole account: 'frozen by order "court 7" of pvara'."""
         owner = self.accounts[id_].owner if id_ in self.accounts else ""

@@ -196,14 +196,25 @@ def pass_on(step: Step, trade: Trade) -> Objections:
                 security.terms.currency,
                 taxes.owed(books, security.terms, seller, amount),
             )
+            payer, payee = books.paid_into(seller), books.paid_into(buyer)
+            if step.balance(payer, currency) < amount - tax:
+                payer = trade.payment.target
             paid = Income(
-                step.receipt, trade.series, coupon.number, seller, buyer, amount, tax, True
+                step.receipt,
+                trade.series,
+                coupon.number,
+                seller,
+                buyer,
+                amount,
+                tax,
+                True,
+                debited=payer,
+                credited=payee,
             )
             step.income.append(paid)
             amount -= tax
-            payer = seller if step.balance(seller, currency) >= amount else trade.payment.target
             yield from eligibility.may_spend(step, ENTITLEMENTS, payer, currency, amount)
-            step.pay(payer, buyer, currency, amount)
+            step.pay(payer, payee, currency, amount)
 
 
 def deliver_issue(step: Step, security: Security, issue: Delivery) -> Objections:
@@ -218,10 +229,8 @@ def deliver_issue(step: Step, security: Security, issue: Delivery) -> Objections
             step.books.counts["claims"] += step.succeeded
             if coupon.has_paid(buyer):
                 yield from eligibility.may_spend(step, ENTITLEMENTS, issuer, currency, amount)
-                step.pay(issuer, buyer, currency, amount)
-                step.post(
-                    buyer, currency, -taxes.withhold(step, series, buyer, amount, coupon.number)
-                )
+                step.post(issuer, currency, -amount)
+                taxes.pay_income(step, series, buyer, amount, coupon.number)
             else:
                 _adjust(step, coupon, buyer, amount)
 

@@ -42,6 +42,11 @@ class Coupons(MoneyProperty):
             yield f"debits the issuer by {taken} and pays {given}"
         if series.tax:
             credited -= Counter({series.tax.account: sum(it.tax for it in step.income)})
+        for it in step.income:  # several holdings may share a cash account
+            free = min(credited[it.credited], it.gross - it.tax - it.retained)
+            credited[it.credited] -= free
+            credited[it.payee] += free
+        credited = +credited
         paid = self._paid.setdefault((body.series, body.number), set())
         for account in sorted(paid.intersection(credited)):
             yield f"coupon {body.number} of {body.series} pays {account} again"

@@ -109,12 +109,11 @@ def _pay(step: Step, body: CouponPay) -> Objections:
     yield from eligibility.may_spend(step, ENTITLEMENTS, issuer, currency, total)
     step.post(issuer, currency, -total)
     for account, amount in page:
-        tax = taxes.withhold(step, security.terms, account, amount, coupon.number)
         frozen = coupon_books.frozen_part(books, security, coupon, account)
+        tax = taxes.pay_income(step, security.terms, account, amount, coupon.number, [frozen])
         frozen = taxes.net_of(frozen, amount, tax)
         if orders := coupon.orders.get(account):
             coupon_books.credit_frozen(step, account, currency, frozen, orders)
-        step.post(account, currency, amount - tax - frozen)
     step.results["paid"] = Amount(total, currency)
     if step.succeeded:
         coupon.is_over = next(unpaid, None) is None

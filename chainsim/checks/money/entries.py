@@ -55,6 +55,12 @@ class Income(NamedTuple):
     tax: int
     """The amount withheld; for a claim in a trade, what had been withheld from the seller."""
     is_claim: bool
+    debited: str
+    """The account that the cash leaves."""
+    credited: str
+    """The payee's cash account, or the payee itself."""
+    retained: int = 0
+    """The frozen or reserved part of the net amount, which stays in the payee's own account."""
 
     @property
     def kind(self) -> Literal["coupon", "redemption"]:

@@ -36,13 +36,15 @@ class ProgrammeCap(MoneyProperty):
         self._highest = Fraction(0)
 
     def empty(self) -> str:
+        if not self.books.policies.has_cap:
+            return "the market has no cap"
         if self._highest or self.books.programme_cents:
             return ""
         return f"nothing counts towards a programme{self._outside()}"
 
     def held(self) -> str:
         highest = _dollars(max(self._highest, self.books.programme_cents))
-        cap = _dollars(self.books.policies.programme_cap_cents)
+        cap = _dollars(self.books.policies.programme_cap_cents or 0)
         return f"at most {highest} outstanding, the cap is {cap}{self._outside()}"
 
     def _outside(self) -> str:
@@ -105,6 +107,8 @@ def fits(step: Step, quantity: int, issues: int) -> Objections:
         books.programme_cents + quantity * step.unit_cents,
         books.policies.programme_cap_cents,
     )
+    if cap is None:
+        return
     if quantity and cents > cap:
         what = f"leaves {_dollars(cents)} outstanding, the programme's cap is {_dollars(cap)}"
         yield Objection(PROGRAMME_CAP, what)

@@ -101,13 +101,16 @@ def may_grow(step: Step, security: Security, id_: str, amount: int, issued: int)
 
 
 def unit_cents(books: Books, security: Security) -> Fraction:
-    """The value in US cents of one minor unit that is issued now. Raises ``Unknown`` if a rate, a
-    price or an attestation is out of date."""
+    """The value in US cents of one minor unit that is issued now; 0 without a cap. Raises
+    ``Unknown`` if a rate, a price or an attestation is out of date."""
     series = security.terms
+    max_age = books.policies.attestation_max_age_business_days
+    if series.metal and security.attested < books.day(-max_age):
+        raise Unknown(f"{series.id} has no recent attestation")
+    if not books.policies.has_cap:
+        return Fraction(0)
     if not series.metal:
         return books.unit_cents(series.currency)
-    if security.attested < books.day(-books.policies.attestation_max_age_business_days):
-        raise Unknown(f"{series.id} has no recent attestation")
     # Prices are per ounce and rates per dollar; a unit is 0.001 ounce.
     return Fraction(books.fixing(series.metal), 10 * books.fixing())
 
@@ -198,17 +201,19 @@ def _convert(step: Step, security: Security, account: str) -> None:
     if books.is_issuers(security, account):
         return
     gross = sum(faces.values())
-    tax = taxes.withhold(step, series, account, gross)
-    step.post(account, series.currency, gross - tax)
+    trades = [
+        it
+        for it in books.trades_from.get(account, {}).values()
+        if it.accepted and (it.delivery.source, it.delivery.amount.asset) == (account, series.id)
+    ]
+    bound = faces["frozen"], *(it.delivery.amount.amount for it in trades)
+    tax = taxes.pay_income(step, series, account, gross, bound=bound)
     if frozen := taxes.net_of(faces["frozen"], gross, tax):
-        step.post(account, series.currency, -frozen)
         coupon_books.credit_frozen(step, account, series.currency, frozen, orders)
-    for trade in books.trades_from.get(account, {}).values():
-        delivers = (trade.delivery.source, trade.delivery.amount.asset) == (account, series.id)
-        if trade.accepted and delivers:
-            proceeds = taxes.net_of(trade.delivery.amount.amount, gross, tax)
-            trade.delivery = replace(trade.delivery, amount=Money(series.currency, proceeds))
-            step.shift(account, series.currency, proceeds, "free", "reserved")
+    for trade in trades:
+        proceeds = taxes.net_of(trade.delivery.amount.amount, gross, tax)
+        trade.delivery = replace(trade.delivery, amount=Money(series.currency, proceeds))
+        step.post(account, series.currency, proceeds, "reserved")
 
 
 def _cancel(step: Step, body: SecuritiesCancel) -> Objections:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterable
 from fractions import Fraction
 from typing import Final
 
@@ -45,19 +46,36 @@ def set_rate(step: Step, body: TaxRateSet) -> Objections:
         security.terms = replace(series, terms=replace(series.terms, tax=tax))
 
 
-def withhold(step: Step, series: Series, account: str, gross: int, number: int = 0) -> int:
-    """Expect withholding tax on coupon ``number`` (0: the redemption) to be posted to the tax
-    account. Record the payment as income, and return the tax."""
-    books = step.books
+def pay_income(
+    step: Step, series: Series, account: str, gross: int, number: int = 0, bound: Iterable[int] = ()
+) -> int:
+    """Expect the credits of coupon ``number`` (0: the redemption) to the tax account and to the
+    holder, except for the frozen or reserved parts ``bound`` of ``gross``, which the caller posts.
+    Record the payment as income, and return the tax."""
+    books, issuer = step.books, series.issuer_account
     tax = owed(books, series, account, gross if number else books.discounts[account, series.id])
     if tax and series.tax:
         step.post(series.tax.account, series.currency, tax)
     is_claim = step.receipt.type not in ("COUPON_PAY", "REDEEM")
     if tax and not is_claim:
         step.results[f"tax.{account}"] = Amount(tax, series.currency)
+    retained = sum(net_of(part, gross, tax) for part in bound)
+    free = gross - tax - retained
+    credited = books.paid_into(account) if free else account
+    step.post(credited, series.currency, free)
     step.income.append(
         Income(
-            step.receipt, series.id, number, series.issuer_account, account, gross, tax, is_claim
+            step.receipt,
+            series.id,
+            number,
+            issuer,
+            account,
+            gross,
+            tax,
+            is_claim,
+            debited=issuer,
+            credited=credited,
+            retained=retained,
         )
     )
     return tax

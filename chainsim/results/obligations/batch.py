@@ -55,6 +55,10 @@ class Batch(msgspec.Struct, kw_only=True, gc=False):
     taxes: Mapping[str, int] = _EMPTY
     """The parts of ``amounts`` that are withheld, and go to ``tax_account``."""
     tax_account: str = ""
+    cash_accounts: Mapping[str, str] = _EMPTY
+    """For a coupon or redemption: the holders' accounts that are paid into another account."""
+    retained: Mapping[str, int] = _EMPTY
+    """For those accounts: the frozen or reserved cash that they receive themselves."""
     is_owed: bool = True
     """Whether the rows are obligations; a transfer or a bid is only requested."""
     is_binding: bool = True
@@ -125,6 +129,8 @@ class Batch(msgspec.Struct, kw_only=True, gc=False):
 
     def accounts(self, account: str) -> tuple[str, str]:
         """(source, target) of a row's value. A refund only releases the holder's own cash."""
+        if account in self.cash_accounts:
+            return self.debtor, self.cash_accounts[account]
         return (account, account) if self.kind == "refund" else self.sides(account)
 
     def delivery(self, account: str) -> Leg | None:
@@ -147,5 +153,12 @@ class Batch(msgspec.Struct, kw_only=True, gc=False):
             yield Leg(*self.accounts(account), self.currency, cash)
         if self.series and (delivery := self.delivery(account)):
             yield delivery
+        yield from self.deductions(account)
+
+    def deductions(self, account: str) -> Iterator[Leg]:
+        """Yield the parts of a row's gross cash that don't stay in the account that is paid."""
+        paid = self.cash_accounts.get(account, account)
         if tax := self.taxes.get(account):
-            yield Leg(account, self.tax_account, self.currency, tax)
+            yield Leg(paid, self.tax_account, self.currency, tax)
+        if retained := self.retained.get(account):
+            yield Leg(paid, account, self.currency, retained)

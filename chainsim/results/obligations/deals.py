@@ -51,22 +51,15 @@ def leg_of(leg: tx.Leg) -> Leg:
 
 
 def claims(books: Books, deal: Trade, income: Iterable[Income]) -> Iterator[Batch]:
-    """Yields an obligation for each coupon, net of tax, that a trade's seller passes to the buyer.
-    The debtor is the delivering account if it was debited, or else the one that gets the price."""
-    taken = 0
+    """Yields an obligation for each coupon, net of tax, that a trade's seller passes on."""
     for claim in income:
         currency, amount = books.security(deal.series).terms.currency, claim.gross - claim.tax
-        own = (deal.delivery.source, currency, "free")
-        postings = (it for it in claim.receipt.postings if it.delta < 0)
-        debit = -sum(it.delta for it in postings if (it.account, it.asset, it.partition) == own)
-        is_own = taken + amount <= debit
-        taken += amount * is_own
         yield Batch(
             kind="claim",
             series=deal.series,
             reference=deal.id,
-            debtor=deal.delivery.source if is_own else deal.payment.target,
-            amounts={claim.payee: amount},
+            debtor=claim.debited,
+            amounts={claim.credited: amount},
             currency=currency,
         )
 

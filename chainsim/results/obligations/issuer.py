@@ -20,6 +20,8 @@ def paid(books: Books, income: Iterable[Income]) -> Iterable[Batch]:
     """Groups the coupon and redemption payments of one receipt into the issuer's obligations."""
     batches: dict[int, Batch] = {}
     taxed: dict[int, Counter[str]] = defaultdict(Counter)
+    cash_accounts: dict[int, dict[str, str]] = defaultdict(dict)
+    retained: dict[int, Counter[str]] = defaultdict(Counter)
     for it in income:
         if it.number not in batches:
             security = books.securities[it.series]
@@ -33,6 +35,10 @@ def paid(books: Books, income: Iterable[Income]) -> Iterable[Batch]:
         if it.tax:
             taxed[it.number][it.payee] += it.tax
             batch.taxes = taxed[it.number]
+        if it.credited != it.payee:
+            cash_accounts[it.number][it.payee] = it.credited
+            retained[it.number][it.payee] += it.retained
+            batch.cash_accounts, batch.retained = cash_accounts[it.number], retained[it.number]
     return batches.values()
 
 
@@ -68,13 +74,15 @@ def outstanding(books: Books, today: date) -> Iterator[Batch]:
 
 
 def _taxed(books: Books, batch: Batch) -> Batch:
-    """An outstanding coupon or redemption with the tax that its payment would withhold."""
+    """An outstanding coupon or redemption with the tax and the cash accounts of its payment."""
     series, withheld = books.securities[batch.series].terms, {}
     for account, gross in batch.amounts.items() if series.tax else ():
         income = gross if batch.kind == "coupon" else books.discounts[account, series.id]
         if income and account in books.accounts:
             withheld[account] = taxes.owed(books, series, account, income)
     batch.taxes = withheld
+    credited = ((it, books.paid_into(it)) for it in batch.amounts if it in books.accounts)
+    batch.cash_accounts = {holding: cash for holding, cash in credited if cash != holding}
     return batch
 
 

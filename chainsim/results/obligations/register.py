@@ -166,11 +166,11 @@ class Register:
         cash.count += len(batch.amounts)
         for account, amount in batch.amounts.items():
             if batch.kind != "refund":
-                cash.pay(*batch.sides(account), currency, amount or 0)
+                cash.pay(*batch.accounts(account), currency, amount or 0)
             if batch.is_reserved:
                 cash.unreserved[account, currency] += amount or 0
-        for account, tax in batch.taxes.items():
-            cash.pay(account, batch.tax_account, currency, tax)
+            for leg in batch.deductions(account):
+                cash.pay(*leg)
 
     def _income(self, receipt: Receipt) -> list[Income]:
         """The coupons, redemptions and claims that the audit expects the latest receipt to pay."""

@@ -16,9 +16,11 @@ from nodes.ledger.records import Programme
 
 def reserve(ctx: TxContext, cents: int) -> None:
     """Count ``cents`` (USD) against the cap on total issuance; E_CAP if that exceeds it."""
+    cap_cents = ctx.genesis.policies.programme_cap_cents
+    if cap_cents is None:
+        return
     used = ctx.get(PROGRAMME) or Programme()
     locked_cents = used.locked_cents + cents
-    cap_cents = ctx.genesis.policies.programme_cap_cents
     if locked_cents > cap_cents:
         raise Refused(E_CAP, details.ISSUANCE_CAP.text(locked_cents, cap_cents))
     ctx.put(PROGRAMME, Programme(locked_cents))

@@ -171,7 +171,7 @@ def settle(ctx: TxContext, body: AuctionSettle) -> None:
     series = series_of(ctx, auction)
     if ctx.get((REDEEMED, series.id)) is not None:
         raise Refused(E_STATE, f"{series.id} is redeemed")
-    fix = current_fx(ctx, series.currency)
+    fix = current_fx(ctx, series.currency) if ctx.genesis.policies.has_cap else None
     due, scale = auction.settlement_date, ctx.genesis.minor_per_unit(series.currency)
     accrued_e4 = Quotes(series, auction).accrued_e4()
     if not auction.first_coupon:  # earlier rules follow today's calendar and fixings
@@ -186,7 +186,7 @@ def settle(ctx: TxContext, body: AuctionSettle) -> None:
             ctx.move(
                 series.currency, cost, (bid.cash_account, "free"), (series.issuer_account, "free")
             )
-            locked = locked_value_cents(bid.allotted, fix.rate_e4, scale)
+            locked = locked_value_cents(bid.allotted, fix.rate_e4, scale) if fix else 0
             ctx.mint(bid.securities_account, series.id, bid.allotted, locked)
             discount = bonds.taxed_discount(series, bid.allotted, cost)
             ctx.add_discount(bid.securities_account, series.id, discount)
@@ -197,7 +197,8 @@ def settle(ctx: TxContext, body: AuctionSettle) -> None:
         status = "LAPSED" if lapsed else "SETTLED"
         ctx.put(bid_key(auction, bid.number), replace(bid, status=status))
         ctx.note(f"bid.{bid.number}", lapsed or cost)
-    note(ctx, fx_e4=fix.rate_e4)
+    if fix:
+        note(ctx, fx_e4=fix.rate_e4)
     reserve(ctx, cents)
     note(ctx, settled=minted, paid=paid)
     ctx.put((AUCTION, auction.id), replace(auction, status="SETTLED"))

@@ -98,6 +98,9 @@ def mint(ctx: TxContext, body: CommodityMint) -> None:
     _check_attested(ctx, series)
     check_backing(ctx, series, body.amount)
     check_supply(ctx, series, body.amount)
+    if not ctx.genesis.policies.has_cap:
+        ctx.mint(account.id, series.id, body.amount)
+        return
     price, fix = current_price(ctx, series.metal), current_fx(ctx)
     cents = value_cents(body.amount, price.price_e4, fix.rate_e4)
     ctx.mint(account.id, series.id, body.amount, cents)
@@ -142,8 +145,10 @@ def _commodity(ctx: TxContext, id_: str) -> Series:
 
 def locked_cents(ctx: TxContext, series: Series, units: int) -> int:
     """The value in US cents that minting ``units`` of metal counts against the issuance cap.
-    Refuses unless the attestation, the price and the exchange rate are recent."""
+    Refuses unless the attestation and, with a cap, the price and the exchange rate are recent."""
     _check_attested(ctx, series)
+    if not ctx.genesis.policies.has_cap:
+        return 0
     return value_cents(units, current_price(ctx, series.metal).price_e4, current_fx(ctx).rate_e4)
 
 

@@ -28,7 +28,7 @@ from nodes.ledger.market_records import Coupon, Upcoming
 from nodes.ledger.records import Order, Series
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement import tax
-from nodes.ledger.settlement.entitlement import Income
+from nodes.ledger.settlement.entitlement import Income, income_account
 from nodes.ledger.settlement.restraint import adjust_freeze
 from nodes.ledger.terms import CouponNumber, Fixing, SignedRate
 
@@ -170,13 +170,13 @@ def credit(
     frozen: int,
     orders: tuple[Order, ...],
 ) -> None:
-    """Pay ``amount`` into an account, of which ``frozen`` stays frozen under freeze ``orders``.
+    """Pay an account's income ``amount``, of which ``frozen`` stays in it under freeze ``orders``.
 
     The orders share ``frozen`` in proportion to the amounts that they froze; the oldest takes the
     remainder of the rounding.
     """
     if amount - frozen:
-        ctx.post(account, series.currency, "free", amount - frozen)
+        ctx.post(income_account(ctx, account), series.currency, "free", amount - frozen)
     if not frozen:
         return
     ctx.post(account, series.currency, "frozen", frozen)

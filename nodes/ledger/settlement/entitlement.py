@@ -181,6 +181,13 @@ def is_issuers(ctx: TxContext, series: Series, account: str) -> bool:
     return _owner(ctx, account) == _owner(ctx, series.issuer_account)
 
 
+def income_account(ctx: TxContext, id_: str) -> str:
+    """The account that receives the free income of the account ``id_``: its cash account, unless
+    an order freezes the whole account, which its income must not escape."""
+    cash = ctx.existing((kinds.ACCOUNT, id_)).cash_account
+    return cash if cash and ctx.get((kinds.FROZEN, "account", id_)) is None else id_
+
+
 def _owner(ctx: TxContext, id_: str) -> str:
     account = ctx.account(id_)
     return "" if account is None else account.owner
@@ -293,8 +300,9 @@ def _transfer(
     if gross := claim.amount - moved:
         rest = gross - tax.due_on(ctx, income.series, seller, gross)  # what the seller received
         # Pay from the account that received the coupon, or else from the sale proceeds.
-        seller_can_pay = ctx.balance(seller, income.series.currency).free >= rest
-        payer = seller if seller_can_pay else instruction.payment.target
+        payer = income_account(ctx, seller)
+        if ctx.balance(payer, income.series.currency).free < rest:
+            payer = instruction.payment.target
         check_covered(ctx, payer, income.series.currency, rest, E_FUNDS)
         _pay(ctx, income.series, MarketClaim(claim.number, rest), payer, buyer)
 
@@ -349,5 +357,5 @@ def move_coupons(ctx: TxContext, asset: str, quantity: int, source: str, target:
 
 def _pay(ctx: TxContext, series: Series, claim: MarketClaim, payer: str, payee: str) -> None:
     """Settle a market claim in cash, because the coupon has already been paid out."""
-    ctx.move(series.currency, claim.amount, (payer, "free"), (payee, "free"))
+    ctx.move(series.currency, claim.amount, (payer, "free"), (income_account(ctx, payee), "free"))
     ctx.note(f"claim_paid.{claim.number}", claim.amount)

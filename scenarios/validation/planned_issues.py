@@ -1,0 +1,105 @@
+"""Follows the plan's business days and fixings, as they are without faults, up to each issue."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import date
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import OK
+from scenarios.workload.auction import Auction
+from scenarios.workload.base import Context, Submission, Workload
+from scenarios.workload.commodity import Commodity
+from scenarios.workload.coupons import Coupons
+from scenarios.workload.days import Days
+from scenarios.workload.offer import Offer
+from scenarios.workload.script import Script
+
+FOLLOWED: Final = (
+    "DAY_OPEN",
+    "FX_FIX",
+    "PRICE_FIX",
+    "AUCTION_",
+    "OFFER_",
+    "COMMODITY_MINT",
+    "REDEEM",
+)
+"""The prefixes of the transaction types that decide what is outstanding, and at which rates."""
+
+
+class Issue(NamedTuple):
+    """A planned issue of securities or metal."""
+
+    workload: int
+    series: str
+    amount: int
+    """The amount that is allotted, minted or on offer, in minor units."""
+    day: date
+    fixings: dict[str, tuple[date, int]]
+    """The date and the value in 10^-4 of the latest fixing, by currency or metal."""
+    redeemed: frozenset[str]
+    """The series that are redeemed before this issue."""
+
+
+def outline(context: Context, types: tuple[str, ...] = FOLLOWED) -> Iterator[tuple[int, tx.Body]]:
+    """Yield (workload, body) for the steps that should succeed, by prefix of type, in order."""
+    steps = (
+        (step, index)
+        for index, workload in enumerate(context.workloads)
+        for step in _steps(workload, replace(context, index=index), types)
+        if step.type.startswith(types) and step.expect_code in ("", OK)
+    )
+    for step, index in sorted(steps, key=lambda it: (it[0].at_us, it[0].type != "DAY_OPEN")):
+        if step.at_us < context.duration_us and (transaction := tx.decode(step.operation)):
+            yield index, transaction.body
+
+
+def issues(context: Context) -> Iterator[Issue]:
+    """Yield the planned issues in time order."""
+    home, today = context.genesis.currency, None
+    fixes = sorted(context.genesis.fx_fixes, key=lambda fix: fix.date)
+    fixed = {fix.currency or home: (fix.date, fix.rate_e4) for fix in fixes}
+    auctions, offers = dict[str, tuple[str, int]](), dict[str, tuple[str, int]]()
+    redeemed = frozenset[str]()
+    for index, body in outline(context):
+        issued = None
+        match body:
+            case tx.DayOpen():
+                today = body.date
+            case tx.FxFixing() if body.date == today:
+                fixed[body.currency or home] = body.date, body.rate_e4
+            case tx.PriceFixing() if body.date == today:
+                fixed[body.metal] = body.date, body.price_e4
+            case tx.AuctionOpen():
+                auctions[body.id] = body.series, 0
+            case tx.AuctionAllot() if body.auction in auctions:
+                allotted = sum(it.amount for it in body.allotments)
+                auctions[body.auction] = auctions[body.auction][0], allotted
+            case tx.OfferOpen(buyback=False):
+                offers[body.id] = body.amount.asset, body.amount.amount
+            case tx.OfferClose(cancel=True):
+                offers.pop(body.offer, None)
+            case tx.Redeem():
+                redeemed |= {body.series}
+            case tx.AuctionSettle():
+                issued = auctions.pop(body.auction, None)
+            case tx.OfferSettle() if issued := offers.get(body.offer):
+                offers[body.offer] = issued[0], 0  # later pages add nothing, but need a rate
+            case tx.CommodityMint():
+                issued = body.series, body.amount
+        if issued and today:
+            yield Issue(index, *issued, today, dict(fixed), redeemed)
+
+
+def _steps(workload: Workload, context: Context, types: tuple[str, ...]) -> Iterator[Submission]:
+    """Yield a workload's submissions without its orders and payments, which can be millions."""
+    if isinstance(workload, Offer):
+        yield from workload.outline(context)
+    elif isinstance(workload, Script):
+        followed = tuple(it for it in workload.steps if it.tx.startswith(types))
+        yield from replace(workload, steps=followed).submissions(context)
+    elif isinstance(workload, Days | Auction | Commodity | Coupons):
+        yield from workload.submissions(context)
