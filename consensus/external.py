@@ -70,6 +70,11 @@ class Packet(Message, frozen=True, dict=True, tag="packet"):
         not a struct field, so it doesn't affect runs with honest validators."""
         return {}
 
+    @lazy
+    def signer_keys(self) -> tuple[str | int, ...]:
+        """The keys and indexes under which ``data`` names signers; not a struct field either."""
+        return ()
+
     def mutable_values(self) -> dict[str, Any]:
         """The current values, by name, of the fields that a Byzantine sender may alter."""
         values, document = {}, msgspec.json.decode(self.data) if self.mutable else None

@@ -31,6 +31,7 @@ class Signed(NamedTuple):
     value: str
     """``TERM:TOKEN`` with the term of its first proposal; a no-op has no token."""
     valid_round: int = -1
+    """The round of the polka that a proposal builds on; a prevote repeats that of its proposal."""
 
 
 MUTABLE: Final = {
@@ -58,6 +59,8 @@ class Node:
         self.tokens: list[str] = []
         self.height, self.first_term, self.round = 1, 0, 0
         self.lock = (-1, NIL)
+        self.precommitted = Signed(0, -1, "precommit", self.id, NIL)
+        """The last durable precommit for a value. Only claims read it, to check ``lock``."""
         self.done: set[str] = set()
         """The steps that this node has signed in the current round."""
         self.timers: set[str] = set()
@@ -104,6 +107,8 @@ class Node:
         labels: Json = {"kind": "gossip" if wanted else "commits", "index": self.height}
         if peers is self.peers:  # a new message of its own, whose fields it could falsify
             labels.update(kind=messages[0].step, mutable=MUTABLE)
+        elif not wanted:
+            labels["mutable"] = {"commits": ["signed"]}
         for peer in peers:
             self.emit("send", to=peer, data=data, tokens=tokens, **labels)
 
@@ -113,11 +118,30 @@ class Node:
     def claim_signed(self, own: Signed) -> None:
         """Emit the claims (invariants to check) that an outgoing message implies. Any two quorums
         share an honest node, so all precommits of a round that are not nil have the same value."""
-        self.claim(f"{own.step}/{own.height}/{own.round}", own.value)
+        self.claim_vote(own)
         self.claim("round", (own.height, own.round), "grows")
         if own.step == "precommit" and own.value != NIL:
             self.claim("lock", (own.height, own.round), "grows")
             self.claim(f"polka/{own.height}/{own.round}", own.value, scope="cluster")
+
+    def claim_vote(self, own: Signed) -> None:
+        """Claim a durable message and, for a prevote, the round of the lock that it overrides."""
+        self.claim(f"{own.step}/{own.height}/{own.round}", own.value)
+        if own.step == "precommit" and own.value != NIL:
+            self.precommitted = own
+        elif own.step == "prevote" and own.value != NIL:
+            last = self.precommitted
+            overrides = last.height == own.height and last.value != own.value
+            self.claim(f"overridden/{own.height}/{own.round}", last.round if overrides else -1)
+
+    def claim_quorum(self, step: str, round_: int, value: str, votes: list[Signed]) -> None:
+        """Claim that a quorum cast the votes that this node acts on. The voters of a polka have
+        overridden no lock that is later than the round which it builds on."""
+        slot, by = f"{self.height}/{round_}", [it.signer for it in votes]
+        self.emit("claim", key=f"{step}/{slot}", value=value, rule="backed", by=by)
+        if step == "prevote":
+            valid = max([-1, *(it.valid_round for it in votes)])
+            self.emit("claim", key=f"overridden/{slot}", value=valid, rule="covers", by=by)
 
     def learn(self, messages: Iterable[Any]) -> None:
         for it in map(Signed._make, messages):
@@ -131,6 +155,7 @@ class Node:
                 self.commit([Signed._make(vote) for vote in record["commit"]])
                 continue
             own = Signed._make(record["signed"])
+            self.claim_vote(own)  # a crash may have come between the sync and the claim
             self.learn([own, *record["polka"]])
             if own.round > self.round:
                 self.enter(own.round)
@@ -160,6 +185,7 @@ class Node:
     def decide(self) -> bool:
         for votes in self.quorums("precommit").values():
             if votes[0].value != NIL:
+                self.claim_quorum("precommit", votes[0].round, votes[0].value, votes)
                 self.emit("write", data={"commit": votes})
                 self.commit(votes)
                 return True
@@ -199,7 +225,7 @@ class Node:
                 valid = by_signer[self.leader()].valid_round
                 if valid < 0 or (valid in polkas and polkas[valid][0].value == value):
                     is_free = self.lock[0] <= valid or self.lock[1] == value
-                    self.sign("prevote", value if is_free and self.is_valid(value) else NIL)
+                    self.sign("prevote", value if is_free and self.is_valid(value) else NIL, valid)
         if "prevote" in self.done and self.round in polkas:
             self.sign("precommit", polkas[self.round][0].value)
         for step in ("prevote", "precommit"):
@@ -239,6 +265,9 @@ class Node:
         if step in self.done:
             return
         self.done.add(step)
+        basis = self.round if step == "precommit" else valid_round
+        if value != NIL and basis >= 0:
+            self.claim_quorum("prevote", basis, value, self.quorums("prevote").get(basis, []))
         polka: list[Signed] = []
         if step == "precommit" and value != NIL and self.bug != "no-lock":
             self.lock = self.round, value
@@ -258,6 +287,7 @@ def main(bug: str = "") -> None:
         if event["type"] == "hello":
             answer = {"version": 1, "fault_model": "byzantine", "links": "datagram"}
             answer["features"] = ["leader", "reset"]
+            answer["signers"] = [Signed._fields.index("signer")]
         elif event["type"] == "reset":
             nodes.clear()
         elif event["type"] == "stop":

@@ -246,6 +246,7 @@ class ExternalReplica:
         packet.sign_in_place(env.signer.sign)
         if not self._signs:
             return [do.Send(to, packet)]
+        packet.__dict__["signer_keys"] = session.child.greeting.signers
         if send.mutable:
             packet.__dict__["mutable"] = send.mutable
             if missing := session.missing_fields(packet):

@@ -40,6 +40,7 @@ class Greeting(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     links: Literal["ordered", "datagram"]
     features: tuple[Literal["leader", "reset", "mempool"], ...] = ()
     progress_us: Micros = 0
+    signers: tuple[Name | Count, ...] = ("signer",)
 
 
 class Reset(Line, frozen=True, tag="reset"):

@@ -2,14 +2,17 @@
 
 After the small-scope mutations of ByzzFuzz (Winter et al., OOPSLA 2023). Each ``send`` declares the
 fields that are the sender's own claims, and only those change. A field gets a nearby number, a
-rearrangement of its own list, or a value that some validator has sent in a field of that name. So
-no token, signer or vote of another validator is ever invented.
+rearrangement of its own list, or a value that some validator has sent in a field of that name. A
+certificate is rebuilt from true votes and the attacker's own. So no token, signer or vote of
+another validator is ever invented.
 """
 
 from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from functools import partial
 from typing import Any, Final
 
 import msgspec
@@ -19,85 +22,22 @@ from consensus.effects import Effect, Milestone, Send
 from consensus.external import NOTE, Packet, field_at
 from consensus.messages import Message
 from consensus.types import NodeId, View
+from nodes.byzantine.alteration_plan import EXTRA, FAR, PPM, Plan
 from nodes.byzantine.base import Attacker, Behaviour, T
+from nodes.byzantine.false_certificates import Certificates, Recipe
+from nodes.byzantine.signed_parts import Key, Layout, differences
 
-REPLAY: Final = "replay"
-ECHO: Final = "echo"
-ANOTHER: Final = "another"
-OPERATIONS: Final[dict[type, tuple[str, ...]]] = {
-    int: ("next", "previous", "far", ANOTHER),
-    list: ("shorter", "repeated", "empty", ANOTHER),
-}
-"""The changes that suit a type of JSON value; any other value can only become ``another``."""
-FAR: Final = 1000
-"""The approximate amount that the change ``far`` adds to a number."""
 RECENT_VALUES: Final = 6
 """The number of distinct values that are remembered for each field."""
 RECENT_PACKETS: Final = 64
 """The number of its own messages that the attacker keeps for replays."""
-PPM: Final = 1_000_000
-HALF: Final = PPM // 2
-FIELD_COUNTS: Final = (0, 1, 1, 1, 1, 2, 2, 3)
-"""The choices for the number of fields that the attacker alters."""
-AFFECTED: Final = 850_000
-"""Probability (ppm) that a plan applies to a given kind of message."""
 SILENT: Final = 200_000
 """Probability (ppm) that the attacker sends nothing in a term that it leads."""
-EXTRA: Final = 250_000
-"""Probability (ppm) of each extra deviation: replaying, withholding, adding the true message."""
 REDRAWN: Final = (0, 300_000, PPM, PPM)
 """The choices for the probability (ppm) that an attacker picks new alterations in a new round."""
-
-
-class Plan:
-    """The alterations that an attacker applies: the fault's ``changes``, or else random ones.
-
-    The same field changes in the same way in every message, because a single false message rarely
-    does harm: a false proposal also needs its sender's votes.
-    """
-
-    def __init__(self, attacker: Attacker, fields: Sequence[str], term: View) -> None:
-        draws, options = attacker.draws, attacker.options
-        self._draws: Final = draws
-        self._is_given: Final = bool(options.changes)
-        self._operations: Final = dict(it.partition("=")[::2] for it in options.changes)
-        count = 0 if self._is_given or not fields else draws.pick(FIELD_COUNTS)
-        self._fields: Final = [draws.pick(fields) for _ in range(count)]
-        self._kinds: Final[dict[str, bool]] = {}
-        self.substitutes: Final[dict[tuple[str, bytes], Any]] = {}
-        """The replacement for each field and true value; chosen at random once, and then kept."""
-        ids = attacker.committee.ids
-        self.offset: Final = FAR + (ids.index(attacker.id) - term - FAR) % len(ids)
-        """The amount that the change ``far`` adds, to reach a term that the attacker leads."""
-        self.receivers: Final = options.receivers or (*self._some(attacker.peers), attacker.id)
-        """The nodes that get altered messages. By default they include the attacker itself."""
-        self.replays: Final = REPLAY in options.changes or self.drawn(EXTRA)
-        self.echoes: Final = ECHO in options.changes or self.drawn(HALF)
-        self.withholds: Final = self.drawn(EXTRA)
-        """Whether messages without mutable fields, which may reveal the truth, are dropped."""
-        self.adds_original: Final = self.drawn(EXTRA)
-        """Whether the true message follows the altered one."""
-
-    def drawn(self, ppm: int) -> bool:
-        """Return True with probability ``ppm``; always False if the scenario lists ``changes``."""
-        return not self._is_given and self._draws.chance(ppm)
-
-    def _some(self, peers: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
-        some = tuple(peer for peer in peers if self.drawn(HALF))
-        return some if some and self.drawn(HALF) else peers
-
-    def affects(self, kind: str) -> bool:
-        if kind not in self._kinds:
-            self._kinds[kind] = self._is_given or self._draws.chance(AFFECTED)
-        return self._kinds[kind]
-
-    def operation(self, name: str, value: Any) -> str:
-        """The name of the alteration to apply to the field ``name``; empty to leave it alone."""
-        suitable = OPERATIONS.get(type(value), (ANOTHER,))
-        if name in self._fields and name not in self._operations:
-            self._operations[name] = self._draws.pick(suitable)
-        operation = self._operations.get(name, "")
-        return operation if operation in suitable else ""
+VARIANTS: Final = 4
+"""The number of independently falsified copies that precede a message with a certificate. A correct
+receiver ignores an invalid one, so each tests another of its checks in the same state."""
 
 
 class AlterMessages(Behaviour):
@@ -120,6 +60,11 @@ class AlterMessages(Behaviour):
         self._latest: Final[dict[str, Packet]] = {}
         """The attacker's last message with mutable fields, by kind."""
         self._values: Final[dict[str, deque[Any]]] = {}
+        self._names: Final[dict[Key, str]] = {}
+        """The name of the mutable field that a key stands for inside a vote or certificate."""
+        self._certificates: Certificates | None = None
+        self._learnt = b""
+        """The data that ``_certificates`` saw last; a broadcast repeats it for each peer."""
         self._echoes: list[Effect] = []
 
     def hear(self, message: Message) -> None:
@@ -159,13 +104,80 @@ class AlterMessages(Behaviour):
         if send.to not in plan.receivers or not self._is_targeted(packet):
             yield send
             return
-        altered = {name: self._altered(name, value) for name, value in values.items()}
-        if altered != values:
-            yield from self._send(packet, send.to, altered, "alters")
-        if plan.adds_original or (altered == values and (values or not plan.withholds)):
+        altered = {name: self._altered(plan, name, value) for name, value in values.items()}
+        certificates = self._certificates_of(packet)
+        if any(certificates.occur_in(packet.mutable[name][-1], it) for name, it in values.items()):
+            if self.attacker.options.changes:
+                names = [name for name in values if plan.build(name, name)]
+                altered |= self._rebuilt(plan, packet, names)
+            elif send.to != self.attacker.id:
+                for variant in self._variants(packet, values):
+                    yield from self._send(packet, send.to, variant, "alters")
+        false = self._send(packet, send.to, altered, "alters") if altered != values else []
+        yield from false
+        if plan.adds_original or (not false and (values or not plan.withholds)):
             yield send
         if plan.replays:
             yield from self._send(self._recent(self._sent), send.to, {}, "replays")
+
+    def _variants(self, packet: Packet, values: dict[str, Any]) -> list[dict[str, Any]]:
+        """Draw distinct false values for a message with a certificate, each by a plan of its own.
+
+        A field changes in the message, inside its certificates, or in both places.
+        """
+        variants, draws = [values], self.attacker.draws
+        nested = [name for name, value in values.items() if isinstance(value, dict | list)]
+        words = [name for name, value in values.items() if isinstance(value, str | None)]
+        for _ in range(VARIANTS):
+            fields = draws.pick(([], words, [*values], [*self._values]))
+            plan = Plan(self.attacker, fields, packet.view)
+            variant = values | ({} if plan.drawn(EXTRA) else self._rebuilt(plan, packet, nested))
+            for name, value in () if plan.drawn(EXTRA) else values.items():
+                if (altered := self._altered(plan, name, value)) != value:
+                    variant[name] = altered
+            if variant not in variants:
+                variants.append(variant)
+        rebased = self._rebased(values, draws.pick(nested))
+        return variants[1:] + [rebased] * (rebased not in variants)
+
+    def _rebased(self, values: dict[str, Any], name: str) -> dict[str, Any]:
+        """Put another true value into the field ``name``, and adapt the fields that repeat a part
+        of it. A proposal then builds on an older certificate and names that block as its parent."""
+        others = [it for it in self._values[name] if it and it != values[name]]
+        if not others:
+            return values
+        other = self._recent(others)
+        changes = differences(values[name], other)
+        kinds = self.attacker.draws.pick(((str,), (str, int)))  # numbers may be equal by chance
+        adapted = {key: changes.get(it, it) for key, it in values.items() if type(it) in kinds}
+        return values | adapted | {name: other}
+
+    def _rebuilt(self, plan: Plan, packet: Packet, names: list[str]) -> dict[str, Any]:
+        """The fields ``names`` with false certificates, whose own votes change as ``plan`` says."""
+        # A certificate may have another key for what the message calls its value or parent.
+        named = {it: name for name, it in packet.mutable_values().items() if isinstance(it, str)}
+
+        def alter(key: Key, value: Any) -> Any:
+            name = named.get(value) or self._names.get(key)
+            return self._altered(plan, name, value) if name else value
+
+        rebuilt, certificates = {}, self._certificates_of(packet)
+        document = msgspec.json.decode(packet.data)
+        for name in names:
+            false = certificates.falsified(document, Recipe(partial(plan.build, name), alter))
+            with suppress(LookupError):  # the path may lead through a shortened certificate
+                rebuilt[name] = field_at(false, packet.mutable[name])
+        return rebuilt
+
+    def _certificates_of(self, packet: Packet) -> Certificates:
+        """The attacker's store of certificates, which then includes those of ``packet``."""
+        if self._certificates is None:
+            layout = Layout(packet.signer_keys, self.attacker.committee.ids)
+            self._certificates = Certificates(self.attacker, layout)
+        if packet.mutable and packet.data != self._learnt:
+            self._learnt = packet.data
+            self._certificates.learn(msgspec.json.decode(packet.data))
+        return self._certificates
 
     def _revise(self, round_: tuple[int, int]) -> None:
         """Choose new random alterations if new fields were seen, and sometimes in a new round."""
@@ -186,14 +198,16 @@ class AlterMessages(Behaviour):
     def _learn(self, packet: Packet) -> dict[str, Any]:
         """Return the values of a packet's mutable fields, and remember them."""
         values = packet.mutable_values()
+        self._certificates_of(packet)
         for name, value in values.items():
+            if not isinstance(value, dict | list | None):
+                self._names.setdefault(packet.mutable[name][-1], name)
             known = self._values.setdefault(name, deque(maxlen=RECENT_VALUES))
             if value not in known:
                 known.append(value)
         return values
 
-    def _altered(self, name: str, value: Any) -> Any:
-        plan = self._plan
+    def _altered(self, plan: Plan, name: str, value: Any) -> Any:
         match plan.operation(name, value):
             case "next":
                 return value + 1
@@ -208,16 +222,16 @@ class AlterMessages(Behaviour):
             case "empty":
                 return []
             case "another":
-                return self._substitute(name, value)
+                return self._substitute(plan, name, value)
         return value
 
     def _numbers(self, name: str) -> list[int]:
         return [value for value in self._values[name] if type(value) is int]
 
-    def _substitute(self, name: str, value: Any) -> Any:
+    def _substitute(self, plan: Plan, name: str, value: Any) -> Any:
         if isinstance(value, bool):
             return not value
-        key, substitutes = (name, msgspec.json.encode(value)), self._plan.substitutes
+        key, substitutes = (name, msgspec.json.encode(value)), plan.substitutes
         others = [other for other in self._values[name] if other != value]
         if others and key not in substitutes:
             other = substitutes[key] = self._recent(others)
@@ -230,15 +244,21 @@ class AlterMessages(Behaviour):
         return items[-1 - draws.below(1 + draws.below(len(items)))]
 
     def _send(self, packet: Packet, to: NodeId, values: dict[str, Any], verb: str) -> list[Effect]:
-        """Send ``packet`` with ``values`` in its mutable fields, and trace the changes."""
+        """Send ``packet`` with ``values`` in its mutable fields, and trace the changes. Send
+        nothing if that would forge the signature of another validator."""
         data, changes = packet.data, []
         if values:
             document = msgspec.json.decode(data)
             for name, old in packet.mutable_values().items():
                 if (new := values.get(name, old)) != old:
                     *parents, last = packet.mutable[name]
-                    field_at(document, parents)[last] = new
-                    changes.append(f"{name} {_shown(new)} instead of {_shown(old)}")
+                    with suppress(LookupError):  # a field around this one may have changed
+                        field_at(document, packet.mutable[name])
+                        copy = msgspec.json.decode(msgspec.json.encode(new))
+                        field_at(document, parents)[last] = copy
+                        changes.append(f"{name} {_shown(new)} instead of {_shown(old)}")
+            if self._certificates_of(packet).is_forged(document):
+                return []
             data = msgspec.json.encode(document)
         text = ", ".join([f"Byzantine: {verb} a {packet.KIND or 'message'} for {to}", *changes])
         forged = self.attacker.sign(packet, to=to, data=data)

@@ -9,7 +9,8 @@ import msgspec
 
 from consensus.declaration import Declaration
 from nodes.byzantine import BEHAVIOURS, COALITION
-from nodes.byzantine.alter_messages import ECHO, OPERATIONS, REPLAY
+from nodes.byzantine.alteration_plan import ECHO, OPERATIONS, REPLAY
+from nodes.byzantine.false_certificates import BUILDS
 from nodes.byzantine.mutate_round import MUTABLE
 from nodes.byzantine.one_change import changes_in
 from nodes.ledger.transactions import BODIES
@@ -77,7 +78,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     Values are next, previous, far, reversed, repeated, empty, another (from a peer's latest
     message) and older (from the validator's own). For alter-messages: replay, echo, or
     field=value for a mutable field, like "round=far"; by default random ones. Values are next,
-    previous, far, shorter, repeated, empty and another."""
+    previous, far, shorter, repeated, empty and another; for a certificate also own-repeated,
+    own-alone, own-added, own-first, below-quorum, reversed, borrowed and mixed."""
 
     view: Whole | None = None
     """Only messages that name this view (mutate-round, alter-messages)."""
@@ -109,7 +111,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
             return  # which fields there are depends on the protocol
         if self.behaviour == ALTER:  # only the protocol's messages name their fields
             for change in (it for it in self.changes if it not in (REPLAY, ECHO)):
-                name, values = change.partition("=")[0], chain(*OPERATIONS.values())
+                name, values = change.partition("=")[0], chain(*OPERATIONS.values(), BUILDS)
                 _check_known((change,), (REPLAY, ECHO, *(f"{name}={it}" for it in values)))
             return
         known = BEHAVIOURS[self.behaviour].CHANGES if self.behaviour in BEHAVIOURS else ()

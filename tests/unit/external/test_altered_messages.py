@@ -16,6 +16,8 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.external import commands, setting
+from chainsim.timeline import view
+from chainsim.timeline.collector import Collector
 from chainsim.trace.records import MessageMoved
 from consensus.external import Packet
 from scenarios.errors import ScenarioErrors
@@ -106,7 +108,7 @@ def test_random_changes_never_forge_the_vote_of_another_validator(tmp_path: Path
 def test_attacker_can_only_replay_packets_if_the_protocol_declares_no_mutable_fields(
     tmp_path: Path,
 ) -> None:
-    protocol = example(tmp_path, (", mutable=MUTABLE", ""))
+    protocol = example(tmp_path, (", mutable=MUTABLE", ""), ('{"commits": ["signed"]}', "{}"))
     _, packets = run(protocol, 'node = "n4"\nreceivers = ["n2"]\nchanges = ["replay"]')
     true, heard = (
         [it.data for it in packets if (it.sender, it.to) == ("n4", to)] for to in ("n3", "n2")
@@ -153,3 +155,21 @@ def test_byzzfuzz_alters_messages_of_an_external_protocol(tmp_path: Path) -> Non
     base = load("explore-protocol", overrides=[example(tmp_path)])
     faults = [it for n in range(10) for it in drawn(base, "byzzfuzz", model_of(base), n).faults]
     assert {"alter-messages", "stage"} <= {getattr(it, "behaviour", it.kind) for it in faults}
+
+
+def test_false_certificate_breaks_a_claim_and_is_marked_where_it_arrives(tmp_path: Path) -> None:
+    counts_copies = ("{})[it.signer] = it", "{})[it.signer + '+' * n] = it")
+    numbered = (
+        "it in map(Signed._make, messages)",
+        "n, it in enumerate(map(Signed._make, messages))",
+    )
+    fields = 'node = "n4"\nchanges = ["commits=own-repeated"]\n[[faults]]\nkind = "link"\n'
+    fields += 'from = ["n1", "n2"]\nto = "n3"\nlatency = "900ms"\nat = "0s"\nfor = "1s"'
+    assert not run(example(tmp_path), fields)[0].found
+    scenario = load_text(SCENARIO + fields, overrides=[example(tmp_path, counts_copies, numbered)])
+    collector = Collector()
+    assert "n4 is listed" in run_scenario(scenario, listen=collector.listen).worst.detail
+    steps = collector.timeline.steps
+    text = " ".join(view.View(steps, [], 999, view.FILTERED).lines(steps))
+    assert "receive commits from n4 (altered)" in text
+    assert "(backed, signers n4, n4, n4" in text

@@ -1,0 +1,88 @@
+"""Finds the votes and certificates in the JSON messages of an external protocol.
+
+The protocol declares the keys under which signers stand. The object that has such a key is what
+they signed. One name there makes the object a vote; a list of names, a map by name or a list of
+votes makes it a joint statement. A list or map of votes under any other key binds nothing else.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import Any, NamedTuple
+
+import msgspec
+
+from consensus.types import NodeId
+
+Key = str | int
+Entry = tuple[NodeId, Any]
+"""A signer, and its item in a certificate: its name, its vote, or its value in a map."""
+
+
+class Layout(NamedTuple):
+    """The keys and list indexes under which a protocol names signers, and the possible names."""
+
+    keys: Collection[Key]
+    ids: tuple[NodeId, ...]
+
+    def signer_key(self, value: Any) -> Key | None:
+        """The place of the signer if ``value`` is a vote, and otherwise None."""
+        for key, part in parts(value).items():
+            if key in self.keys and part in self.ids:
+                return key
+        return None
+
+    def entries(self, key: Key, value: Any) -> list[Entry]:
+        """The entries of the certificate ``value`` that stands under ``key``; empty if none."""
+        found = []
+        for place, item in parts(value).items():
+            if (signer_key := self.signer_key(item)) is not None:
+                signer = item[signer_key]
+            elif key in self.keys:
+                signer = item if isinstance(value, list) else place
+            else:
+                return []
+            if signer not in self.ids or (isinstance(value, dict) and place != signer):
+                return []
+            found.append((signer, item))
+        return found
+
+    def certificates(self, value: Any) -> dict[Key, list[Entry]]:
+        """The certificates among the direct parts of ``value``."""
+        return {key: found for key, it in parts(value).items() if (found := self.entries(key, it))}
+
+    def signatures(self, document: Any) -> Iterator[tuple[NodeId, bytes]]:
+        """Yield each signer in a document, with an encoding of what it has signed."""
+        for value in containers(document):
+            for key, part in parts(value).items():
+                if key in self.keys:
+                    rest = {str(k): it for k, it in parts(value).items() if k != key}
+                    entries = [(part, part)] if part in self.ids else self.entries(key, part)
+                    for signer, item in entries:
+                        yield signer, msgspec.json.encode((rest, item), order="sorted")
+
+
+def parts(value: Any) -> dict[Key, Any]:
+    """The members of an object by key, or of a list by index; empty for any other value."""
+    if isinstance(value, dict):
+        return value
+    return dict(enumerate(value)) if isinstance(value, list) else {}
+
+
+def containers(value: Any) -> Iterator[Any]:
+    """Yield every object and list in a JSON value, itself included."""
+    waiting = [value]
+    while waiting:
+        if isinstance(value := waiting.pop(), dict | list):
+            yield value
+            waiting += parts(value).values()
+
+
+def differences(old: Any, new: Any) -> dict[Any, Any]:
+    """Map each plain value in ``old`` to a different one of its type at that place in ``new``."""
+    if not isinstance(old, dict | list):
+        return {old: new} if type(old) is type(new) and old != new else {}
+    found: dict[Any, Any] = {}
+    for key, part in parts(old).items():
+        found = differences(part, parts(new).get(key)) | found
+    return found
