@@ -63,6 +63,7 @@ from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.issue_rates import rate_warnings
 from scenarios.validation.old_rules import upgrade_warnings
 from scenarios.validation.rules import problems
+from scenarios.validation.scripted_rates import scripted_rate_warnings
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.log import Log
 from scenarios.workload.requests import Requests
@@ -186,6 +187,7 @@ def load_text(
         read += (*parsed.warnings, *override_warnings(scenario, parsed))
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
         read += market_warnings(scenario)
+        read += scripted_rate_warnings(scenario)
         read += rollover_warnings(scenario, programmes.auctions)
         read += closed_day_warnings(scenario, timetable_of(scenario, drawn=False))
         for item in read:

@@ -53,6 +53,8 @@ class Context(msgspec.Struct, frozen=True):
     hours: OpeningHours | None = None
     real_weeks: RealWeeks | None = None
     """The scenario's timetable if closed days take time."""
+    schema: int = 1
+    """The version of the scenario's format."""
 
     def stream(self, purpose: str) -> Stream:
         """The random stream of this workload for one purpose."""

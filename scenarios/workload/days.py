@@ -2,19 +2,37 @@
 
 from __future__ import annotations
 
+import datetime
+from collections import deque
 from collections.abc import Iterator
 from decimal import Decimal
-from itertools import islice
+from itertools import islice, pairwise
 from typing import Annotated
 
 import msgspec
 
+from nodes.ledger.codes import OK
 from nodes.ledger.currencies import USD
 from nodes.ledger.transactions import DayOpen, FxFixing
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import foreign, rates_per_usd
+from scenarios.syntax.conversion import entries, whole
+from scenarios.table import Table
 from scenarios.units import Duration, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
+from scenarios.workload.script import Script
+
+Rates = dict[tuple[datetime.date, str], int]
+"""Exchange rates in 10^-4, by business day and currency."""
+
+
+class RateChange(Table, frozen=True, kw_only=True):
+    """Exchange rates that the central bank fixes every day from a date on."""
+
+    date: datetime.date
+    """The first day of the new rates; a closed day stands for the next business day."""
+    per_usd: dict[str, Decimal]
+    """Units of each currency for a US dollar. Other currencies keep their rates."""
 
 
 class Days(Workload, frozen=True, kw_only=True, tag="days"):
@@ -34,15 +52,58 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
     """The time from opening a day to fixing its exchange rate."""
     per_usd: dict[str, Decimal] | None = None
     """The daily rates of any currencies, in units for a US dollar, like ``{ EUR = 0.92 }``."""
+    rate_changes: tuple[RateChange, ...] | None = None
+    """Later rates, in order of date, like ``[{ date = 2027-03-01, per_usd = { EUR = 0.95 } }]``."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender("sbp")
+        scripted = self.scripted_rates(context) if context.schema >= 3 else {}
+        daily = self._daily_rates(scripted, context)
         for at_us, date in islice(context.days(self.start), self.count):
             yield Submission.of(at_us, sbp, DayOpen(date=date))
-            for code, rate in rates_per_usd(self.pkr_per_usd, self.per_usd):
+            for code, rate_e4 in next(daily):
                 currency = foreign(code, context.genesis.currency)
-                fix = FxFixing(date=date, rate_e4=ten_thousandths(rate), currency=currency)
+                fix = FxFixing(date=date, rate_e4=rate_e4, currency=currency)
                 yield Submission.of(at_us + self.fx_after, sbp, fix)
+
+    def _daily_rates(self, scripted: Rates, context: Context) -> Iterator[list[tuple[str, int]]]:
+        """For each business day, the (currency, rate in 10^-4) to fix. A scripted rate takes the
+        place of that day's fixing, and stays until the next change."""
+        stated = rates_per_usd(self.pkr_per_usd, self.per_usd)
+        rates = {code: ten_thousandths(rate) for code, rate in stated}
+        changes = deque(self.rate_changes or ())
+        for _, date in context.days(self.start):
+            while changes and changes[0].date <= date:
+                new = changes.popleft().per_usd
+                rates |= {code: ten_thousandths(rate) for code, rate in new.items()}
+            yield sorted(it for it in rates.items() if (date, it[0]) not in scripted)
+            rates = {code: scripted.get((date, code), rate) for code, rate in rates.items()}
+
+    def scripted_rates(self, context: Context) -> Rates:
+        """The rates that the central bank fixes in a script, where this workload has one too."""
+        scripts = (it for it in context.workloads if isinstance(it, Script))
+        steps = [step for it in scripts for step in it.steps if step.tx == "FX_FIX"]
+        if not steps:
+            return {}
+        days = islice(context.days(self.start), self.count)
+        begins_us = {
+            (date, code): at_us
+            for (at_us, date), rates in zip(days, self._daily_rates({}, context), strict=False)
+            for code, _ in rates
+        }
+        banks = {it.id for it in context.genesis.parties if it.role == "sbp"}
+        found: Rates = {}
+        script = Script(steps=tuple(sorted(steps, key=lambda step: step.at)))
+        for step, body in script.transactions(context):
+            if (
+                isinstance(body, FxFixing)
+                and step.from_ in banks
+                and step.expect_code in (None, OK)
+            ):
+                key = body.date, body.currency or context.genesis.currency
+                if key in begins_us and 0 <= step.at - begins_us[key] < context.day_us:
+                    found.setdefault(key, body.rate_e4)
+        return found
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from context.role_problems("sbp")
@@ -50,12 +111,21 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
             yield ScenarioError("fx_after", "expected a time shorter than calendar.day")
         if self.start >= context.duration_us:
             yield ScenarioError("start", "this time is after the end of the run; raise duration")
+        yield from self._rate_problems(context)
+
+    def _rate_problems(self, context: Context) -> Iterator[ScenarioError]:
+        changes = list(filter(whole, entries("rate_changes", self.rate_changes, RateChange)))
+        for (_, earlier), (path, later) in pairwise(changes):
+            if later.date <= earlier.date:
+                yield ScenarioError(f"{path}.date", f"expected a date after {earlier.date}")
+        tables = {f"{path}.per_usd": it.per_usd for path, it in changes}
         rates = {} if self.pkr_per_usd is None else {"pkr_per_usd": self.pkr_per_usd}
-        for code, rate in (self.per_usd or {}).items():
-            yield from unknown("per_usd", "currency", code, context.genesis.currencies)
-            if code == USD:
-                yield ScenarioError("per_usd", f"{USD} needs no rate against itself")
-            rates[f"per_usd.{code}"] = rate
+        for path, table in ({"per_usd": self.per_usd or {}} | tables).items():
+            for code, rate in table.items():
+                yield from unknown(path, "currency", code, context.genesis.currencies)
+                if code == USD:
+                    yield ScenarioError(path, f"{USD} needs no rate against itself")
+                rates[f"{path}.{code}"] = rate
         for field, rate in rates.items():
             try:
                 if not 0 < ten_thousandths(rate) <= 10**9:

@@ -1,0 +1,31 @@
+"""Warns of an exchange rate that a script and a ``days`` workload both fix, before schema 3."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from nodes.ledger.codes import E_DUP
+from scenarios.genesis import make_genesis
+from scenarios.plan.submissions import context_of
+from scenarios.schema import Scenario
+from scenarios.syntax.conversion import entries
+from scenarios.validation.genesis import cheap_keys
+from scenarios.workload.days import Days
+from scenarios.workload.script import Script
+
+
+def scripted_rate_warnings(scenario: Scenario) -> Iterator[str]:
+    """Yield a warning for the first rate of each ``days`` workload that a script also fixes."""
+    steps = (step for it in scenario.workload if isinstance(it, Script) for step in it.steps)
+    if scenario.schema >= 3 or all(step.tx != "FX_FIX" for step in steps):
+        return
+    keys = cheap_keys(scenario)
+    context = context_of(scenario, make_genesis(scenario, keys), keys)
+    for path, days in entries("workload", scenario.workload, Days):
+        if scripted := days.scripted_rates(context):
+            day, currency = min(scripted)
+            yield (
+                f"{path} and a script both fix the rate of {currency} on {day}, so the ledger will "
+                f"refuse the second with {E_DUP}. With schema = 3, the script's rate applies from "
+                f"that day on; {path}.rate_changes does the same under any schema"
+            )
