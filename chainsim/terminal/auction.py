@@ -40,6 +40,7 @@ def auction_sections(auctions: Sequence[Auction], good: str, bad: str) -> Iterat
     if overview := auction_overview(auctions):
         headings, *rows = overview
         table = grid(*headings[:3], *(f">{name}" for name in headings[3:]))
+        table.padding = (0, 1, 0, 0)
         for column in table.columns:
             column.overflow = "fold"
         for row in rows:

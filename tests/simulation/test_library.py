@@ -28,6 +28,7 @@ RUN_ELSEWHERE = {
     "proactive-recovery": "test_membership.py",
     "sovereign-day": "../docs/pages.py",
     "state-transfer-source-lies": "test_state_transfer.py",
+    "weekly-bills-egypt": "test_weekly_bills.py",
 }
 """Scenarios that another file runs unchanged, and requires to pass."""
 UNDER_LOAD = ("delayed-proposals", "flooding-client", "forced-view-changes")
