@@ -278,7 +278,8 @@ def rules_version(scenario: Scenario) -> int:
     of the chain id, so older schemas get version 5 only if they need it, and keep their digests."""
     genesis = scenario.genesis
     is_new = scenario.schema == 3 or weekend_of(genesis.weekend) != USUAL_WEEKEND
-    is_new |= any(getattr(it, "cash_account", None) for it in genesis.accounts)
+    accounts = (it for it in genesis.accounts if isinstance(it, AccountSpec))
+    is_new |= any(it.cash_account not in (None, it.id) for it in accounts)
     return genesis.rules_version or (LATEST_RULES if is_new else RULES_V4)
 
 

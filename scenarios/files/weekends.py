@@ -44,7 +44,9 @@ class Weekends:
             remedy = "to follow the calendar, set schema = 3 or genesis.weekend"
             text = f"warning: {text}, but the ledger's is {show_days(USUAL_WEEKEND)}; {remedy}"
         elif len(closures.weekend) == 1 and not closures.holidays:
-            text += "; if the market closes on a second day, set genesis.weekend"
+            text = (
+                f"warning: {text} only; if the market closes on a second day, set genesis.weekend"
+            )
         summary.note(text)
 
     def apply(self) -> str:

@@ -124,13 +124,13 @@ class Batch(msgspec.Struct, kw_only=True, gc=False):
         return self.amounts[account] if self.currency else self.quantities[account]
 
     def sides(self, account: str) -> tuple[str, str]:
-        """(debtor, creditor) of a row."""
+        """(debtor, creditor) of a row. The creditor of a holding's income is its cash account."""
+        if account in self.cash_accounts:
+            return self.debtor, self.cash_accounts[account]
         return (account, self.creditor) if self.creditor else (self.debtor, account)
 
     def accounts(self, account: str) -> tuple[str, str]:
         """(source, target) of a row's value. A refund only releases the holder's own cash."""
-        if account in self.cash_accounts:
-            return self.debtor, self.cash_accounts[account]
         return (account, account) if self.kind == "refund" else self.sides(account)
 
     def delivery(self, account: str) -> Leg | None:

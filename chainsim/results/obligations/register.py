@@ -166,7 +166,7 @@ class Register:
         cash.count += len(batch.amounts)
         for account, amount in batch.amounts.items():
             if batch.kind != "refund":
-                cash.pay(*batch.accounts(account), currency, amount or 0)
+                cash.pay(*batch.sides(account), currency, amount or 0)
             if batch.is_reserved:
                 cash.unreserved[account, currency] += amount or 0
             for leg in batch.deductions(account):

@@ -96,7 +96,7 @@ class Join:
             [batch.step] if is_delay or batch.origin is None else [batch.origin.step, batch.step]
         )
         found = [self._causes.of_step(it) for it in steps if it is not None]
-        for it in () if is_delay else (account, *batch.sides(account), *batch.accounts(account)):
+        for it in () if is_delay else (account, *batch.sides(account)):
             found += self.holding_causes.get((it, batch.asset), ())
         known = [it for it in found if it and it.kind != "unknown"]
         # An outage that merely delayed a step explains other amounts only if nothing else does.

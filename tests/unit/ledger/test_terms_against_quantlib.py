@@ -8,6 +8,8 @@ from __future__ import annotations
 from datetime import date, timedelta
 from decimal import Decimal
 from fractions import Fraction
+from functools import cache
+from itertools import islice, pairwise
 from typing import Any, get_args
 
 import pytest
@@ -15,7 +17,8 @@ import QuantLib as ql  # noqa: N813 - the name its own documentation uses
 
 from chainsim.checks.money import terms as model
 from nodes.ledger import terms
-from nodes.ledger.calendar import add_months
+from nodes.ledger.calendar import add_months, business_days
+from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.schedule import ex_coupons, payment_day, redemption_day, schedule
@@ -49,11 +52,17 @@ def day_of(day: date) -> Any:
     return ql.Date(day.day, day.month, day.year)
 
 
-CALENDAR = ql.BespokeCalendar("terms")
-CALENDAR.addWeekend(ql.Saturday)
-CALENDAR.addWeekend(ql.Sunday)
-for holiday in sorted(HOLIDAYS):
-    CALENDAR.addHoliday(day_of(holiday))
+@cache
+def quantlib_calendar(weekend: Weekend) -> Any:
+    calendar = ql.BespokeCalendar(str(weekend))
+    for day in weekend:
+        calendar.addWeekend({4: ql.Friday, 5: ql.Saturday, 6: ql.Sunday}[day])
+    for holiday in sorted(HOLIDAYS):
+        calendar.addHoliday(day_of(holiday))
+    return calendar
+
+
+CALENDAR = quantlib_calendar(USUAL_WEEKEND)
 
 
 def series_of(instrument: Any, issue: date, maturity: date, coupon_e4: int, **own: Any) -> Series:
@@ -136,7 +145,7 @@ def quantlib_day_count(series: Series) -> Any:
     return DAY_COUNTS[own.day_count]
 
 
-def quantlib_leg(series: Series, payment_rule: Any) -> list[Any]:
+def quantlib_leg(series: Series, payment_rule: Any, calendar: Any = CALENDAR) -> list[Any]:
     own = conventions(series)
     rates = [max(0, it.rate_e4 + own.spread_e4) for it in own.fixings] or [series.coupon_e4]
     leg = ql.FixedRateLeg(
@@ -145,13 +154,13 @@ def quantlib_leg(series: Series, payment_rule: Any) -> list[Any]:
         [100.0],
         [rate / 1e6 for rate in rates],
         payment_rule,
-        paymentCalendar=CALENDAR,
+        paymentCalendar=calendar,
     )
     return [ql.as_fixed_rate_coupon(flow) for flow in leg]
 
 
-def record_date(series: Series, payment: Any) -> Any:
-    return CALENDAR.advance(payment, -conventions(series).record_days, ql.Days)
+def record_date(series: Series, payment: Any, calendar: Any = CALENDAR) -> Any:
+    return calendar.advance(payment, -conventions(series).record_days, ql.Days)
 
 
 def quantlib_bond(series: Series) -> Any:
@@ -174,19 +183,20 @@ def quantlib_bond(series: Series) -> Any:
     return ql.Bond(0, ql.NullCalendar(), day_of(series.issue_date), coupons)
 
 
-def check_cash_flows(series: Series) -> None:
-    own = conventions(series)
-    maturity = CALENDAR.adjust(day_of(series.maturity_date), RULES[own.business_day])
-    assert day_of(redemption_day(series, HOLIDAYS)) == maturity
-    flows = [] if own.coupon_type == "zero" else quantlib_leg(series, RULES[own.business_day])
-    for ours, theirs in zip(schedule(series, HOLIDAYS), flows, strict=True):
+def check_cash_flows(series: Series, closed: ClosedDays) -> None:
+    own, calendar = conventions(series), quantlib_calendar(closed.weekend)
+    rule = RULES[own.business_day]
+    maturity = calendar.adjust(day_of(series.maturity_date), rule)
+    assert day_of(redemption_day(series, closed)) == maturity
+    flows = [] if own.coupon_type == "zero" else quantlib_leg(series, rule, calendar)
+    for ours, theirs in zip(schedule(series, closed), flows, strict=True):
         assert day_of(ours.unadjusted) == theirs.accrualEndDate()
         assert day_of(ours.payment_date) == theirs.date()
-        assert day_of(ours.record_date) == record_date(series, theirs.date())
+        assert day_of(ours.record_date) == record_date(series, theirs.date(), calendar)
         amount_e4 = bonds.coupon_e4(series, ours.number)
         assert abs(amount_e4 / 10**4 - theirs.amount()) < TOLERANCE
         assert model.coupon_rate(series, ours.number) * 10**6 == amount_e4
-        assert model.record_day(series, ours.number, HOLIDAYS) == ours.record_date
+        assert model.record_day(series, ours.number, closed) == ours.record_date
 
 
 def quantlib_quote(series: Series, day: date, rate: float) -> tuple[float, float]:
@@ -225,7 +235,7 @@ def check_quote(series: Series, stream: Stream) -> None:
 def compare(seed: int) -> None:
     stream = Stream(seed, "terms")
     series = random_series(stream)
-    check_cash_flows(series)
+    check_cash_flows(series, ClosedDays(HOLIDAYS))
     check_quote(series, stream)
 
 
@@ -238,6 +248,19 @@ def compare(seed: int) -> None:
 def test_random_terms_give_the_cash_flows_and_prices_of_quantlib(seeds: range) -> None:
     for seed in seeds:
         compare(seed)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("weekend", [(4, 5), (4,), (4, 6)], ids=str)
+def test_other_weekends_give_the_business_days_and_coupon_dates_of_quantlib(weekend) -> None:
+    closed, calendar = ClosedDays(HOLIDAYS, weekend), quantlib_calendar(weekend)
+    days = islice(business_days(date(2000, 1, 3), closed), sized(300, 18_000))
+    for day, following in pairwise(days):
+        assert day_of(following) == calendar.advance(day_of(day), 1, ql.Days)
+        assert following == model.business_day(day, 1, closed)
+    drawn = (random_series(Stream(seed, "weekends")) for seed in range(9_999))
+    for series in islice(filter(bonds.coupon_dates, drawn), sized(15, 1_000)):
+        check_cash_flows(series, closed)
 
 
 def test_us_bills_match_the_examples_of_31_cfr_356_appendix_b() -> None:
