@@ -11,7 +11,7 @@ from typing import Any, Final, NoReturn
 
 import msgspec
 
-from scenarios.data_files import shipped, shipped_text
+from scenarios.data_files import data_text, shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.extension import Extension
 from scenarios.files.references import data_file_advice, move_files
@@ -34,6 +34,8 @@ _DEEP_KEY: Final = re.compile(
 )
 MAX_BASES: Final = 10
 """The maximum length of a chain of files that extend one another."""
+RELEASED_WITH_SCHEMA_2: Final = "library-0.5.0.txt"
+"""Lists the shipped scenarios whose variants inherit schema 2, as they did in that release."""
 
 
 class Source:
@@ -84,6 +86,8 @@ class Source:
             text = f"a scenario can have at most {MAX_BASES} bases in a row; merge some of them"
             self._refuse(ScenarioError("extends", text))
         self._base = Source(text, named, path.parent if path else folder, chain)
+        if named in data_text(RELEASED_WITH_SCHEMA_2).split():
+            self._base.document["schema"] = 2
         move_files(self._base.document, Path(named).parent)
         self._extension = extension = Extension(replaced)
         self.document = extension.merged(self._base.document, self.document)

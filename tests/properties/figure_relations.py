@@ -57,7 +57,7 @@ def weeks_later(scenario: Scenario) -> Scenario:
     def moved(found: re.Match[str]) -> str:
         return str(date.fromisoformat(found[0]) + shift)
 
-    return load_text(re.sub(r"(?<== )\d{4}-\d\d-\d\d", moved, resolved_toml(scenario)))
+    return load_text(re.sub(r"(?<=[ \[])\d{4}-\d\d-\d\d", moved, resolved_toml(scenario)))
 
 
 FIGURE_RELATIONS = {

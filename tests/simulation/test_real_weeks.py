@@ -159,3 +159,8 @@ def test_schema_2_names_schema_3_only_if_the_run_meets_a_closed_day():
     assert not warnings_of()
     with pytest.raises(ScenarioErrors, match="or schema = 3"):
         week("", "schema=2", outage("2027-03-13T06:00:00", "6h"))
+
+
+@pytest.mark.parametrize(("stated", "schema"), [("", 2), ("schema = 3", 3)])
+def test_a_variant_of_a_released_scenario_gets_schema_3_only_if_it_says_so(stated, schema):
+    assert load_text(f'extends = "coupon-day-partition"\n{stated}').schema == schema
