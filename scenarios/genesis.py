@@ -59,7 +59,7 @@ from scenarios.genesis_spec import (
 )
 from scenarios.keys import Keys
 from scenarios.schema import MatrixLatency, Scenario, declared, ledger_nodes, seats
-from scenarios.syntax.conversion import FAILED, Converter, whole
+from scenarios.syntax.conversion import FAILED, Converter, entries, whole
 from scenarios.syntax.shorthands import city_key
 from scenarios.units import Amount, Decimals, parse_amount, ten_thousandths
 from scenarios.weekdays import weekend_of
@@ -278,8 +278,8 @@ def rules_version(scenario: Scenario) -> int:
     of the chain id, so older schemas get version 5 only if they need it, and keep their digests."""
     genesis = scenario.genesis
     is_new = scenario.schema == 3 or weekend_of(genesis.weekend) != USUAL_WEEKEND
-    accounts = (it for it in genesis.accounts if isinstance(it, AccountSpec))
-    is_new |= any(it.cash_account not in (None, it.id) for it in accounts)
+    accounts = entries("accounts", genesis.accounts, AccountSpec)
+    is_new |= any(it.cash_account not in (None, it.id) for _, it in accounts)
     return genesis.rules_version or (LATEST_RULES if is_new else RULES_V4)
 
 

@@ -39,6 +39,7 @@ from nodes.ledger.terms import Terms
 from scenarios.loader import load, load_text
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, Desk, money
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
+from tests.unit.scenarios.own_market import MARKET
 
 MONDAY = date(2021, 8, 23)
 CASH = OpeningBalance(account="mof/proceeds", asset="PKR", amount=7 * MILLION)
@@ -191,6 +192,14 @@ def test_looking_ahead_calls_a_step_overdue_only_after_its_real_date(
     assert "coming  2027-01-04  sbp: DAY_OPEN" in out
     steps = json.loads(CliRunner().invoke(submit.command, [*words, "--json"]).output)["steps"]
     assert {it["due"] for it in steps if it["overdue"]} == ({str(day)} if days > 0 else set())
+
+
+def test_a_deployment_keeps_its_weekend_in_the_steps_that_are_due(tmp_path) -> None:
+    deploy(load_text(MARKET, overrides=["genesis.calendar=country:EG"]), tmp_path / "net", (), 7000)
+    genesis = Folder(tmp_path / "net/central").spec.genesis
+    assert (genesis.accounts[0].cash_account, genesis.policies.has_cap) == ("east/cash", False)
+    steps = steps_due(Ledger(genesis), date(2027, 2, 7))
+    assert [it.due.day for it in steps if it.type == "DAY_OPEN"] == [1, 2, 3, 4, 7]
 
 
 def test_request_file_names_the_upgrade_only_as_a_condition(tmp_path) -> None:

@@ -200,7 +200,7 @@ async def test_collect_says_that_a_repaired_split_has_ended_and_follows_the_last
 async def test_refusal_of_an_earlier_call_asks_for_a_new_reference_and_not_for_an_upgrade(
     tmp_path, nursery, autojump_clock, monkeypatch, submit
 ) -> None:
-    scenario = SCENARIO.replace('"cash"', '"cash", rules_version = 3').replace('"cash"', '"market"')
+    scenario = SCENARIO.replace('"cash"', '"market", rules_version = 3')
     network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, scenario)
     await network.start()
     ministry, body = network.root / "mof", 'id = "mof/new", owner = "mof"'
