@@ -310,7 +310,7 @@ class TestPolicies:
         known = [name for name in Policies.__struct_fields__ if name not in _HASHED_IF_SET]
         older = {name: getattr(GENESIS.policies, name) for name in known}
         fields = {name: getattr(GENESIS, name) for name in GENESIS.__struct_fields__}
-        del fields["fault_model"], fields["decimals"]  # released versions have no such fields
+        del fields["fault_model"], fields["decimals"], fields["weekend"]  # later releases add them
         Older = msgspec.defstruct("Older", known)  # noqa: N806
         Start = msgspec.defstruct("Start", list(fields))  # noqa: N806
         assert GENESIS.hash == digest_of(
