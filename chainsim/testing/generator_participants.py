@@ -13,6 +13,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Usage
+from chainsim.explore.generate.market_rules import with_latest_rules
 from chainsim.explore.generate.other_nodes import FULL, KINDS, LIGHT, watched
 from chainsim.explore.generate.rare_faults import INTRUDER, with_intruder
 from chainsim.explore.generate.reconfiguration import DRAWERS, JOINER, with_joiner, with_licences
@@ -91,12 +92,13 @@ def _market(stream: Stream, scenario: Scenario) -> Scenario:
     start = 1 + stream.below(_busy_us(scenario) // 2)
     day = spread(stream, 20 * MS, (_busy_us(scenario) - start) // MARKET_DAYS)
     market = Market(start=start, stop=start + MARKET_DAYS * day, cycles=stream.between(1, 6))
-    return replace(
+    scenario = replace(
         _with_refusals(scenario),
         genesis=genesis,
         calendar=replace(base.calendar, day=day),
         workload=(*scenario.workload, market),
     )
+    return with_latest_rules(scenario)
 
 
 def _outage(stream: Stream, scenario: Scenario, node: str, kinds: tuple[str, ...]) -> Fault:

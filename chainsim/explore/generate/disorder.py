@@ -23,6 +23,8 @@ from scenarios.workload.market.plan import ROUNDS_PER_DAY, Draft, Plan
 
 MAX_PAGES: Final = 6
 MAX_LAG: Final = 3 * ROUNDS_PER_DAY
+SETTLEMENTS: Final = (tx.AuctionSettle, tx.DvpSettle, tx.OfferSettle)
+"""The transactions that end a deal of several steps."""
 
 
 class Disorder(msgspec.Struct, frozen=True, kw_only=True):
@@ -85,6 +87,20 @@ def drawn_out(market: Market, context: Context) -> Iterator[Submission]:
                 deadline_us = plan.time_us(number + stream.between(2, 2 * MAX_LAG))
                 drafts[place] = replace(draft, body=replace(draft.body, deadline_us=deadline_us))
     return _in_blocks(plan, disorder, stream)
+
+
+def delayed(plan: Plan) -> list[list[Draft]]:
+    """Return a plan's rounds, in which obligations may be met late or in pages. Sometimes deals
+    settle only in the last round, after the coupons and redemptions of their series."""
+    stream = plan.context.stream("delays")
+    paged, overdue = stream.pick((0, PPM)), stream.pick((0, 0, 500_000))
+    rounds = _rounds(plan, Disorder(blocks=1, paged=paged, overdue=overdue), stream)
+    if stream.below(3):
+        return rounds
+    last = [it for drafts in rounds for it in drafts if isinstance(it.body, SETTLEMENTS)]
+    rounds = [[it for it in drafts if not isinstance(it.body, SETTLEMENTS)] for drafts in rounds]
+    rounds[-1] += last
+    return rounds
 
 
 def _in_blocks(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[Submission]:

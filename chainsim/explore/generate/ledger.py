@@ -16,12 +16,14 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.disorder import disturbed
 from chainsim.explore.generate.environment import with_drawn_policies
+from chainsim.explore.generate.market_rules import with_latest_rules
 from chainsim.explore.generate.model import resized
 from nodes.ledger.currencies import MAX_DECIMALS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
+from scenarios.cash_accounts import usual_cash_accounts
 from scenarios.expect_spec import Expect
-from scenarios.genesis import make_genesis, merged
+from scenarios.genesis import by_key, has_new_defaults, make_genesis, merged
 from scenarios.genesis_spec import (
     PARTY_ROLES,
     BalanceSpec,
@@ -30,6 +32,7 @@ from scenarios.genesis_spec import (
     TaxSpec,
     TermsSpec,
 )
+from scenarios.implied import uncounted_series
 from scenarios.keys import Keys
 from scenarios.plan.submissions import context_of, of_workload
 from scenarios.rng import PPM, Stream
@@ -65,10 +68,9 @@ def ledger(base: Scenario, seed: int) -> Scenario:
     if not has_market(scenario):
         return scenario
     scenario = resized(scenario, max(len(scenario.validators), stream.pick((4, 5, 6, 7))))
-    if stream.chance(PPM // 2):
-        return scenario
-    other = _with_other_genesis(scenario, stream)
-    return scenario if problems(other) else other
+    other = scenario if stream.chance(PPM // 2) else _with_other_genesis(scenario, stream)
+    other = with_latest_rules(other)
+    return scenario if other is scenario or problems(other) else other
 
 
 def _with_other_genesis(scenario: Scenario, stream: Stream) -> Scenario:
@@ -130,4 +132,20 @@ def as_script(scenario: Scenario, plan: list[Submission] | None = None) -> Scena
     if plan is None:
         plan = planned(scenario, make_genesis(scenario, keys), keys)
     steps = tuple(step_of(replace(each, ordering="round"), keys) for each in plan)
-    return replace(scenario, workload=(Script(steps=steps),), explore=None)
+    genesis = _explicit(scenario)
+    return replace(scenario, genesis=genesis, workload=(Script(steps=steps),), explore=None)
+
+
+def _explicit(scenario: Scenario) -> GenesisSpec:
+    """State the cash accounts and rates that schema 3 would otherwise derive anew from a script."""
+    own = scenario.genesis
+    if has_new_defaults(scenario):
+        accounts = merged(scenario).accounts
+        usual = usual_cash_accounts(accounts)
+        paid = (
+            replace(it, cash_account=it.cash_account or usual.get(it.id, it.id)) for it in accounts
+        )
+        own = replace(own, accounts=tuple(paid))
+    unrated = uncounted_series(scenario) if scenario.schema == 3 else ()
+    rates = (SeriesSpec(id=it, per_usd=Decimal(0)) for it in unrated)
+    return replace(own, series=by_key(own.series, rates, "id"))

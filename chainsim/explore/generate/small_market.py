@@ -8,12 +8,16 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.explore.generate.market_rules import with_latest_rules, without_cap
 from nodes.ledger.calendar import add_months
-from nodes.ledger.versions import RULES_V3
+from nodes.ledger.records import Rules
+from nodes.ledger.transactions import SeriesDefine
+from nodes.ledger.versions import LATEST_RULES, RULES_V3
 from scenarios.genesis import first_business_day, merged, rules_version
 from scenarios.genesis_spec import (
     PARTY_ROLES,
     GenesisSpec,
+    PartySpec,
     RulesSpec,
     SeriesSpec,
     TaxSpec,
@@ -26,6 +30,7 @@ from scenarios.validation.genesis import cheap_keys, checked_genesis
 from scenarios.workload.market import Market
 from scenarios.workload.market.features import FEATURES
 from scenarios.workload.market.participants import TRADING_ROLES
+from scenarios.workload.market.plan import Draft, Plan
 
 MAX_UNITS: Final = 9
 """The largest opening holding of a series, in units of its denomination."""
@@ -33,6 +38,14 @@ _FEATURES: Final = [
     name for name, it in FEATURES.items() for _ in range(min(it.rounds, 12) ** 2 // 12)
 ]
 """The kinds of life cycle. Long ones, which leave deals open, are listed more often."""
+_DEALS: Final = (
+    *("exchanges", "queues", "servicing", "tenders", "tokens", "trades", "transfers"),
+    *("auctions", "fails") * 2,
+    *("commodities", "subscriptions") * 3,
+)
+"""The life cycles that move value. Those with the most conditions are listed more often."""
+WIDE_CAP: Final = "1000000.00 USD"
+APPLICANT: Final = "applicant"
 
 
 def small_market(scenario: Scenario) -> Scenario:
@@ -48,8 +61,70 @@ def small_market(scenario: Scenario) -> Scenario:
         stop=min(scenario.duration, market.stop + (market.stop - market.start) // 3),
     )
     scenario = replace(scenario, workload=(market,))
-    small = replace(scenario, genesis=_small_genesis(scenario, stream))
+    return _if_valid(scenario, _small_genesis(scenario, stream), stream)
+
+
+def few_deals(scenario: Scenario) -> Scenario:
+    """Reduce a scenario to a few deals without near misses, which have time to settle late."""
+    stream = Stream(scenario.seed, "explore/few-deals")
+    market = next(each for each in scenario.workload if isinstance(each, Market))
+    market = replace(
+        market,
+        features=market.features or tuple(stream.sample(_DEALS, 4)),
+        cycles=8,
+        near_misses=0,
+        stop=min(scenario.duration, market.stop + (market.stop - market.start) // 3),
+    )
+    scenario = replace(scenario, workload=(market,))
+    genesis = _with_other_custody(_small_genesis(scenario, stream), stream)
+    if stream.below(4) and genesis.policies.programme_cap:  # it would refuse before other limits
+        genesis = replace(genesis, policies=replace(genesis.policies, programme_cap=WIDE_CAP))
+    return _if_valid(scenario, genesis, stream)
+
+
+def with_rules(draft: Draft, plan: Plan) -> Draft:
+    """Give a new series several rules at once, with limits that its planned deals don't reach."""
+    if not isinstance(body := draft.body, SeriesDefine):
+        return draft
+    limit = body.denomination * (10_000 if body.metal else 10**9 // body.denomination)
+    rules = plan.pick(Rules(max_balance=limit), Rules(supply_limit=limit), Rules())
+    rules = Rules() if body.underlying else rules  # its asset is the limit
+    rules = replace(rules, topics=plan.pick((), ("accredited",)), countries=body.rules.countries)
+    return replace(draft, body=replace(body, rules=rules))
+
+
+def _if_valid(scenario: Scenario, genesis: GenesisSpec, stream: Stream) -> Scenario:
+    """Give a scenario ``genesis`` with random rules, unless that is invalid."""
+    small = with_latest_rules(replace(scenario, genesis=genesis))
+    if rules_version(small) == LATEST_RULES and not stream.below(5):
+        small = without_cap(small)
     return small if checked_genesis(small, cheap_keys(small))[0] else scenario
+
+
+def _with_other_custody(spec: GenesisSpec, stream: Stream) -> GenesisSpec:
+    """Give some clients a separate account for cash, and move some accounts to other firms, one of
+    which has no licence yet. A guard that tests the wrong account or firm then answers wrongly."""
+    applicant = PartySpec(
+        id=APPLICANT, role="vasp", licence="NOC_GRANTED", goaml=not stream.below(3)
+    )
+    parties, accounts = (*spec.parties, applicant), []
+    exchanges = [it.id for it in parties if PARTY_ROLES[it.role or ""] == "vasp"]
+    firms = exchanges + [it.id for it in parties if PARTY_ROLES[it.role or ""] == "dealer"]
+    for account in spec.accounts:
+        parts, held = [account], account.balance or ()
+        if account.custodian and stream.bits(1):
+            cash = tuple(it for it in held if it.split()[-1] in (spec.currencies or ()))
+            parts = [
+                replace(account, balance=tuple(it for it in held if it not in cash)),
+                replace(account, id=f"{account.id}-cash", balance=cash),
+            ]
+        if account.custodian in exchanges and not stream.below(3):
+            parts = [replace(it, custodian=firms[-1]) for it in parts]  # a bank, if there is one
+        for part in parts:
+            moves = (part.custodian or part.owner in firms) and not stream.below(5)
+            firm = stream.pick(stream.pick((firms, exchanges)))
+            accounts.append(replace(part, custodian=firm) if moves else part)
+    return replace(spec, parties=parties, accounts=tuple(accounts))
 
 
 def _small_genesis(scenario: Scenario, stream: Stream) -> GenesisSpec:
@@ -57,11 +132,13 @@ def _small_genesis(scenario: Scenario, stream: Stream) -> GenesisSpec:
     The asset that backs a sukuk is worth only a few more units than they hold."""
     spec, pick = merged(scenario), stream.pick
     owners, dropped = {account.owner for account in spec.accounts}, set[str | None]()
+    roles = {PARTY_ROLES[it.role or ""] for it in spec.parties if it.id in owners}
     for role in TRADING_ROLES:
         ids = [
             it.id for it in spec.parties if it.id in owners and PARTY_ROLES[it.role or ""] == role
         ]
-        dropped.update(stream.sample(ids, max(0, len(ids) - pick((1, 1, 2)))))
+        kept = pick((1, 1, 2)) if len(roles & set(TRADING_ROLES)) > 1 else 2
+        dropped.update(stream.sample(ids, max(0, len(ids) - kept)))
     accounts = [it for it in spec.accounts if it.owner not in dropped]
     if not accounts:
         return spec
@@ -94,6 +171,7 @@ def _rules(series: SeriesSpec, limit: int, stream: Stream) -> RulesSpec:
         max_balance=stream.pick((None, _units(series, 2 * MAX_UNITS + 1))),
         supply_limit=stream.pick((None, _units(series, limit))),
         topics=stream.pick(((), (), ("accredited",))),
+        countries=stream.pick(((), (), (), ("PK",))),
         approval=not stream.below(3),
     )
     window = replace(rules, window_days=stream.pick((1, 2)), window_limit=_units(series, 6))

@@ -1,7 +1,7 @@
 """Trial executions: what a transaction would do at some point of a ledger's next block.
 
 Trials only guide the search, and no verdict depends on them. They ignore the request's envelope,
-and what the ledger does by itself at the start and the end of a block.
+and the trades that expire at the start of a block.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Hashable, Iterable
 from functools import lru_cache
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import msgspec
 from msgspec.structs import astuple, replace
@@ -21,6 +21,8 @@ from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.kinds import Entries, Key, entry_of
+from nodes.ledger.receipts import Posting
+from nodes.ledger.settlement import queue_cycle
 from nodes.ledger.succession import first_state
 from nodes.ledger.transactions import decode_under
 from scenarios.workload.base import Submission
@@ -60,9 +62,7 @@ class Trial(TxContext):
 
     def then(self, step: Submission) -> Trial:
         """Try another transaction on the state that this trial leaves, without committing it."""
-        old = self.block
-        block = BlockScope(old.genesis, old.state, old.height, old.time_us, None, old.protocol)
-        block.changes.update(old.changes)
+        block = fork(self.block)
         block.changes.update(self._changes)
         return Trial(block, step)
 
@@ -71,6 +71,45 @@ class Trial(TxContext):
         and the structure of the entries that it wrote (or else read)."""
         entries = (self.written or self.read).items()
         return self.step.type, self.code, frozenset((key[0], _shape(it)) for key, it in entries)
+
+
+class Effect(NamedTuple):
+    """What a transaction, or the settlement of the queues, would do."""
+
+    code: str
+    postings: list[Posting]
+    entries: dict[Key, object]
+    """The entries that it would touch, with their new values unless it deletes them."""
+
+    def equals(self, other: Effect) -> bool:
+        """Whether both have the same code and move the same amounts."""
+        return (self.code, self.postings) == (other.code, other.postings)
+
+
+def fork(old: BlockScope) -> BlockScope:
+    """A copy of a block under execution, whose further changes don't reach the original."""
+    block = BlockScope(old.genesis, old.state, old.height, old.time_us, None, old.protocol)
+    block.changes.update(old.changes)
+    return block
+
+
+def effect_of(block: BlockScope, step: Submission | None) -> Effect:
+    """Try a transaction, or for None the settlement cycle that ends the block."""
+    if step:
+        trial = Trial(block, step)
+        written = {key: it for key, it in trial.written.items() if it is not None}
+        return Effect(trial.code, trial.postings, trial.read | written)
+    effect, block = Effect(OK, [], {}), fork(block)
+    block.state.agenda = None  # it would remember what an earlier trial found blocked
+    changes: dict[Key, object] = block.changes
+    try:
+        for _, action in queue_cycle.run(block):
+            action.commit()
+            effect.postings.extend(action.postings)
+            effect.entries.update((key, changes[key]) for key in action.keys)
+    except Exception:
+        return effect._replace(code=RAISED)
+    return effect
 
 
 class Preview:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from itertools import groupby
 from operator import attrgetter
-from typing import Final, TypeAlias
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -20,8 +20,9 @@ from chainsim.checks.safety.exactly_once import ExactlyOnce
 from chainsim.checks.safety.replayed import Replayed
 from chainsim.explore.generate.disorder import drawn_out
 from chainsim.explore.generate.ledger import as_script, planned, seeded
+from chainsim.explore.generate.obstruction import Blocks, Obstructor
 from chainsim.explore.generate.probing import Prober
-from chainsim.explore.generate.small_market import small_market
+from chainsim.explore.generate.small_market import few_deals, small_market
 from chainsim.explore.sweep.coverage import Transactions
 from chainsim.explore.sweep.outcome import DETAIL, Found, Outcome, broken, unexpected
 from chainsim.explore.sweep.watchdog import watchdog
@@ -43,7 +44,7 @@ from scenarios.loader import resolved_toml
 from scenarios.plan.submissions import context_of
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, declared
-from scenarios.workload.base import Submission
+from scenarios.workload.base import Context, Submission
 from scenarios.workload.market import Market
 
 STATE: Final = "ledger-state"
@@ -58,16 +59,30 @@ IRREGULAR: Final = "a request that no honest client sends"
 DISTURBANCES: Final = (SNAPSHOTS, IRREGULAR)
 """The draws of a run that its script doesn't show."""
 
-Blocks: TypeAlias = Iterator[list[Submission]]
-
 
 def run_probed(base: Scenario, seed: int) -> Outcome:
     """Run a reduced version of the market in ``base``, with random transactions inserted.
 
     A failing outcome includes a scenario whose script repeats every transaction sent.
     """
-    scenario, sent = small_market(seeded(base, seed)), list[Submission]()
-    outcome = _judged(scenario, "", lambda run: run.probed(sent))
+    return _scripted(small_market(seeded(base, seed)), _Run.probed)
+
+
+def run_obstructed(base: Scenario, seed: int) -> Outcome:
+    """Run a few deals of the market in ``base``, whose conditions change between their steps.
+
+    A failing outcome includes a scenario whose script repeats every transaction sent.
+    """
+    return _scripted(few_deals(seeded(base, seed)), _Run.obstructed)
+
+
+MARKET_RUNS: Final = (run_probed, run_obstructed)
+"""The runs that a seed adds for a scenario with a ``market`` workload."""
+
+
+def _scripted(scenario: Scenario, blocks: Callable[[_Run], Blocks]) -> Outcome:
+    sent: list[Submission] = []
+    outcome = _judged(scenario, "", lambda run: run.recorded(blocks(run), sent))
     toml = resolved_toml(as_script(scenario, sent)) if outcome.found else ""
     return replace(outcome, scenario=toml)
 
@@ -147,18 +162,29 @@ class _Run:
         plan = planned(self._scenario, self.ledger.genesis, self._keys)
         return (list(block) for _, block in groupby(plan, attrgetter("at_us")))
 
-    def probed(self, sent: list[Submission]) -> Blocks:
-        """Yield the market's blocks with random transactions inserted, and append them to ``sent``.
+    def probed(self) -> Blocks:
+        """The market's blocks, with random transactions inserted."""
+        market, context = self._market()
+        return Prober(list(drawn_out(market, context)), context).blocks(lambda: self.ledger)
+
+    def obstructed(self) -> Blocks:
+        """The market's blocks, with changes of the conditions of its steps."""
+        market, context = self._market()
+        return Obstructor(market.plan(context), lambda: self.ledger).blocks()
+
+    def _market(self) -> tuple[Market, Context]:
+        [market] = (it for it in self._scenario.workload if isinstance(it, Market))
+        return market, context_of(self._scenario, self.ledger.genesis, self._keys)
+
+    def recorded(self, blocks: Blocks, sent: list[Submission]) -> Blocks:
+        """Yield ``blocks``, and append their transactions to ``sent``.
 
         Stops early if a ledger entry is wrong, because a later block could overwrite it before the
         checks compare entries at the end of the run.
         """
-        [market] = (it for it in self._scenario.workload if isinstance(it, Market))
-        context = context_of(self._scenario, self.ledger.genesis, self._keys)
-        prober = Prober(list(drawn_out(market, context)), context)
         assert self.suite.audit is not None
         books = self.suite.audit.books
-        for block in prober.blocks(lambda: self.ledger):
+        for block in blocks:
             sent += block
             yield block
             is_due = self.ledger.height % COMPARE_EVERY == 0

@@ -27,7 +27,7 @@ from chainsim.explore.generate.twin_rounds import twins
 from chainsim.explore.sweep.aimed_run import run_aimed
 from chainsim.explore.sweep.feedback import Feedback
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.ledger_run import run_on_ledger, run_probed
+from chainsim.explore.sweep.ledger_run import MARKET_RUNS, run_on_ledger
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.shares import AIMED, STAGES, TIMED, TWINS, parts_of
@@ -110,9 +110,10 @@ def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
 def _run_ledger(job: Job, seed: int, scenario: Scenario) -> Outcome:
     """Run a scenario on a ledger alone; if a market passes, rerun it with extra transactions."""
     outcome = run_on_ledger(scenario)
-    if outcome.found or not has_market(job.base):
-        return outcome
-    return _joined(outcome, run_probed(job.base, seed))
+    for further in MARKET_RUNS if has_market(job.base) else ():
+        if not outcome.found:
+            outcome = _joined(outcome, further(job.base, seed))
+    return outcome
 
 
 def _run_with_states(job: Job, seed: int, scenario: Scenario) -> Outcome:

@@ -71,7 +71,7 @@ def _sell(cycle: Cycle, series: Series, vault: str, attestation: tx.VaultAttest)
             daily.add(vault, attestation)
             _fix_price(daily, series)
     ministry = Trader(participants.mof, "mof", participants.treasury, participants.treasury)
-    if plan.one_in(2):
+    if not plan.one_in(4):
         lots = sell(cycle, series)
         buy_back(cycle, series, [replace(lot, amount=1) for lot in lots])
     else:

@@ -33,7 +33,9 @@ def subscriptions(cycle: Cycle) -> None:
     if existing and plan.one_in(2):
         series = plan.stream.pick(existing)
     else:
-        series = define(cycle, plan.pick("pib", "mtb", "sukuk", "bond", "bond", "bill"))
+        series = define(cycle, plan.pick("pib", "mtb", "sukuk", "sukuk", "bond", "bond", "bill"))
+        if series.underlying and not series.coupon_e4 and not cycle.misses():
+            series = define(cycle, "sukuk")  # only an auction can sell one without a rental rate
     sell(cycle, series)
     service(cycle, series, [])
 
@@ -42,7 +44,8 @@ def sell(cycle: Cycle, series: Series) -> list[Lot]:
     """Plan a sale of a series at a fixed price, often oversubscribed; return the orders."""
     plan = cycle.plan
     clients = [t for t in plan.participants.trading("investor") if t.exchange]
-    buyers = dict.fromkeys([*plan.stream.sample(clients, 3), plan.trader(), plan.trader()])
+    bank = plan.trader(among=plan.participants.trading("dealer"))
+    buyers = dict.fromkeys([*plan.stream.sample(clients, 3), bank, plan.trader()])
     lots = [Lot(it, series, series.denomination * plan.stream.between(1, 5)) for it in buyers]
     for lot in lots:
         cycle.fund(
@@ -74,12 +77,15 @@ def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> N
     plan, mof, sbp = cycle.plan, cycle.plan.participants.mof, cycle.plan.participants.sbp
     cycle.keep_day()
     day = cycle.day + plan.pick(1, 2, 2)
+    due = plan.date_of(day) - timedelta(plan.pick(0, 0, 0, 1))  # perhaps a closed day
+    if not cycle.misses():
+        due = max(due, cycle.today + timedelta(1), series.issue_date)
     amounts, firms = [lot.amount for lot in lots], plan.participants.of_role("vasp", "dealer")
     opening = tx.OfferOpen(
         id=plan.name("offer"),
         amount=tx.Money(series.id, plan.pick(max(amounts), max(amounts), sum(amounts))),
         price_e4=plan.stream.between(900_000, 1_100_000) * (10_000 if series.metal else 1),
-        settlement_date=plan.date_of(day) - timedelta(plan.pick(0, 0, 0, 1)),
+        settlement_date=due,
         buyback=buyback,
         exchanges=tuple(plan.stream.sample(firms, 3)) if plan.one_in(5) else (),
     )
