@@ -1,9 +1,8 @@
 """Acceptance of generated market activity: how much of the ledger ``explore-money`` reaches.
 
 Each seed is drawn and run as by ``chainsim explore``, alternating with the same seed of
-``explore-base``, and the CPU time of both is taken. The agreed blocks are then executed again under
-a line tracer, so that neither planning nor checks count towards coverage. A step is valid if it
-succeeds when the same plan runs on one ledger without a network.
+``explore-base``, and the CPU time of both is taken. A step is valid if it succeeds when the same
+plan runs on one ledger without a network. ``tools.mutation.guards`` measures the guards reached.
 """
 
 from __future__ import annotations
@@ -19,36 +18,37 @@ from chainsim.runs.build import Simulation
 from chainsim.trace.records import Executed
 from nodes.block import Block
 from nodes.ledger.codes import OK
-from nodes.ledger.execution import Ledger
 from nodes.ledger.receipts import Receipt
 from scenarios.loader import load
 from scenarios.schema import Scenario
 from scenarios.workload.market.features import GENERATORS
 from tests.unit.scenarios.bare_market import receipts_of
 from tools.acceptance.command import Scale, Verdict
-from tools.acceptance.ledger_coverage import lines_run, reachable
 from tools.journal import Journal, Step
+from tools.mutation import guards
+from tools.mutation.measure import isolated
 
 SEEDS = 300
 CHUNK = 25
 STRATEGY = "swarm"
-MIN_STATEMENTS_PERCENT = 90
-MIN_REFUSALS_PERCENT = 75
+GUARDS_CPU_S = 60
+MIN_GUARDS_PERCENT = 77
 MIN_SURVIVING_PERCENT = 80
 MAX_COST = 3
 
 
 def steps(scale: Scale) -> list[Step]:
-    """One measurement for each chunk of seeds."""
+    """One measurement for each chunk of seeds, and one of the guards."""
     seeds = range(scale.of(SEEDS))
-    return [
+    sweep = partial(guards.measure, 0, scale.of(GUARDS_CPU_S))
+    return [Step("guards", partial(isolated, sweep))] + [
         Step(f"seeds/{first}", partial(_measure, seeds[first : first + CHUNK]))
         for first in seeds[::CHUNK]
     ]
 
 
 class _Run:
-    """One seed of a base: its CPU time, its outcome, the agreed blocks and an empty ledger."""
+    """One seed of a base: its CPU time, its outcome and the agreed blocks."""
 
     def __init__(self, base: Scenario, seed: int) -> None:
         self.blocks: dict[int, Block] = {}
@@ -60,24 +60,12 @@ class _Run:
         self.cpu_ns = wall_clock.cpu_ns() - start_ns
 
     def _begin(self, simulation: Simulation) -> None:
-        self.ledger = Ledger(
-            simulation.genesis, None, simulation.verifier, simulation.spec.declared
-        )
         self._honest = simulation.context.honest
         simulation.recorder.subscribe(Executed, self._keep)
 
     def _keep(self, record: Executed) -> None:
         if record.block is not None and record.node in self._honest:
             self.blocks.setdefault(record.sequence, record.block)
-
-
-def _execute(runs: list[_Run]) -> None:
-    for run in runs:
-        time_us = 0
-        for height, block in sorted(run.blocks.items()):
-            outcome = run.ledger.execute_block(height, time_us, block.batch)
-            assert outcome.state_root == block.header.state_root, "it repeats the run's execution"
-            time_us = outcome.time_us
 
 
 def _accepted(receipts: list[Receipt]) -> set[tuple[str, int]]:
@@ -106,7 +94,6 @@ def _measure(seeds: range) -> dict[str, Any]:
         "money_ns": sum(run.cpu_ns for run in runs),
         "valid": valid,
         "survived": survived,
-        "lines": sorted(lines_run(partial(_execute, runs))),
         "succeeded": sorted(succeeded),
         "alarms": [f"{found.check} at seed {o.seed}" for o in outcomes for found in o.found],
     }
@@ -120,23 +107,17 @@ def _share(figure: str, part: int, whole: int, percent: int) -> Verdict:
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     """Compare the kinds executed, coverage, cost and alarms with their targets."""
     chunks = journal.matching("seeds/").values()
-    lines = {(file, line) for chunk in chunks for file, line in chunk["lines"]}
+    sweep = journal["guards"]
     missing = sorted(GENERATORS.keys() - {kind for chunk in chunks for kind in chunk["succeeded"]})
     kinds = " ".join([str(len(GENERATORS) - len(missing)), *(f"-{kind}" for kind in missing)])
     cost = sum(chunk["money_ns"] for chunk in chunks) / sum(chunk["base_ns"] for chunk in chunks)
-    alarms = [alarm for chunk in chunks for alarm in chunk["alarms"]]
-    statements = [statement.ran(lines) for statement in reachable()]
-    refusals = [statement.ran(lines) for statement in reachable() if statement.is_refusal]
+    alarms = [alarm for chunk in (*chunks, sweep) for alarm in chunk["alarms"]]
     valid, survived = (sum(chunk[name] for chunk in chunks) for name in ("valid", "survived"))
     return [
         Verdict("transaction kinds that succeed", str(len(GENERATORS)), kinds, not missing),
         _share(
-            "reachable ledger statements run",
-            sum(statements),
-            len(statements),
-            MIN_STATEMENTS_PERCENT,
+            "guards that pass and refuse", sweep["both"], len(sweep["places"]), MIN_GUARDS_PERCENT
         ),
-        _share("refusals reached", sum(refusals), len(refusals), MIN_REFUSALS_PERCENT),
         _share("valid steps that survive the faults", survived, valid, MIN_SURVIVING_PERCENT),
         Verdict("CPU time, over explore-base's", f"≤ {MAX_COST}", f"{cost:.2f}", cost <= MAX_COST),
         Verdict("alarms", "none", ", ".join(alarms[:5]) or "none", not alarms),

@@ -9,6 +9,7 @@ from __future__ import annotations
 import argparse
 import json
 import re
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from hashlib import sha256
@@ -16,7 +17,7 @@ from pathlib import Path
 
 from tools.journal import Journal, Step, source_digest
 from tools.mutation.measure import SWEEPS_OF, Result, explore, isolated, probe, turns
-from tools.mutation.sites import ROOT, Site, area_of, population, sample
+from tools.mutation.sites import ROOT, Site, area_of, located, population, sample
 
 
 def _probe(sites: list[Site], sweep: str, first: int, share_s: float) -> Result:
@@ -39,9 +40,21 @@ def _probes(sites: list[Site], first: int, limit_s: float, journal: Journal) -> 
     return {sweep: journal[f"probe/{sweep}"] for sweep in shares}
 
 
+def _saved(path: Path, only: str, everything: list[Site]) -> Iterator[Site]:
+    """The mutants of a saved file whose name matches ``only``, in the present code."""
+    for row in json.loads(path.read_text(encoding="utf-8"))["mutants"]:
+        old = Site(*(row[name] for name in Site._fields))
+        if site := located(old, everything):
+            yield site
+        elif re.search(only, old.name):
+            raise SystemExit(f"the code of {old.name} has changed: {old.code}")
+
+
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tools.mutation", description=__doc__)
-    parser.add_argument("--sample-seed", type=int, required=True, help="selects the mutants")
+    choice = parser.add_mutually_exclusive_group(required=True)
+    choice.add_argument("--sample-seed", type=int, help="selects the mutants")
+    choice.add_argument("--again", type=Path, help="take the mutants of this saved file")
     parser.add_argument("--mutants", type=int, default=80, help="size of the sample")
     parser.add_argument("--only", default="", help="sample the mutants whose name matches this")
     parser.add_argument("--cpu", type=float, default=60, help="CPU seconds for each mutant")
@@ -55,7 +68,10 @@ def _options() -> argparse.Namespace:
 def main() -> None:
     options, source = _options(), source_digest(ROOT, suffixes=(".py", ".toml", ".csv"))
     everything = [site for site in population() if re.search(options.only, site.name)]
-    sites = sample(everything, options.sample_seed, min(options.mutants, len(everything)))
+    if options.again:
+        sites = list(_saved(options.again, options.only, everything))
+    else:
+        sites = sample(everything, options.sample_seed, min(options.mutants, len(everything)))
     key = sha256(repr((sites, options.cpu, options.first)).encode()).hexdigest()[:12]
     journal = Journal(ROOT / ".acceptance" / f"mutation-{source}-{key}.jsonl")
     probes = _probes(sites, options.first, options.cpu, journal)

@@ -56,7 +56,8 @@ class Turn(NamedTuple):
 
 
 @cache
-def _job(sweep: str) -> Job:
+def job_of(sweep: str) -> Job:
+    """The default sweep of one of ``SWEEPS``."""
     plan = Plan(first=0, last=1, strategy="swarm", out=ROOT)
     return job_for(explorable(load(*SWEEPS[sweep])), plan, fixed_size=False)
 
@@ -67,7 +68,7 @@ def _cpu_s() -> float:
 
 def _failure(sweep: str, seed: int) -> Found | None:
     signal.setitimer(signal.ITIMER_PROF, SEED_LIMIT_S)  # its signal ends the process
-    failures = run_chunk(_job(sweep), seed, 1).outcomes
+    failures = run_chunk(job_of(sweep), seed, 1).outcomes
     return failures[0].worst if failures else None
 
 
@@ -103,7 +104,7 @@ def probe(sites: Sequence[Site], sweep: str, first: int, limit_s: float) -> Resu
     seed with its CPU time and the mutants that would change it, and any alarms."""
     probes = patching.instrument(sites)
     probes.reached.clear()
-    _job(sweep)
+    job_of(sweep)
     loading = set(probes.reached)
     rows: list[tuple[int, float, list[str]]] = []
     alarms = []

@@ -149,9 +149,9 @@ def apply(site: Site) -> None:
     _patch([site], mutated)
 
 
-def instrument(sites: Sequence[Site]) -> Probes:
-    """Add a probe for each site."""
-    probes, indices = Probes(), {site: index for index, site in enumerate(sites)}
+def instrument(sites: Sequence[Site], probes: Probes | None = None) -> Probes:
+    """Add a probe for each site; they report to ``probes``, by default to new ones."""
+    probes, indices = probes or Probes(), {site: index for index, site in enumerate(sites)}
     _patch(sites, lambda node, site: probed(node, site, indices[site]), probes)
     return probes
 

@@ -86,6 +86,12 @@ def sample(sites: list[Site], seed: int, count: int) -> list[Site]:
     return Stream(seed, "mutants").sample(sites, count)
 
 
+def located(old: Site, sites: list[Site]) -> Site | None:
+    """The mutant among ``sites`` that is ``old`` after its code moved within the file."""
+    same = (it for it in sites if it._replace(line=old.line, column=old.column) == old)
+    return min(same, key=lambda it: abs(it.line - old.line), default=None)
+
+
 def _functions(scope: ast.Module | ast.ClassDef) -> Iterator[ast.FunctionDef]:
     for node in scope.body:
         if isinstance(node, ast.FunctionDef):
