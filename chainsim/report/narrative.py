@@ -15,11 +15,11 @@ from msgspec.structs import astuple, replace
 from chainsim.report.names import MAX_NAMED, Names, city_name, first_few
 from chainsim.report.plain_words import BROKEN, DOUBTFUL, FORMAL, MISSED, STALLS, listed, sentences
 from chainsim.results.obligations.wording import still_due
-from chainsim.results.outcome import Outcome, idle_faults, outcome_of
+from chainsim.results.outcome import LONG_OUTAGE_US, Outcome, idle_faults, outcome_of
 from chainsim.results.requests import Requests
 from chainsim.results.settlements import wording
 from chainsim.results.summary import CheckLine, FaultLine, RunSummary
-from chainsim.results.verdict import dropped, held, recorded_losses, short_outages
+from chainsim.results.verdict import dropped, held, recorded_losses, short_outages, while_closed
 from chainsim.text.quantities import plural, seconds
 
 SOUND: Final = "no money was misplaced"
@@ -131,9 +131,10 @@ def _harms(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]
 
 
 def _concerns(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
-    outage = summary.service.longest_outage()
+    outage = summary.service.worst_outage(LONG_OUTAGE_US)
     if outage and "outage" in outcome.concerns and not _has_forked(summary):
         span = summary.clock.span(outage.from_us, outage.until_us if outage.is_over else None)
+        span += while_closed(summary.service, outage)
         aside = "separately, there was " if _is_due_to_absence(summary) else ""
         yield f"{aside}no service for {outage.length}, from {span}"
     if "short-outages" in outcome.concerns:

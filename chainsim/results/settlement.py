@@ -14,6 +14,7 @@ from chainsim.results.auction_delays import AuctionDelays
 from chainsim.results.queues import QueueMeter
 from chainsim.results.requests import Requests
 from chainsim.results.settlement_values import Auction, AuctionRow, Figure, Settlement
+from chainsim.text.moments import clock_of
 from nodes.block import Block
 from nodes.ledger.issuance.auction_report import (
     AUCTION_RECEIPT_TYPES,
@@ -87,6 +88,9 @@ def settlement(
     }
     late_us = scenario.consensus.block_interval + scenario.consensus.request_timeout
     delays = AuctionDelays(requests, late_us)
+    if delays.settled_us and (clock := clock_of(scenario)).is_real:
+        # After an outage, the ledger's date lags behind the real one.
+        settled_on |= {id_: clock.date(at_us) for id_, at_us in delays.settled_us.items()}
     return Settlement(
         dvp={step: steps[step] for step in DVP_STEPS.values() if steps[step]},
         queues=meter.result(),

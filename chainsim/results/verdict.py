@@ -12,7 +12,7 @@ from chainsim.exit_codes import ExitCode
 from chainsim.results.obligations.wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, Failure, Outcome, idle_faults, outcome_of
 from chainsim.results.run_result import RunResult
-from chainsim.results.service.periods import OUTAGE_STATES, Service
+from chainsim.results.service.periods import OUTAGE_STATES, Outage, Service
 from chainsim.results.service.saturation import WINDOWS_FULL
 from chainsim.results.settlements import wording
 from chainsim.results.summary import CheckLine, FaultLine, NodeLine, RunSummary, Transactions
@@ -175,10 +175,10 @@ def concerns(run: RunResult | RunSummary) -> Iterator[str]:
     """A phrase for each concern of a run's outcome other than money, the most serious first."""
     for concern in outcome_of(run).concerns:
         if concern == "outage":
-            longest = run.service.longest_outage()
-            assert longest is not None
-            since = run.clock.at(longest.from_us)
-            yield f"no service for {longest.length} from {since} ({longest.explanation})"
+            worst = run.service.worst_outage(LONG_OUTAGE_US)
+            assert worst is not None
+            since = run.clock.at(worst.from_us) + while_closed(run.service, worst)
+            yield f"no service for {worst.length} from {since} ({worst.explanation})"
         elif concern == "liveness-not-judged":
             yield from (
                 f"liveness is not judged: {it.detail}" for it in run.checks if it.name == "liveness"
@@ -193,6 +193,12 @@ def concerns(run: RunResult | RunSummary) -> Iterator[str]:
             yield held(run.transactions)
         elif concern == "idle-faults":
             yield from without_effect(idle_faults(run), MAX_REASONS)
+
+
+def while_closed(service: Service, outage: Outage) -> str:
+    """A clause for an outage that began and ended outside the opening hours; otherwise empty."""
+    is_outside = outage.is_over and not service.counted_us(outage.from_us, outage.until_us)
+    return ", while the market was closed" if is_outside else ""
 
 
 def short_outages(service: Service) -> str:

@@ -44,6 +44,10 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The date at a time; None if the run has no dates."""
         return self.first and self.timetable.date_at(at_us)
 
+    def business_date(self, at_us: int) -> datetime.date | None:
+        """The date at a time or, on a closed day, that of the business day before it."""
+        return self.first and self.timetable.date_of(self.timetable.number_at(at_us))
+
     def moment(self, at_us: int) -> datetime.datetime | None:
         """The local date and time; None unless days are real."""
         return self.timetable.moment_at(at_us) if self.is_real else None

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 import chainsim
 from chainsim.report.outages import days_with_outages
 from chainsim.results.obligations import wording
+from chainsim.results.verdict import full_verdict
 from nodes.ledger.closed_days import ClosedDays
 from scenarios.genesis import make_genesis
 from scenarios.loader import ScenarioErrors, load_text
@@ -17,7 +18,7 @@ from scenarios.plan.submissions import submissions
 from scenarios.real_weeks import RealWeeks
 from scenarios.timetable import timetable_of
 from scenarios.validation.genesis import cheap_keys
-from tests.simulation.test_settlements import MARKET
+from tests.simulation.test_settlements import AUCTION, MARKET
 
 HOUR_US = 3_600_000_000
 FRIDAY = date(2027, 3, 12)
@@ -142,6 +143,22 @@ def test_an_outage_on_saturday_belongs_to_that_day_and_the_weekend_lowers_no_rat
     [(uptime_ppm, day, _)] = days_with_outages(summary)
     assert (day, round(uptime_ppm, -3)) == (date(2027, 3, 13), 750_000)
     assert summary.figures["offered_rate"] == 1
+
+
+def test_an_auction_settled_on_saturday_has_that_date_and_needs_fridays_liquidity():
+    absence = outage("2027-03-12T12:00:00", "24h", ["cb"])
+    summary = chainsim.run(week(AUCTION, "calendar.start=2027-03-11", absence)).summary
+    assert summary.settlement.auctions[0].title == "weekly, settled 2027-03-13 (due 2027-03-12)"
+    assert [it.date for it in summary.money.liquidity] == [FRIDAY]
+
+
+def test_maintenance_on_the_weekend_is_named_as_such_and_hides_no_shorter_outage():
+    maintenance = outage("2027-03-13T06:00:00", "6h")
+    alone = chainsim.run(week(COUPONS, HOURS, maintenance)).summary
+    assert "from 2027-03-13 06:00, while the market was closed" in full_verdict(alone)
+    second = outage("2027-03-16T10:00:00", "1h").removeprefix("faults=[")
+    both = chainsim.run(week(COUPONS, HOURS, f"{maintenance[:-1]},{second}")).summary
+    assert "no service for 60 min from 2027-03-16 10:00 (" in full_verdict(both)
 
 
 def test_a_step_on_saturday_is_refused_by_its_date_and_reported_by_its_time():

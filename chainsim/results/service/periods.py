@@ -167,6 +167,14 @@ class Service(msgspec.Struct, frozen=True):
     def longest_outage(self) -> Outage | None:
         return max(self.outages(), key=lambda outage: outage.length_us, default=None)
 
+    def worst_outage(self, at_least_us: int) -> Outage | None:
+        """Of the outages of at least this length, the one that took most of the opening hours."""
+        return max(
+            (it for it in self.outages() if it.length_us >= at_least_us),
+            key=lambda it: (self.counted_us(it.from_us, it.until_us), it.length_us),
+            default=None,
+        )
+
     def longest_impaired(self, count: int) -> tuple[list[Period], int]:
         """The ``count`` longest impaired periods in time order, and the number of the others."""
         impaired = [period for period in self.periods if period.state != "serving"]

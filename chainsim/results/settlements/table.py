@@ -85,7 +85,7 @@ class SettlementLog:
         self._late_us: Final = late_us
         self._requested: Final = Requested(books)
         is_planned = register.clock().timed
-        day_at = clock_of(scenario).date if is_planned else lambda _at_us: books.today
+        day_at = clock_of(scenario).business_date if is_planned else lambda _at_us: books.today
         self._liquidity: Final = LiquidityMeter(books, day_at)
         suite.audit.followers.extend((self._requested.on_receipt, self._liquidity.on_receipt))
 
