@@ -17,7 +17,7 @@ class ExitCode(IntEnum):
 
     OK = 0
     EXPECTATION = 1
-    """An expectation of the scenario fails."""
+    """An expectation of the scenario fails, or a sweep judged no seed."""
     USAGE = 2
     """Bad usage or a bad scenario: nothing ran."""
     SAFETY = 3

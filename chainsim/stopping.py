@@ -14,9 +14,11 @@ from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from math import inf
 from types import FrameType
-from typing import Final
+from typing import Final, TypeVar
 
 from chainsim import wall_clock
+
+T = TypeVar("T")
 
 GRACE_S: float = 0.8
 """The time for saving results after the deadline."""
@@ -28,6 +30,7 @@ POLL_S: Final = 0.1
 _limit_s: Final = ContextVar("limit", default=inf)
 _interrupted_s: Final = ContextVar("interrupted", default=inf)
 _grace_s: Final = ContextVar("grace", default=0.0)
+_is_cancelled: Final = ContextVar[Callable[[], bool]]("cancelled", default=lambda: False)
 
 
 class Abandoned(BaseException):
@@ -53,6 +56,11 @@ def interruption() -> Iterator[Callable[[], object]]:
         yield lambda: _interrupted_s.set(_now_s())
 
 
+def cancellable(is_cancelled: Callable[[], bool]) -> AbstractContextManager[None]:
+    """Also abandon a block at the first ``checkpoint`` at which ``is_cancelled()`` holds."""
+    return _set(_is_cancelled, is_cancelled)
+
+
 def is_interrupted() -> bool:
     """Whether Ctrl-C has moved the deadline."""
     return _interrupted_s.get() < inf
@@ -65,7 +73,7 @@ def left_s() -> float:
 
 def checkpoint(_progress: object = None) -> None:
     """Raise ``Abandoned`` after the deadline. It can serve as a run's progress callback."""
-    if left_s() <= 0:
+    if left_s() <= 0 or _is_cancelled.get()():
         raise Abandoned
 
 
@@ -99,7 +107,7 @@ def abandonable(on_tick: Callable[[FrameType | None], None] = lambda _: None) ->
 
 
 @contextmanager
-def _set(variable: ContextVar[float], value: float) -> Iterator[None]:
+def _set(variable: ContextVar[T], value: T) -> Iterator[None]:
     token = variable.set(value)
     try:
         yield

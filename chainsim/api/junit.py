@@ -121,7 +121,7 @@ def of_sweep(name: str, report: SweepReport) -> Suite:
     elif report.interrupted:
         cases.append(Case("run", "error", report.lost or "the sweep was interrupted"))
     else:
-        cases.append(Case("run", "passed" if report.runs else "skipped", "no seed was run"))
+        cases.append(Case("run", "passed" if report.runs else "failure", "no seed was run"))
     if undecided := report.undecided_seeds:
         message = f"not judged in {len(undecided)} of {report.runs} runs, first seed {undecided[0]}"
         cases.append(Case("liveness of undecided runs", "skipped", message))

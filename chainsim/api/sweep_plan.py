@@ -81,8 +81,8 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
         job = _with_goal(job, Goal(plan.worst, attackers, plan.no_evidence), plan)
     elif plan.attackers or plan.no_evidence:
         raise Refused("--attackers and --no-evidence need --worst METRIC")
-    if plan.resume and plan.spec is None:
-        job = as_begun(plan.out, job)
+    if plan.resume:
+        job = as_begun(plan.out, job, any_checks=plan.spec is None, any_sizes=not plan.sizes)
     if job.goal is not None:
         return job
     if strategy.has_network:

@@ -137,7 +137,8 @@ def command(
     """Run many seeds, each with faults drawn by a strategy, with all checks on.
 
     Failures are grouped, and the first of each group is saved as a run, for replay and shrink. Seed
-    i gives the same run whatever the number of jobs. Exits with 3 or 4 if a run fails.
+    i gives the same run whatever the number of jobs. Exits with 3 or 4 if a run fails, and with 1
+    if no seed was judged.
     """
     from chainsim.api import junit as xml
     from chainsim.api.exploring import explore

@@ -59,13 +59,19 @@ RARER: Final = 4
 """Later messages of a kind and term are this many times less likely to be hit than the first."""
 
 
-def short_run(base: Scenario, model: FaultModel, seed: int) -> Scenario:
+def short_run(
+    base: Scenario,
+    model: FaultModel,
+    seed: int,
+    strategy: str = "aimed",
+    lengths: tuple[int, ...] = LENGTHS,
+) -> Scenario:
     """Build a seed's short scenario, to which ``Aimer`` later adds faults. Raises ``CantDraw``."""
-    stream, model = Stream(seed, "explore/aimed"), admitted(model, declared(base))
+    stream, model = Stream(seed, f"explore/{strategy}"), admitted(model, declared(base))
     scenario = plain_cluster(base, model, seed, stream, RATES)
     scenario = with_relative_fsync(with_relative_latency(scenario), model)
     [requests], cast = scenario.workload, cast_of(scenario)
-    stop_us = (stream.pick(LENGTHS) + QUIET) * cast.timeout_us
+    stop_us = (stream.pick(lengths) + QUIET) * cast.timeout_us
     duration_us = stop_us + RECOVERY * cast.timeout_us
     scenario = replace(scenario, duration=duration_us, workload=(replace(requests, stop=stop_us),))
     slowness: list[Fault] = []
@@ -74,7 +80,8 @@ def short_run(base: Scenario, model: FaultModel, seed: int) -> Scenario:
         until_us = None if _must_back_off(cast.protocol) else stop_us
         slowness = [Link(from_=cast.ids, to=cast.ids, latency=latency_us, at=1, until=until_us)]
     model = replace(model, byzantine=model.byzantine // 2)
-    lasting = [until_last_request(it, stop_us) for it in lasting_faults(scenario, model, stream)]
+    quiet_us = stop_us - QUIET * cast.timeout_us  # later requests get no help from an attacker
+    lasting = [until_last_request(it, quiet_us) for it in lasting_faults(scenario, model, stream)]
     return with_faults(scenario, [*slowness, *lasting])
 
 

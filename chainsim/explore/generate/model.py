@@ -70,11 +70,13 @@ def table_of(scenario: Scenario) -> FaultModel | None:
 
 
 def model_of(scenario: Scenario) -> FaultModel:
-    """Return the fault model that a scenario's ``[explore]`` table describes. Cluster sizes and
-    slow networks copied from a shipped scenario suit PBFT, and are adapted to other protocols."""
+    """Return the fault model that a scenario's ``[explore]`` table describes. The sizes of a
+    shipped base or of an unchanged copy of its table suit PBFT, as do slow networks copied from
+    one, and are adapted to other protocols."""
     model, protocol = table_of(scenario) or FaultModel(), declared(scenario)
     shipped = next((it for it in MODELS.values() if it.sizes == model.sizes), FaultModel())
-    if protocol.fault_model == "crash" and model.sizes and model.sizes == shipped.sizes:
+    is_shipped = shipped in (model, MODELS.get(scenario.name))
+    if protocol.fault_model == "crash" and model.sizes and is_shipped:
         model = msgspec.structs.replace(model, sizes=CRASH_SIZES)
     if protocol.opaque and model.slow_network == shipped.slow_network:
         model = msgspec.structs.replace(model, slow_network=0)  # its time-outs needn't grow
@@ -82,6 +84,14 @@ def model_of(scenario: Scenario) -> FaultModel:
         tolerant = tuple(n for n in model.sizes if max_faulty(n, protocol.fault_model))
         model = msgspec.structs.replace(model, sizes=tolerant or model.sizes)
     return model
+
+
+def former_sizes(scenario: Scenario, sizes: tuple[int, ...]) -> tuple[int, ...]:
+    """The sizes that releases up to 0.5.0 drew in place of ``sizes``; their journals have them."""
+    if scenario.name == "explore-protocol" and sizes == model_of(scenario).sizes:
+        return tuple(5 if size == 6 else size for size in sizes)
+    is_listed = sizes and any(it.sizes == sizes for it in MODELS.values())
+    return CRASH_SIZES if is_listed and declared(scenario).fault_model == "crash" else sizes
 
 
 def behaviours_of(model: FaultModel) -> tuple[str, ...]:

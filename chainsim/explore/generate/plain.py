@@ -1,6 +1,6 @@
 """Builds the cluster for short runs: a base's validators, plain requests and no CPU costs.
 
-The strategies ``stages`` and ``aimed`` use it, so that all their time goes to the protocol.
+The strategies ``stages``, ``aimed`` and ``locks`` use it, to spend all their time on the protocol.
 """
 
 from __future__ import annotations
@@ -37,8 +37,9 @@ LIKED: Final = (ALTER, ALTER, ALTER, ALTER, "twins")
 """The Byzantine behaviours that are drawn if the protocol and the fault model allow them."""
 FREE_CPU: Final = Cpu(sign=0, verify=0, execute=0)
 """A fault cannot stop a message that waits for the CPU, so none shall wait."""
-RECOVERY: Final = 200
-"""The time-outs that a run may take after its last request."""
+RECOVERY: Final = 64
+"""The time-outs from a run's last request to its end. While requests are open it goes on beyond
+that, but only until liveness has a verdict."""
 
 
 def plain_cluster(
@@ -62,7 +63,7 @@ def plain_cluster(
         observers=(),
         genesis=GenesisSpec(include="clients"),
         workload=(Requests(rate=max(1, rate), start=1_000, stop=2_000),),
-        expect=Expect(safety="holds", liveness="recovers"),
+        expect=Expect(safety=base.expect.safety, liveness=base.expect.liveness),
     )
     if errors := problems(replace(scenario, duration=HOUR_US)):
         raise CantDraw(f"with plain requests, {errors[0].path}: {errors[0].message}")
@@ -88,7 +89,7 @@ def lasting_faults(scenario: Scenario, model: FaultModel, stream: Stream) -> lis
 
 
 def until_last_request(fault: Fault, stop_us: int) -> Fault:
-    """End a fault that alters messages at ``stop_us``, the last request, so that the run can
+    """End a fault that alters messages at ``stop_us``, by the last request, so that the run can
     finish. Any other timed Byzantine fault (the validator's silence) starts then."""
     if not isinstance(fault, ByzantineFault):
         return fault

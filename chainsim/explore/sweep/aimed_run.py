@@ -1,4 +1,4 @@
-"""Runs a seed of the strategy ``aimed``: shows each message to the ``Aimer``, and adds its faults.
+"""Runs a seed of ``aimed`` or ``locks``: shows each message to an ``Aimer``, and adds its faults.
 
 A run that doesn't pass is repeated from its scenario alone, with those faults. Only the outcome of
 that second run counts, so every reported failure replays.
@@ -19,18 +19,18 @@ from scenarios.faults.base import SENT
 from scenarios.schema import Scenario, declared
 
 
-def run_aimed(job: Job, seed: int, scenario: Scenario) -> Outcome:
-    """Run one seed of the strategy ``aimed``, which injects faults in reaction to messages."""
-    outcome, scenario = aim(job, scenario)
+def run_aimed(job: Job, seed: int, scenario: Scenario, kind: type[Aimer] = Aimer) -> Outcome:
+    """Run one seed in which an aimer of this ``kind`` injects faults in reaction to messages."""
+    outcome, scenario = aim(job, scenario, kind)
     if outcome.found or outcome.undecided:
         again = run_scenario(scenario, memoise=True, further=job.further)
         outcome = in_sweep(again, seed, scenario)
     return replace(outcome, aimed_runs=1)
 
 
-def aim(job: Job, scenario: Scenario) -> tuple[Outcome, Scenario]:
+def aim(job: Job, scenario: Scenario, kind: type[Aimer] = Aimer) -> tuple[Outcome, Scenario]:
     """Run a scenario while injecting faults; return the outcome and the scenario plus faults."""
-    aimer, faults = Aimer(scenario, job.model), list(scenario.faults)
+    aimer, faults = kind(scenario, job.model), list(scenario.faults)
     types = set(declared(scenario).types) - {Request.TYPE, Reply.TYPE}
 
     def begin(simulation: Simulation) -> None:

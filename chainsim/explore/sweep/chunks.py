@@ -73,6 +73,8 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     """For a job with a goal: the figure of each run; None if it failed."""
     stage_runs: int = 0
     aimed_runs: int = 0
+    strategies: dict[str, int] = {}
+    """The number of seeds in which each strategy ran; empty in journals up to release 0.5.0."""
 
     @property
     def feedback(self) -> Sequence[object]:
@@ -121,6 +123,9 @@ def run_chunk(
         },
         ledger_runs=sum(each.ledger_runs for each in outcomes),
         aimed_runs=sum(each.aimed_runs for each in outcomes),
+        strategies=dict(
+            Counter(name for it in outcomes for name in it.strategies or (job.strategy,))
+        ),
         stage_runs=sum(each.stage_runs for each in outcomes),
         transactions=sum(each.transactions for each in outcomes),
         effects=tuple(each.effect_if_passed for each in outcomes if job.goal),

@@ -18,6 +18,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim import wall_clock
+from chainsim.stopping import cancellable
 
 PACKAGES: Final = ("chainsim", "consensus", "nodes", "scenarios")
 SUFFIXES: Final = (".py", ".csv", ".toml", ".json")
@@ -200,10 +201,16 @@ class ClusterWorkers(Executor):
 
 def _checked(code: str, fn: Callable[..., Any], *args: Any) -> tuple[Any, Exception | None]:
     """On a worker, verify the code fingerprint, call ``fn`` and return (result, exception)."""
+    from distributed import get_worker
+
     if fingerprint() != code:
         raise RuntimeError("a worker was started again with another version of chainsim")
+    # Dask only marks a running task when its future is cancelled or its client has gone.
+    worker = get_worker()
+    task = worker.state.tasks[worker.get_current_task()]
     try:
-        return fn(*args), None
+        with cancellable(lambda: task.state == "cancelled"):
+            return fn(*args), None
     except Exception as error:
         error.add_note(traceback.format_exc())  # tracebacks are not pickled
         return None, error

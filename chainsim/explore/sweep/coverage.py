@@ -57,6 +57,7 @@ class Coverage:
         messages = result.messages
         names = [f"message:{kind}" for kind, count in messages.sent.items() if count]
         names += [f"dropped:{cause}" for cause, count in messages.dropped_by_cause.items() if count]
+        names += [f"claim:{rule}" for check in result.checks for rule in check.claim_rules]
         return tuple(sorted({*self._seen, *names}))
 
     def _on_record(self, record: Record) -> None:

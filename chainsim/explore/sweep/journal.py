@@ -19,7 +19,7 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.exit_codes import Refused
-from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.generate.model import FaultModel, former_sizes
 from chainsim.explore.sweep.chunks import CHUNK, Chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.strategies import STRATEGIES
@@ -199,12 +199,16 @@ def complete_lines(lines: Iterable[bytes], kind: type[T]) -> Iterator[T]:
             yield decode_json(line, kind)
 
 
-def as_begun(runs: Path, job: Job) -> Job:
-    """Return ``job``, minus its optional checks if the sweep to resume ran without them."""
-    plain = msgspec.structs.replace(job, further=())
-    if (folder_of(runs, job) / NAME).exists() or not (folder_of(runs, plain) / NAME).exists():
-        return job
-    return plain
+def as_begun(runs: Path, job: Job, *, any_checks: bool = True, any_sizes: bool = True) -> Job:
+    """Return ``job`` as the sweep to resume ran it: perhaps without its optional checks, or with
+    the sizes of an earlier release. The flags say which of the two the user has left open."""
+    former = msgspec.structs.replace(job.model, sizes=former_sizes(job.base, job.model.sizes))
+    candidates = (
+        msgspec.structs.replace(job, model=model, further=further)
+        for model in (job.model, former if any_sizes else job.model)
+        for further in (job.further, () if any_checks else job.further)
+    )
+    return next((it for it in candidates if (folder_of(runs, it) / NAME).exists()), job)
 
 
 def folder_of(runs: Path, job: Job) -> Path:

@@ -106,6 +106,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """The number of short runs with aimed faults that belong to the seed."""
     states: tuple[int, ...] = ()
     """The protocol states that the run reached, if its strategy learns from them."""
+    strategies: tuple[str, ...] = ()
+    """The strategies that ran for a seed of the default sweep."""
 
     @property
     def effect_if_passed(self) -> Effect | None:

@@ -12,27 +12,22 @@ from rich.text import Text
 
 from chainsim.checks import SPECIFICATION
 from chainsim.exit_codes import ExitCode, decisive
-from chainsim.explore.generate.budget import Budget
-from chainsim.explore.generate.declared import excluded_in
-from chainsim.explore.generate.ledger import has_market
-from chainsim.explore.generate.model import BYZANTINE
-from chainsim.explore.generate.other_nodes import FAULT_ON, node_kinds_drawn
-from chainsim.explore.sweep.coverage import WANTED, optional_fields
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import PROPERTY_KINDS, property_kinds
 from chainsim.explore.sweep.runner import LATE_LISTED, Sweep
-from chainsim.explore.sweep.strategies import STRATEGIES
+from chainsim.explore.sweep.strategies import DEFAULT, STRATEGIES
+from chainsim.explore.sweep.untried import (
+    features_ruled_out,
+    never_claimed,
+    never_seen,
+    strategies_not_tried,
+)
 from chainsim.explore.sweep.worst import Worst, worst_lines
 from chainsim.terminal.layout import grid
 from chainsim.text.quantities import plural
-from scenarios.genesis import make_genesis
-from scenarios.keys import Keys
-from scenarios.plan.submissions import context_of
-from scenarios.schema import Scenario, declared
-from scenarios.workload.base import Context
-from scenarios.workload.market import drawn_kinds, excluded_features
+from scenarios.schema import declared
 
 GROUPS_SHOWN = 12
 UNSEEN_SHOWN = 24
@@ -105,6 +100,12 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """The seeds that ``--time`` or Ctrl-C ended before they were judged; no part of ``runs``."""
     seeds_left: int = 0
     """The number of seeds, begun or not, that have no result because ``--time`` was up."""
+    strategies: dict[str, int] = {}
+    """Strategy -> the seeds in which it ran, without those from the journal of an older release."""
+    strategies_not_tried: tuple[str, ...] = ()
+    """The parts of a default sweep that no seed ran."""
+    never_claimed: tuple[str, ...] = ()
+    """The rules of claims that a user's protocol never used."""
 
     @property
     def title(self) -> str:
@@ -149,7 +150,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         late_seeds=found.late_seeds,
         not_judged=tuple(name for name, judged in required.items() if not judged),
         undecided_seeds=tuple(found.undecided),
-        excluded_features=_excluded_features(job.base),
+        excluded_features=features_ruled_out(job.base),
         opaque=declared(job.base).opaque,
         unjudged_by_kind=dict(sorted(found.unjudged.items())),
         ledger_runs=found.ledger_runs,
@@ -157,22 +158,16 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         stage_runs=found.stage_runs,
         property_kinds=property_kinds(job.base),
         ledger_transactions=found.transactions,
+        strategies=dict(sorted(found.strategies.items())),
+        strategies_not_tried=strategies_not_tried(job, found),
+        never_claimed=never_claimed(job, found),
     )
 
 
-def _excluded_features(base: Scenario) -> tuple[str, ...]:
-    return excluded_features(_context(base)) if has_market(base) else ()
-
-
-def _context(base: Scenario) -> Context:
-    keys = Keys(base.seed, "fast")
-    return context_of(base, make_genesis(base, keys), keys)
-
-
 def exit_code(found: Sweep) -> ExitCode:
-    """Return the exit code for a sweep's most severe result; 0 if no run failed."""
+    """Return the exit code for a sweep's most severe result; 0 if seeds ran and none failed."""
     kinds = found.findings.kinds
-    codes = []
+    codes = [] if found.runs else [ExitCode.EXPECTATION]
     if kinds.get("error"):
         codes.append(ExitCode.INTERNAL)
     if kinds.get("safety") or kinds.get("money"):
@@ -184,40 +179,6 @@ def exit_code(found: Sweep) -> ExitCode:
     elif found.interrupted:
         codes.append(ExitCode.INTERRUPTED)
     return decisive(codes)
-
-
-def never_seen(job: Job, coverage: dict[str, int]) -> tuple[str, ...]:
-    """Return the expected events, faults, transactions and fields that occurred in no run."""
-    wanted = (
-        *(_wanted_faults(job) if STRATEGIES[job.strategy].has_network else ()),
-        *_wanted_steps(job, coverage),
-    )
-    return tuple(name for name in wanted if not coverage.get(name))
-
-
-def _wanted_steps(job: Job, coverage: dict[str, int]) -> Iterator[str]:
-    """Yield the names of the transaction kinds and fields that a market should exercise."""
-    if has_market(job.base):
-        yield from optional_fields()
-        for kind in drawn_kinds(_context(job.base)):
-            yield from optional_fields(kind) if coverage.get(f"tx:{kind}") else (f"tx:{kind}",)
-
-
-def _wanted_faults(job: Job) -> tuple[str, ...]:
-    protocol = declared(job.base)
-    excluded = excluded_in(job.base)
-    strategy = STRATEGIES[job.strategy]
-    kinds = tuple(kind for kind in strategy.kinds(job.base, job.model) if kind not in excluded)
-    faults = [f"fault:{kind}" for kind in kinds]
-    spared = {
-        *(() if BYZANTINE in kinds else ("misbehaviour",)),
-        *(() if strategy.crashes else ("crash", "restart")),
-        *(set(WANTED) - {"crash", "restart"} if protocol.opaque else ()),
-    }
-    wanted = [name for name in WANTED if name not in spared]
-    if strategy.hits_all_nodes and not Budget(job.base).earliest_us:
-        return (*wanted, *faults, *node_kinds_drawn(job.base, job.model))
-    return (*wanted, *faults, f"{FAULT_ON}validator")
 
 
 def render(
@@ -233,6 +194,9 @@ def render(
         is_cut = one.lost or one.interrupted_seeds or one.seeds_left
         if len(reports) == 1 or one.groups or is_cut or one.worst or any(remarks):
             parts.append(_sweep(one, program, flags[number] if flags else ""))
+        else:
+            parts.append(Text(one.title))
+            parts += _scope(one)
     unjudged = [
         one.title
         for one in reports
@@ -244,12 +208,18 @@ def render(
     return Lines(*parts)
 
 
+def _varied_grid(paths: Sequence[str], *figures: str) -> Table:
+    """A table whose first columns wrap the varied values, which may differ only at their ends."""
+    table = grid(*paths, *figures)
+    for column in table.columns:
+        column.overflow = "fold"
+    return table
+
+
 def _table(reports: Sequence[SweepReport]) -> Table:
     """One row for each combination of ``--vary``."""
     paths = tuple(reports[0].varied)
-    table = grid(
-        *paths, ">runs", ">failures", ">view changes", ">stalls", ">seeds/s", ">never seen"
-    )
+    table = _varied_grid(paths, ">runs", ">failures", ">view changes", ">stalls", ">seeds/s")
     for one in reports:
         stalls = one.failures_by_kind.get("liveness", 0)
         table.add_row(
@@ -259,14 +229,15 @@ def _table(reports: Sequence[SweepReport]) -> Table:
             f"{one.coverage.get('view-change', 0):,}",
             f"{stalls:,}",
             f"{one.seeds_per_s:,}",
-            _listed(one.never_seen),
         )
     return table
 
 
 def _worst_table(reports: Sequence[SweepReport]) -> Table:
     """The figure without an attack and under the worst one, for each combination of ``--vary``."""
-    table = grid(*reports[0].varied, ">runs", ">failures", ">no attack", ">worst found")
+    table = _varied_grid(
+        tuple(reports[0].varied), ">runs", ">failures", ">no attack", ">worst found"
+    )
     for one in reports:
         assert one.worst is not None
         found = one.worst.attacks[0].effect.text if one.worst.attacks else "-"
@@ -299,8 +270,15 @@ def _sweep(one: SweepReport, program: str, flag: str) -> RenderableType:
         lines += worst_lines(one.worst, program, flag)
     if one.runs:
         lines.append(Text(f"  {_speed(one)}", style="dim"))
-    lines += [Text(f"  {caveat}", style="yellow") for caveat in caveats(one)]
-    return Lines(*lines)
+    return Lines(*lines, *_scope(one))
+
+
+def _scope(one: SweepReport) -> Iterator[Text]:
+    """The lines that say what a sweep tried, and what it left out."""
+    if one.strategy == DEFAULT and one.strategies:
+        counts = ", ".join(f"{name} {seeds:,}" for name, seeds in one.strategies.items())
+        yield Text(f"  seeds by strategy: {counts}", style="dim")
+    yield from (Text(f"  {caveat}", style="yellow") for caveat in caveats(one))
 
 
 def _unbroken(text: str, style: str = "") -> Text:
@@ -329,6 +307,11 @@ def caveats(one: SweepReport) -> Iterator[str]:
     if one.worst and one.worst.unknown:
         runs = plural(one.worst.unknown, "run")
         yield f"not ranked: {runs} whose {one.worst.metric} is unknown, and may be worse"
+    if one.strategies_not_tried and one.runs:
+        yield f"strategies not tried: {', '.join(one.strategies_not_tried)}"
+    if one.never_claimed:
+        rules = ", ".join(one.never_claimed)
+        yield f"kinds of claim that the protocol never made: {rules}; see docs/reference/claims.md"
     if one.never_seen and one.runs:
         yield f"never seen: {_listed(one.never_seen)}: not tested by this sweep"
     if one.excluded_features:

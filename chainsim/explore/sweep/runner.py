@@ -59,6 +59,9 @@ class Sweep:
         self.ledger_runs = 0
         self.stage_runs = 0
         self.aimed_runs = 0
+        self.strategies: Counter[str] = Counter()
+        self.unrecorded = 0
+        """The seeds from an older journal, which names neither their strategies nor claims."""
         self.transactions = 0
         self.late = 0
         self.late_seeds: tuple[int, ...] = ()
@@ -94,6 +97,8 @@ class Sweep:
         self.ledger_runs += chunk.ledger_runs
         self.aimed_runs += chunk.aimed_runs
         self.stage_runs += chunk.stage_runs
+        self.strategies.update(chunk.strategies)
+        self.unrecorded += 0 if chunk.strategies else chunk.runs
         self.transactions += chunk.transactions
         self.late += len(chunk.late)
         self.late_seeds = (*self.late_seeds, *chunk.late)[:LATE_LISTED]

@@ -15,23 +15,33 @@ from chainsim.explore.generate.ledger import LEDGER, has_market
 from chainsim.explore.generate.model import BYZANTINE
 from chainsim.explore.sweep.job import Job
 from scenarios.genesis import has_assets
-from scenarios.schema import declared
+from scenarios.schema import Scenario, declared
 
 TIMED: Final = "swarm"
 """The strategy of a seed's plain run, whose faults start at drawn times."""
 AIMED: Final = "aimed"
 TWINS: Final = "twins"
 STAGES: Final = "stages"
+LOCKS: Final = "locks"
+BYZZFUZZ: Final = "byzzfuzz"
 
 # fmt: off
-TURNS: Final = (
-    TIMED, AIMED, AIMED, TWINS, AIMED, TIMED, AIMED, STAGES, AIMED, TWINS,
-    TIMED, AIMED, AIMED, TWINS, AIMED, TIMED, AIMED, AIMED, AIMED, TWINS,
-)
+TURNS: Final = {
+    "crash": (
+        TIMED, AIMED, AIMED, AIMED, AIMED, TIMED, AIMED, STAGES, AIMED, AIMED,
+        TIMED, AIMED, AIMED, AIMED, AIMED, TIMED, AIMED, AIMED, AIMED, AIMED,
+    ),
+    "byzantine": (
+        TIMED, AIMED, LOCKS, TWINS, LOCKS, AIMED, LOCKS, BYZZFUZZ, LOCKS, AIMED,
+        TIMED, LOCKS, AIMED, TWINS, LOCKS, AIMED, LOCKS, BYZZFUZZ, LOCKS, STAGES,
+        TIMED, AIMED, LOCKS, TWINS, LOCKS, AIMED, LOCKS, BYZZFUZZ, LOCKS, AIMED,
+        TIMED, LOCKS, AIMED, LOCKS, LOCKS, AIMED, LOCKS, BYZZFUZZ, LOCKS, AIMED,
+    ),
+}
 # fmt: on
-"""The strategies of consecutive seeds, if timed faults can't name the protocol's rounds. A search
-among stages has a dozen runs, so it takes about as much time as all aimed runs together."""
-PERIODS: Final = {STAGES: 256, TWINS: 16, AIMED: 4}
+"""By fault model: the strategies of consecutive seeds, if timed faults can't name the protocol's
+rounds. A search among stages has several long runs, so it gets few turns."""
+PERIODS: Final = {STAGES: 256, BYZZFUZZ: 19, LOCKS: 17, TWINS: 16, AIMED: 4}
 """For other protocols, one seed in this many adds a run of the strategy."""
 LEDGER_SEEDS: Final = 5
 """The seeds of the strategy ``ledger`` that each seed of a market adds. They take about four fifths
@@ -42,7 +52,7 @@ MAX_SEED: Final = 2**63 - 1
 def parts_of(job: Job, seed: int) -> list[tuple[str, int]]:
     """List the (strategy, seed) pairs that one seed of the default strategy runs, in order.
 
-    A scenario with assets or an expected latency always includes a run with timed faults.
+    With assets, faults or an expected latency, a scenario always gets a run with timed faults.
     """
     base = job.base
     if has_market(base):
@@ -52,21 +62,30 @@ def parts_of(job: Job, seed: int) -> list[tuple[str, int]]:
     if "mangle" not in excluded_kinds(declared(base)):
         due = (it for it in allowed if seed % PERIODS[it] == PERIODS[it] - 1)
         return [(name, seed) for name in (TIMED, *due)]
-    turn = TURNS[seed % len(TURNS)]
-    if turn == TWINS and turn not in allowed:
+    turns = TURNS[declared(base).fault_model]
+    turn = turns[seed % len(turns)]
+    if turn not in (TIMED, STAGES, *allowed):
         turn = AIMED
     if turn not in allowed:
         return [(TIMED, seed)]
-    return [(TIMED, seed)] * (has_assets(base) or base.expect.within is not None) + [(turn, seed)]
+    is_specific = has_assets(base) or bool(base.faults) or base.expect.within is not None
+    return [(TIMED, seed)] * is_specific + [(turn, seed)]
+
+
+def suitable(base: Scenario) -> tuple[str, ...]:
+    """The strategies that a thorough default sweep of the scenario's protocol includes."""
+    return tuple(dict.fromkeys(TURNS[declared(base).fault_model]))
 
 
 def _allowed(job: Job) -> list[str]:
-    """The extra strategies that the job's fault model allows; none if its base has faults."""
+    """The extra strategies that the job's protocol and fault model allow."""
     base, model = job.base, job.model
     is_restricted = model.kinds or model.behaviours or not model.byzantine
     conditions = {
         AIMED: set(aimed_kinds(base, model)) - {BYZANTINE},
-        TWINS: declared(base).fault_model == "byzantine" and not is_restricted,
+        LOCKS: "mangle" in aimed_kinds(base, model),
+        TWINS: not is_restricted,
+        BYZZFUZZ: not is_restricted,
         STAGES: "partition" in drawn_kinds(model),
     }
-    return [name for name, is_met in conditions.items() if is_met and not base.faults]
+    return [name for name, is_met in conditions.items() if is_met and name in suitable(base)]

@@ -26,12 +26,12 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Persisted, Reached, Signed
 from scenarios.loader import resolved_toml
 from scenarios.rng import Stream
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, declared
 
 RUNS: Final = 12
 """The runs of one search."""
-MAX_DELIVERIES: Final = 24_000
-"""A search starts no run after this many messages, so that a seed stays short."""
+MAX_DELIVERIES: Final = {"crash": 24_000, "byzantine": 8_000}
+"""By fault model: a search starts no run after this many messages, so that a seed stays short."""
 FRESH_EVERY: Final = 2
 """Every run with a multiple of this number draws a new cluster and a whole new schedule."""
 MAX_LAG: Final = 2
@@ -161,7 +161,7 @@ def search_stages(
         coverage.update(outcome.coverage)
         if outcome.found or outcome.undecided:
             toml = resolved_toml(scenario)
-        if toml or deliveries > MAX_DELIVERIES:
+        if toml or deliveries > MAX_DELIVERIES[declared(base).fault_model]:
             break
     return msgspec.structs.replace(
         outcome,

@@ -7,6 +7,7 @@ compares the name of a strategy.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final
 
 import msgspec
@@ -20,6 +21,7 @@ from chainsim.explore.generate.byzzfuzz import byzzfuzz, byzzfuzz_kinds
 from chainsim.explore.generate.drawing import drawn_kinds
 from chainsim.explore.generate.guided import Corpus
 from chainsim.explore.generate.ledger import LEDGER, has_market, ledger
+from chainsim.explore.generate.locks import Splitter, locks_kinds, run_to_split
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from chainsim.explore.generate.priorities import pct, pct_kinds
 from chainsim.explore.generate.schedules import schedule, schedule_kinds
@@ -30,7 +32,7 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import MARKET_RUNS, run_on_ledger
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from chainsim.explore.sweep.search import Search
-from chainsim.explore.sweep.shares import AIMED, STAGES, TIMED, TWINS, parts_of
+from chainsim.explore.sweep.shares import AIMED, BYZZFUZZ, LOCKS, STAGES, TIMED, TWINS, parts_of
 from chainsim.explore.sweep.stage_search import search_stages
 from chainsim.explore.sweep.states import ProtocolStates
 from scenarios.loader import load_text
@@ -71,6 +73,7 @@ def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
             part = _run_drawn(job, seed, scenario) if name == TIMED else _run(job, name, own_seed)
         except CantDraw:
             continue
+        part = replace(part, strategies=(name,))
         outcome = part if outcome is None else _joined(outcome, part)
         if not all(found.is_late for found in outcome.found):
             break
@@ -78,8 +81,14 @@ def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
 
 
 def _run(job: Job, name: str, seed: int) -> Outcome:
-    """Run one seed with the strategy ``name``; a failing outcome includes its scenario."""
-    scenario = STRATEGIES[name].draw(job.base, job.model, seed)
+    """Run one seed with the strategy ``name``; a failing outcome includes its scenario. If the
+    base's own faults leave no room for the strategy, it runs without them."""
+    try:
+        scenario = STRATEGIES[name].draw(job.base, job.model, seed)
+    except CantDraw:
+        if not job.base.faults:
+            raise
+        return _run(replace(job, base=replace(job.base, faults=())), name, seed)
     outcome = STRATEGIES[name].run(job, seed, scenario)
     return outcome if outcome.scenario else in_sweep(outcome, seed, scenario)
 
@@ -89,6 +98,7 @@ def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
     totals = replace(
         outcome,
         coverage=tuple(sorted({*outcome.coverage, *extra.coverage})),
+        strategies=tuple(sorted({*outcome.strategies, *extra.strategies})),
         ledger_runs=outcome.ledger_runs + extra.ledger_runs,
         transactions=outcome.transactions + extra.transactions,
         aimed_runs=outcome.aimed_runs + extra.aimed_runs,
@@ -132,7 +142,7 @@ STRATEGIES: Final[dict[str, Strategy]] = {
     "random": Strategy(timed.random, hits_all_nodes=True),
     DEFAULT: Strategy(timed.swarm, _run_swarm, hits_all_nodes=True),
     TWINS: Strategy(twins, kinds=lambda _base, _model: ("mangle", BYZANTINE), crashes=False),
-    "byzzfuzz": Strategy(byzzfuzz, kinds=byzzfuzz_kinds, crashes=False),
+    BYZZFUZZ: Strategy(byzzfuzz, kinds=byzzfuzz_kinds, crashes=False),
     "pct": Strategy(pct, kinds=pct_kinds),
     "coverage": Strategy(
         timed.coverage,
@@ -141,6 +151,7 @@ STRATEGIES: Final[dict[str, Strategy]] = {
         feedback=lambda job: Corpus(job.base, job.model, job.origin),
     ),
     AIMED: Strategy(short_run, run_aimed, kinds=aimed_kinds),
+    LOCKS: Strategy(run_to_split, partial(run_aimed, kind=Splitter), kinds=locks_kinds),
     STAGES: Strategy(
         schedule,
         lambda job, seed, _first: search_stages(job.base, job.model, seed, job.further),

@@ -21,6 +21,8 @@ from scenarios.loader import load, load_text, resolved_toml
 from tests.mutants.published import BUGS
 from tests.mutants.published_bugs import planted
 
+PBFT_SHARES = {"swarm": 320, "aimed": 80, "twins": 20, "locks": 18, "byzzfuzz": 16, "stages": 1}
+
 
 @cache
 def job(protocol, name="explore-protocol", strategy="aimed", **model):
@@ -162,8 +164,8 @@ def test_trigger_with_a_wrong_type_is_refused(trigger, message):
         ("raft", "explore-base", {}, {"swarm": 320, "aimed": 240, "stages": 16}),
         ("raft", "explore-protocol", {"kinds": ("crash",)}, {"swarm": 80, "aimed": 240}),
         ("raft", "explore-protocol", {"kinds": ("pause",)}, {"swarm": 320}),
-        ("pbft", "explore-base", {}, {"swarm": 320, "aimed": 80, "twins": 20, "stages": 1}),
-        ("pbft", "primary-crash", {}, {"swarm": 320}),
+        ("pbft", "explore-base", {}, PBFT_SHARES),
+        ("pbft", "primary-crash", {}, PBFT_SHARES),
     ],
 )
 def test_default_sweep_gives_each_allowed_strategy_its_share(protocol, name, model, expected):

@@ -27,6 +27,7 @@ from chainsim.explore.sweep.journal import NAME
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import render, report
 from chainsim.explore.sweep.runner import Sweep, sweep
+from chainsim.stopping import checkpoint
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import ROOT, Chainsim, environment
 from tests.unit.explore.support import QUICK, a_job
@@ -138,10 +139,26 @@ def test_a_cluster_sweep_equals_a_local_one_despite_a_killed_worker(
             told, complaints = sweep.communicate(timeout=BOUND_S)
         finally:
             sweep.kill()
+        _assert_that_the_only_worker_abandons_a_cancelled_task(address, base / "begun")
     far = json.loads(told)["sweeps"][0]
     same = ("runs", "failures", "digest", "coverage", "exit_code", "lost", "interrupted")
     assert {name: far[name] for name in same} == {name: local[name] for name in same}, complaints
     assert [_plain(group) for group in far["groups"]] == [_plain(g) for g in local["groups"]]
+
+
+def _endless(marker: Path) -> None:
+    marker.touch()
+    while True:
+        checkpoint()
+        Event().wait(0.01)
+
+
+def _assert_that_the_only_worker_abandons_a_cancelled_task(address: str, marker: Path) -> None:
+    with opened(f"dask:{address}", 1) as (executor, workers):
+        endless = executor.submit(_endless, marker)
+        wait_for(marker.exists)
+        endless.cancel()
+        assert (workers, executor.submit(abs, -1).result(BOUND_S)) == (1, 1)
 
 
 def _chunks(folder: Path) -> int:

@@ -52,7 +52,9 @@ def test_every_generated_scenario_stays_within_the_fault_budget(strategy: str) -
         hostile = hostile_in(scenario)
         assert len(hostile) <= max_faulty(n) <= n - quorum_size(n)
         for fault in scenario.faults:
-            only_shapes_crashes = strategy in ("stages", "aimed") and fault.kind == "torn-write"
+            only_shapes_crashes = (
+                strategy in ("stages", "aimed", "locks") and fault.kind == "torn-write"
+            )
             if fault.kind not in (BYZANTINE, "late-start") and not only_shapes_crashes:
                 assert fault.length_us() or fault.until, f"seed {seed}: {fault} never ends"
 

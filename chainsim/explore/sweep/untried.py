@@ -1,0 +1,82 @@
+"""What a sweep did not test: events, faults, transactions, strategies and kinds of claim."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from chainsim.explore.generate.budget import Budget
+from chainsim.explore.generate.declared import excluded_in
+from chainsim.explore.generate.ledger import has_market
+from chainsim.explore.generate.model import BYZANTINE
+from chainsim.explore.generate.other_nodes import FAULT_ON, node_kinds_drawn
+from chainsim.explore.sweep.coverage import WANTED, optional_fields
+from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.runner import Sweep
+from chainsim.explore.sweep.shares import suitable
+from chainsim.explore.sweep.strategies import DEFAULT, STRATEGIES
+from consensus.claims import RULES
+from consensus.protocol import PROTOCOLS
+from scenarios.genesis import make_genesis
+from scenarios.keys import Keys
+from scenarios.plan.submissions import context_of
+from scenarios.schema import Scenario, declared
+from scenarios.workload.base import Context
+from scenarios.workload.market import drawn_kinds, excluded_features
+
+
+def strategies_not_tried(job: Job, found: Sweep) -> tuple[str, ...]:
+    """The strategies that suit the protocol, and that no seed of a default sweep ran."""
+    if job.strategy != DEFAULT or found.unrecorded:
+        return ()
+    return tuple(name for name in suitable(job.base) if not found.strategies[name])
+
+
+def never_claimed(job: Job, found: Sweep) -> tuple[str, ...]:
+    """The rules of claims that a user's protocol used in no run; empty if that is unknown."""
+    if job.base.consensus.protocol in PROTOCOLS or found.unrecorded or not found.deliveries:
+        return ()
+    return tuple(rule for rule in RULES if not found.coverage[f"claim:{rule}"])
+
+
+def features_ruled_out(base: Scenario) -> tuple[str, ...]:
+    """The features of a ``market`` workload that the scenario's genesis excludes."""
+    return excluded_features(_context(base)) if has_market(base) else ()
+
+
+def _context(base: Scenario) -> Context:
+    keys = Keys(base.seed, "fast")
+    return context_of(base, make_genesis(base, keys), keys)
+
+
+def never_seen(job: Job, coverage: dict[str, int]) -> tuple[str, ...]:
+    """Return the expected events, faults, transactions and fields that occurred in no run."""
+    wanted = (
+        *(_wanted_faults(job) if STRATEGIES[job.strategy].has_network else ()),
+        *_wanted_steps(job, coverage),
+    )
+    return tuple(name for name in wanted if not coverage.get(name))
+
+
+def _wanted_steps(job: Job, coverage: dict[str, int]) -> Iterator[str]:
+    """Yield the names of the transaction kinds and fields that a market should exercise."""
+    if has_market(job.base):
+        yield from optional_fields()
+        for kind in drawn_kinds(_context(job.base)):
+            yield from optional_fields(kind) if coverage.get(f"tx:{kind}") else (f"tx:{kind}",)
+
+
+def _wanted_faults(job: Job) -> tuple[str, ...]:
+    protocol = declared(job.base)
+    excluded = excluded_in(job.base)
+    strategy = STRATEGIES[job.strategy]
+    kinds = tuple(kind for kind in strategy.kinds(job.base, job.model) if kind not in excluded)
+    faults = [f"fault:{kind}" for kind in kinds]
+    spared = {
+        *(() if BYZANTINE in kinds else ("misbehaviour",)),
+        *(() if strategy.crashes else ("crash", "restart")),
+        *(set(WANTED) - {"crash", "restart"} if protocol.opaque else ()),
+    }
+    wanted = [name for name in WANTED if name not in spared]
+    if strategy.hits_all_nodes and not Budget(job.base).earliest_us:
+        return (*wanted, *faults, *node_kinds_drawn(job.base, job.model))
+    return (*wanted, *faults, f"{FAULT_ON}validator")

@@ -1,0 +1,85 @@
+"""What a default sweep tries, and what its report says about that."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+
+import pytest
+from msgspec.structs import replace
+from rich.console import Console
+
+from chainsim.examples import tendermint
+from chainsim.explore.generate.model import CRASH_SIZES, model_of
+from chainsim.explore.sweep.chunks import run_chunk
+from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.journal import Journal, as_begun, folder_of
+from chainsim.explore.sweep.report import caveats, render, report
+from chainsim.explore.sweep.runner import Sweep
+from chainsim.explore.sweep.shares import parts_of
+from chainsim.external import setting
+from scenarios.loader import load
+
+OWN_SIZES = ("name=mine", "consensus.protocol=raft", "explore.sizes=[4, 4, 4, 5, 6, 7]")
+
+
+def job(*overrides):
+    base = load("explore-protocol", overrides=overrides)
+    return Job(base=base, strategy="swarm", model=model_of(base))
+
+
+def reported(own, *chunks):
+    found = Sweep()
+    for chunk in chunks:
+        found.merge(chunk)
+    return report(own, 0, {}, found)
+
+
+def test_own_sizes_stay_even_if_a_shipped_base_has_the_same():
+    assert job(*OWN_SIZES).model.sizes == (4, 4, 4, 5, 6, 7)
+    assert set(job().model.sizes) == {4, 5, 6, 7}
+
+
+@pytest.mark.parametrize(
+    ("overrides", "sizes"), [((), (4, 4, 4, 4, 5, 5, 7)), (OWN_SIZES, CRASH_SIZES)]
+)
+def test_journal_with_the_sizes_of_an_older_release_resumes(tmp_path, overrides, sizes):
+    today = job(*overrides)
+    older = replace(today, model=replace(today.model, sizes=sizes))
+    assert as_begun(tmp_path, today) == today
+    Journal(folder_of(tmp_path, older), older, resume=False).close()
+    assert as_begun(tmp_path, today) == older
+    assert as_begun(tmp_path, today, any_sizes=False) == today
+
+
+def test_fault_in_the_base_turns_no_strategy_off():
+    own = job('faults=[{kind="crash", node="n4", at="1s"}]', "explore.sizes=[4]")
+    result = reported(own, run_chunk(own, 15, 1))
+    assert result.strategies == {"aimed": 1, "swarm": 1, "twins": 1}
+    assert "strategies not tried: locks, byzzfuzz, stages" in caveats(result)
+    assert (result.exit_code, result.never_claimed) == (0, ())
+
+
+def test_byzantine_child_gets_all_strategies_early_and_its_missing_claims_are_named():
+    own = job(setting(shlex.join([sys.executable, "-S", tendermint.__file__])), "explore.sizes=[4]")
+    early = {name for seed in range(20) for name, _ in parts_of(own, seed)}
+    assert early == {"swarm", "aimed", "locks", "twins", "byzzfuzz", "stages"}
+    chunk = run_chunk(own, 2, 1)
+    missing = reported(own, chunk).never_claimed
+    assert "at-most" in missing
+    assert "same" not in missing
+    older = reported(own, replace(chunk, strategies={}, coverage={}))
+    assert older.never_claimed == older.strategies_not_tried == ()
+
+
+def test_sweep_that_judged_no_seed_exits_with_1():
+    assert reported(job()).exit_code == 1
+
+
+def test_varied_values_that_differ_only_at_their_ends_are_shown_whole():
+    result = replace(reported(job()), runs=1, never_seen=("fault:partition",) * 20)
+    values = [f'{{kind="constant",value="{ms}ms"}}' for ms in (1, 5)]
+    console = Console(width=80)
+    with console.capture() as shown:
+        console.print(render([replace(result, varied={"latency": it}) for it in values], ""))
+    assert [line.split()[0] for line in shown.get().splitlines()[1:3]] == values
