@@ -27,7 +27,7 @@ from scenarios.genesis import (
     under_rules,
 )
 from scenarios.implied import uncounted_series
-from scenarios.plan.submissions import context_of
+from scenarios.plan.submissions import context_of, workload_name
 from scenarios.schema import Scenario
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.planned_issues import issues, outline
@@ -74,8 +74,9 @@ def _cap(context: Context, neutral: Genesis) -> Iterator[str]:
             scale = genesis.minor_per_unit(series.currency)
             cents[series.id] += locked_value_cents(issue.amount, rate_e4, scale)
         if (total := sum(it for id_, it in cents.items() if id_ not in issue.redeemed)) > cap:
+            entry = workload_name(context.workloads, issue.workload)
             yield (
-                f"workload[{issue.workload}] issues {series.id} on {issue.day}, which leaves up to "
+                f"{entry} issues {series.id} on {issue.day}, which leaves up to "
                 f"{total // 100:,} {USD} outstanding. Above Pakistan's cap of {cap // 100:,} {USD} "
                 f"the ledger answers {E_CAP}; state genesis.policies.programme_cap"
             )
@@ -87,6 +88,7 @@ def _auction_policies(context: Context, neutral: Genesis) -> Iterator[str]:
     ceilings: dict[str, list[int]] = {}
     others = outline(replace(context, genesis=neutral), types)
     for (index, body), (_, other) in zip(outline(context, types), others, strict=False):
+        entry = workload_name(context.workloads, index)
         match body:
             case tx.AuctionOpen() if body.series in known:
                 series, both = known[body.series].series, (context.genesis, neutral)
@@ -97,12 +99,12 @@ def _auction_policies(context: Context, neutral: Genesis) -> Iterator[str]:
                 len({body.amount <= it for it in ceilings.get(body.auction, ())}) > 1
             ):
                 yield (
-                    f"workload[{index}]: Pakistan's ceiling decides on a non-competitive bid in "
+                    f"{entry}: Pakistan's ceiling decides on a non-competitive bid in "
                     f"{body.auction}; state genesis.policies.ncb_share, ncb_floor and ncb_limit"
                 )
             case tx.AuctionAllot() if body != other:
                 yield (
-                    f"workload[{index}]: the allotments of {body.auction} are rounded to "
+                    f"{entry}: the allotments of {body.auction} are rounded to "
                     "Pakistan's step; state genesis.policies.pro_rata_step"
                 )
 

@@ -14,6 +14,8 @@ from chainsim.report.names import city_name, first_few
 from chainsim.report.observed import Observed
 from chainsim.report.outages import interruptions
 from chainsim.report.plain_words import listed, refusal, sentences, spelled
+from chainsim.results.obligations.values import Obligation
+from chainsim.results.obligations.wording import LIMITS
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service import tracker
 from chainsim.results.service.periods import ClientDowntime, Outage, Period
@@ -74,7 +76,12 @@ def _own_reasons(observed: Observed) -> Iterator[str]:
     def plain(word: str) -> str:
         return refusal(word) if word.startswith("E_") else observed.names.party(word)
 
-    if failures := first_few(" ".join(map(plain, it.reason.split())) for it in worst if it.reason):
+    def reason(row: Obligation) -> str:
+        if row.limit:
+            return f"{LIMITS[row.limit]} would have been exceeded"
+        return " ".join(map(plain, row.reason.split()))
+
+    if failures := first_few(reason(it) for it in worst if it.reason):
         yield f"why settlements failed: {'; '.join(failures)}"
 
 

@@ -30,7 +30,7 @@ DOUBTFUL: Final = frozenset(check.name for check in RANKS if check.doubts_owners
 FORMAL: Final = frozenset(check.name for check in RANKS if check.formal)
 
 REFUSALS: Final = {
-    codes.E_CAP: "the limit of the issue was reached",
+    codes.E_CAP: "a limit of the ledger was reached",
     codes.E_COUNTRY: "the holder's country was not allowed",
     codes.E_DEADLINE: "the deadline had passed",
     codes.E_DENOM: "the amount was no multiple of the denomination",

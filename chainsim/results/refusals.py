@@ -20,6 +20,7 @@ from nodes.ledger.codes import E_DUP, OK
 from nodes.ledger.receipts import Receipt
 from scenarios.expect_spec import Expect
 from scenarios.plan.remedies import TOO_LATE
+from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 from scenarios.workload.log import Log
@@ -69,7 +70,7 @@ def refused_steps(
         kind = workload.__struct_config__.tag
         if kind == "market":  # its near misses are meant to be refused
             continue
-        name = f"workload[{index}] {type_name} of {_senders(refusals)}"
+        name = f"{workload_name(scenario.workload, index)} {type_name} of {_senders(refusals)}"
         is_result = kind in ATTEMPTS or all((it.client, it.number) in missed for it in refusals)
         ok = expect.refusals == "report" and is_result
         reference = ""

@@ -70,6 +70,8 @@ class RequestRow(msgspec.Struct, gc=False):
     type: str = ""
     code: str = ""
     """The code of the request's result or, until it is final, of its receipt."""
+    detail: str = ""
+    """The detail of its receipt in the agreed chain."""
     succeeded: bool = False
     """Whether the request has the code OK in the agreed chain, whatever its client was told."""
     batch: Agreement | None = None
@@ -239,6 +241,7 @@ class RequestLog:
             if row.position:
                 self.copies.add(row.position)
             row.position, row.succeeded = position, receipt.code == OK
+            row.detail = receipt.detail
         elif row.batch:
             return
         row.batch, row.type = row.batch or batch, receipt.type

@@ -99,7 +99,7 @@ class Preview:
         first, calendar = self._genesis.first_business_day, self._genesis.closed
         days = sorted(it for it in calendar.holidays if it >= first and not calendar.is_weekend(it))
         closed = (f"the market is closed on {day:%A} {day}" for day in days)
-        return _first(closed, "first weekdays from the run's start:")
+        return _first(closed, "first holidays from the run's start:")
 
     def _bids(self, auction: Auction) -> Iterator[str]:
         bids = list(auction.placed_bids(self._context))

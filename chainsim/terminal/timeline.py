@@ -8,6 +8,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.results.settlement_values import MAX_DETAILED_AUCTIONS
+from chainsim.text.moments import Clock, clock_of
 from chainsim.text.quantities import plural
 from scenarios.faults import Fault, NodeFault, When
 from scenarios.faults.base import STAGE_ENDED, LineFault, several
@@ -18,6 +19,7 @@ from scenarios.keys import Keys
 from scenarios.plan.submissions import of_workload
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import to_document
+from scenarios.timetable import CLOCK_DAY_US
 from scenarios.units import show_duration
 
 _TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
@@ -30,6 +32,10 @@ _TARGET_FIELDS: Final[dict[type[Fault], frozenset[str]]] = {
 _STEPS_US: Final = tuple(
     mantissa * 10**exponent for exponent in range(3, 13) for mantissa in (1, 2, 5)
 )
+_CLOCK_STEPS_US: Final = tuple(
+    seconds * 1_000_000 for seconds in (1, 5, 15, 60, 300, 900, 3600, 3 * 3600, 6 * 3600, 12 * 3600)
+)
+_COLUMNS_PER_DATE: Final = len("2027-03-29 ")
 
 
 class Load(msgspec.Struct, frozen=True):
@@ -69,11 +75,13 @@ def loads(scenario: Scenario) -> Iterator[Load]:
 
 def planned(scenario: Scenario) -> Iterator[Planned]:
     """The schedule of each fault of a scenario, in file order."""
+    clock = clock_of(scenario)
     for fault in scenario.faults:
+        periods = tuple(windows(fault, scenario.duration)) if fault.when is None else ()
         yield Planned(
             label=fault.kind,
-            windows=tuple(windows(fault, scenario.duration)) if fault.when is None else (),
-            note=_note(fault),
+            windows=periods,
+            note=_note(fault, _period(periods[0], clock) if periods and clock.is_real else ""),
             hostile=fault.makes_hostile(),
             trigger="" if fault.when is None else _trigger(fault, fault.when),
         )
@@ -94,8 +102,24 @@ def tick_us(horizon: int, most: int) -> int:
     return next((step for step in _STEPS_US if horizon // step <= most), horizon)
 
 
-def _note(fault: Fault) -> str:
-    parts = [_targets(fault), *_details(fault)]
+def dated_ticks(horizon: int, columns: int, clock: Clock) -> dict[int, str]:
+    """The labels of an axis of real days, by time: dates at midnight, and clock times between."""
+    least_us = -(-horizon * _COLUMNS_PER_DATE // columns)
+    whole_days_us = -(-least_us // CLOCK_DAY_US) * CLOCK_DAY_US
+    step_us = next((it for it in _CLOCK_STEPS_US if it >= least_us), whole_days_us)
+    start_us = clock.timetable.span_us(0)[0] % CLOCK_DAY_US
+    return {
+        at_us: clock.time(at_us) if (at_us - start_us) % CLOCK_DAY_US else str(clock.date(at_us))
+        for at_us in range(start_us, horizon + 1, step_us)
+    }
+
+
+def _period(window: Window, clock: Clock) -> str:
+    return clock.span(window.from_us, window.from_us if window.is_moment else window.until_us)
+
+
+def _note(fault: Fault, period: str) -> str:
+    parts = [_targets(fault), *_details(fault), period]
     if fault.every is not None:
         parts.append(f"every {show_duration(fault.every)}")
     return ", ".join(part for part in parts if part)

@@ -13,7 +13,16 @@ from rich.console import Group, RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.terminal.timeline import Load, Planned, horizon_us, loads, planned, tick_us
+from chainsim.terminal.timeline import (
+    Load,
+    Planned,
+    dated_ticks,
+    horizon_us,
+    loads,
+    planned,
+    tick_us,
+)
+from chainsim.text.moments import clock_of
 from scenarios.faults.windows import Window
 from scenarios.schema import Scenario
 from scenarios.units import show_duration
@@ -50,7 +59,7 @@ def timeline(scenario: Scenario, width: int, *, plain: bool) -> RenderableType:
     set_off = tuple(fault for fault in faults if fault.trigger)
     if not load and not faults:
         return Text("nothing happens", style="dim")
-    chart = _Chart(load, drawn, scenario.duration, width, ASCII if plain else UNICODE)
+    chart = _Chart(load, drawn, scenario, width, ASCII if plain else UNICODE)
     parts: list[RenderableType] = []
     if load or drawn:
         parts.append(chart.table(load, drawn))
@@ -67,25 +76,26 @@ class _Chart:
         self,
         load: Sequence[Load],
         faults: Sequence[Planned],
-        duration_us: int,
+        scenario: Scenario,
         width: int,
         glyphs: Glyphs,
     ) -> None:
         self._glyphs = glyphs
-        self._duration_us = duration_us
+        self._duration_us = scenario.duration
+        self._clock = clock_of(scenario)
         lines: list[Load | Planned] = [*load, *faults]
         left = max((len(line.label) for line in lines), default=0)
         note = min(max((len(line.note) for line in lines), default=0), WIDEST_NOTE, width * 2 // 5)
         self._width = min(max(NARROWEST, width - left - note - 4), WIDEST)
-        self._end_us = horizon_us(load, faults, duration_us)
+        self._end_us = horizon_us(load, faults, scenario.duration)
 
     def table(self, load: Sequence[Load], faults: Sequence[Planned]) -> Table:
         table = Table(box=None, show_header=False, pad_edge=False, padding=(0, 2, 0, 0))
         table.add_column(no_wrap=True)
         table.add_column(no_wrap=True, width=self._width)
         table.add_column(style="dim", overflow="fold")
-        longest = show_duration(self._duration_us)
-        cut = "" if self._end_us == self._duration_us else f"(ends by {longest})"
+        show = self._clock.at if self._clock.is_real else show_duration
+        cut = "" if self._end_us == self._duration_us else f"(ends by {show(self._duration_us)})"
         table.add_row("", self._axis(), cut)
         for line in load:
             table.add_row(line.label, self._density(line.times_us), line.note)
@@ -96,13 +106,17 @@ class _Chart:
     def _axis(self) -> Text:
         """The time axis; each label starts in the column of its time."""
         cells = [" "] * self._width
-        step_us = tick_us(self._end_us, max(1, self._width // COLUMNS_PER_TICK))
-        for at_us in range(0, self._end_us + 1, step_us):
-            label = show_duration(at_us)
+        for at_us, label in self._ticks().items():
             column = at_us * self._width // self._end_us
             if column + len(label) <= self._width:
                 cells[column : column + len(label)] = label
         return Text("".join(cells), style="dim")
+
+    def _ticks(self) -> dict[int, str]:
+        if self._clock.is_real:
+            return dated_ticks(self._end_us, self._width, self._clock)
+        step_us = tick_us(self._end_us, max(1, self._width // COLUMNS_PER_TICK))
+        return {at_us: show_duration(at_us) for at_us in range(0, self._end_us + 1, step_us)}
 
     def _density(self, times_us: Iterable[int]) -> Text:
         counts = [0] * self._width

@@ -64,7 +64,8 @@ def named_holidays(
             f"{title}; check them against the official list"
         )
     if weekends:
-        weekends.add(weekly_closures(calendar.is_weekend, first_year, days[-1].year), summary)
+        closures = weekly_closures(calendar.is_weekend, first_year, days[-1].year)
+        weekends.add(closures, summary, lambda: _or_market(calendar) if is_country else "")
     for warning in caught:
         if warning.category is UserWarning:
             summary.note(f"warning: {warning.message}")

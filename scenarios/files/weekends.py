@@ -32,8 +32,11 @@ class Weekends:
         self._follows_calendar: Final = document.get("schema") == 3
         self._found: Final[list[ClosedDays]] = []
 
-    def add(self, closures: ClosedDays, summary: FileSummary) -> None:
-        """Take the ``weekly_closures`` of one calendar, and describe them in its summary."""
+    def add(
+        self, closures: ClosedDays, summary: FileSummary, or_market: Callable[[], str] = lambda: ""
+    ) -> None:
+        """Take the ``weekly_closures`` of one calendar, and describe them in its summary.
+        ``or_market`` gives the end of a remedy that names the markets of its country."""
         if "weekend" in self._genesis:
             return
         self._found.append(closures)
@@ -44,9 +47,8 @@ class Weekends:
             remedy = "to follow the calendar, set schema = 3 or genesis.weekend"
             text = f"warning: {text}, but the ledger's is {show_days(USUAL_WEEKEND)}; {remedy}"
         elif len(closures.weekend) == 1 and not closures.holidays:
-            text = (
-                f"warning: {text} only; if the market closes on a second day, set genesis.weekend"
-            )
+            remedy = f"set genesis.weekend{or_market()}"
+            text = f"warning: {text} only; if the market closes on a second day, {remedy}"
         summary.note(text)
 
     def apply(self) -> str:

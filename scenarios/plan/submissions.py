@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import heapq
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter
 from sys import intern
@@ -22,6 +22,7 @@ from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.plan.unordered import earlier_ordering
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
+from scenarios.workload.auction import Auction
 from scenarios.workload.base import Context, Submission, Workload
 
 _AT: Final = attrgetter("at_us")
@@ -42,13 +43,24 @@ def of_workload(
     """Yield the submissions of the workload at ``index``, in time order."""
     context = context_of(scenario, genesis, keys, index)
     workload = scenario.workload[index]
-    usual = workload.ordering(context)
+    usual, name = workload.ordering(context), workload_name(scenario.workload, index)
     for submission in workload.submissions(context):
-        path = intern(f"workload[{index}].{submission.path}")
+        path = intern(f"{name}.{submission.path}")
         if scenario.ordered is False:
             usual = earlier_ordering(workload, submission, genesis.rules_version)
         ordering = usual if submission.ordering == "usual" else submission.ordering
         yield msgspec.structs.replace(submission, path=path, ordering=ordering, workload=index)
+
+
+def workload_name(workloads: Sequence[Workload], index: int) -> str:
+    """The name of a workload in messages. A repetition of an auction is named by the entry that the
+    user wrote and by its own id: ``workload[1] (weekly-03)``."""
+    workload = workloads[index]
+    if isinstance(workload, Auction) and workload.copy_of:
+        for position, first in enumerate(workloads):
+            if isinstance(first, Auction) and first.id == workload.copy_of:
+                return f"workload[{position}] ({workload.id})"
+    return f"workload[{index}]"
 
 
 def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0) -> Context:

@@ -2,7 +2,7 @@
 
 The first auction and its series stay as they are written. The later ones are numbered copies
 (``BILL-02``) at the end of ``workload`` and ``genesis.series``, so the file's own entries keep
-their positions. A loaded scenario has no ``repeat`` left, and no later stage knows of programmes.
+their positions. A loaded scenario has no ``repeat`` left, and only messages use ``copy_of``.
 """
 
 from __future__ import annotations

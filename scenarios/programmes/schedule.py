@@ -65,7 +65,7 @@ class Schedule(msgspec.Struct, frozen=True):
                 old, new = next_business_day(old, closed), next_business_day(new, closed)
             times_us[name] = timetable.time_of(datetime.combine(new, moment.time()))
         id_, series = numbered(first.id, number), numbered(first.series, number)
-        return replace(first, id=id_, series=series, repeat=None, **times_us)
+        return replace(first, id=id_, series=series, repeat=None, copy_of=first.id, **times_us)
 
     def dated(self, series: SeriesSpec, number: int) -> SeriesSpec:
         """Move a copy of the first series to the dates of the auction with this number.

@@ -12,7 +12,7 @@ from nodes.ledger.calendar import business_days_before
 from nodes.ledger.codes import E_FX_STALE
 from nodes.ledger.currencies import USD
 from scenarios.genesis import NOTHING, make_genesis, new_defaults_setting
-from scenarios.plan.submissions import context_of
+from scenarios.plan.submissions import context_of, workload_name
 from scenarios.schema import Scenario
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.planned_issues import issues
@@ -55,8 +55,9 @@ def rate_warnings(scenario: Scenario) -> Iterator[str]:
         if lacking in warned:
             continue
         warned.add(lacking)
+        entry = workload_name(scenario.workload, index)
         yield (
-            f"workload[{index}] issues {id_} on {today}, but no {lacking} is fixed between "
+            f"{entry} issues {id_} on {today}, but no {lacking} is fixed between "
             f"{oldest} and that step. The ledger needs it to count the issue against the programme "
             f"cap in {USD}, and will answer {E_FX_STALE}. Supply it in time, with {remedy}"
             f"{alternative}"

@@ -153,6 +153,8 @@ def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
 def _unknown_city(path: str, city: object, matrix: CityMatrix) -> Iterator[ScenarioError]:
     if isinstance(city, str) and city not in matrix.cities:
         hint = did_you_mean(city, matrix.cities) or f"; known: {_city_list(matrix)}"
+        if hint.startswith("; known"):  # it is no misspelling
+            hint += "; for other cities, set network.latency to a constant or to your own matrix"
         yield ScenarioError(path, f"unknown city {quoted(city)}{hint}")
 
 

@@ -10,7 +10,7 @@ import csv
 from collections.abc import Iterator
 from decimal import Decimal
 from functools import cache
-from itertools import pairwise
+from itertools import cycle, pairwise
 from typing import Annotated, Final
 
 import msgspec
@@ -164,6 +164,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     repeat: Repeat | None = None
     """Makes this the first auction of a programme, like ``{ count = 13 }``. The later auctions and
     their series are numbered copies, such as ``BILL-02``."""
+    copy_of: str | None = None
+    """The id of the auction whose ``repeat`` made this one. The loader fills it in for messages."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp, book = context.sender("sbp"), self._planned_book(context)
@@ -351,17 +353,26 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             yield from unknown(f"{path}.dealer", "party", bid.dealer, known)
         if not self._dealers(context):
             yield ScenarioError("dealers", "genesis has no party with the role dealer")
+        bidders = self._own_bidders(self._dealers(context))
         for index, dealer in enumerate(self._dealers(context)):
-            path = f"dealers[{index}]" if self.dealers else "dealers"
+            path = f"dealers[{index}]" if self.dealers else "bids"
             if dealer not in known:
                 yield from unknown(path, "party", dealer, known)
             elif known[dealer] != "dealer":
                 yield ScenarioError(path, f'"{dealer}" has the role {known[dealer]}, not dealer')
-            else:
+            elif self.dealers or dealer in bidders:
                 for name in (f"{dealer}/{self.cash}", f"{dealer}/{self.securities}"):
                     if name not in accounts:
                         hint = did_you_mean(name, accounts)
                         yield ScenarioError(path, f'"{dealer}" has no account "{name}"{hint}')
+
+    def _own_bidders(self, dealers: tuple[str, ...]) -> set[str]:
+        """The dealers that bid for their own accounts; invalid bids are left out."""
+        bids: tuple[BidSpec | LoggedBid, ...] = self.bids if isinstance(self.bids, tuple) else ()
+        if isinstance(self.bids, str) and self.bids in bid_logs():
+            bids = bid_log(self.bids)
+        turns = zip(bids, cycle(dealers))
+        return {bid.dealer or in_turn for bid, in_turn in turns if whole(bid) and not bid.account}
 
     def _amount_problems(self, currency: str) -> Iterator[ScenarioError]:
         for field, money in (("target", self.target), ("accept", self.accept)):

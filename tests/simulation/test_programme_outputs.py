@@ -3,10 +3,13 @@
 import pytest
 from rich.console import Console
 
+import chainsim
 from chainsim.report.tables import figure_names
+from chainsim.results.obligations.wording import result
 from chainsim.runs.recorded import run_recorded
 from chainsim.terminal.auction import auction_sections
 from chainsim.terminal.timeline import loads
+from chainsim.terminal.timeline_chart import timeline
 from scenarios.loader import load_text
 from tests.unit.scenarios.test_programmes import TEXT
 
@@ -38,3 +41,37 @@ def test_report_headings_name_the_currency_of_the_series_and_the_keys_stay(aucti
     headings = figure_names(auctions[0])
     assert headings["realised_pkr_m"] == "realised USD m"
     assert "pkr" not in " ".join(headings.values()).lower()
+
+
+def test_chart_of_real_days_has_dates_and_the_period_of_a_fault():
+    crash = 'faults=[{kind="crash", node="v1", at=2027-02-05T13:10:00, for="70h"}]'
+    console = Console(width=120, record=True)
+    console.print(timeline(load_text(TEXT, overrides=[crash]), 120, plain=True))
+    text = console.export_text()
+    assert text.split()[:2] == ["2027-02-01", "2027-02-08"]
+    assert "v1, 2027-02-05 13:10 to 2027-02-08 11:10" in text
+
+
+def capped(dollars):
+    """A run of two auctions, each of which is worth 1,428,571.428... USD."""
+    settings = [
+        'genesis.accounts[1].balance=["3000000.00 EUR"]',
+        f"genesis.policies.programme_cap={dollars}.00 USD",
+        "workload[0].per_usd={EUR=0.7}",
+        "workload[1].repeat.count=2",
+        "validators=1",
+        "consensus.signatures=fast",
+        "duration=2027-02-09T18:00:00",
+    ]
+    return chainsim.run(load_text(TEXT.replace("USD", "EUR"), overrides=settings)).summary
+
+
+def test_a_repetition_above_the_cap_names_its_entry_the_cap_and_the_total_of_the_check():
+    refused = capped(2_000_000)
+    (line,) = (it for it in refused.expectations if "E_CAP" in it.got)
+    assert line.name == "workload[1] (weekly-02) AUCTION_SETTLE of central"
+    (row,) = refused.money.details.worst
+    assert result(row) == "unpaid for 3 h: refused at the programme's cap (E_CAP)"
+    (check,) = (it for it in capped(3_000_000).checks if it.name == "programme-cap")
+    assert "2,857,142.86 USD" in line.got
+    assert "2,857,142.86 USD" in check.detail

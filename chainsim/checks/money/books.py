@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from datetime import date, timedelta
 from fractions import Fraction
 from itertools import count
+from math import ceil
 from typing import Final
 
 from sortedcontainers import SortedList
@@ -155,6 +156,8 @@ class Books:
 
         self.cents: Final = defaultdict[tuple[str, str], Fraction](Fraction)
         """(account, series) -> the holding's exact share of the programme, in US cents."""
+        self.opening_cents = 0
+        """The US cents of the programme at the start, with each holding rounded up."""
         self.roundings = 0
         """The rounding error, in US cents, allowed in the ledger's total of issued securities."""
         for it in genesis.balances:
@@ -166,9 +169,9 @@ class Books:
                 paid = terms.rounded(bill, it.amount * price)
                 self.discounts[it.account, it.asset] += max(0, it.amount - paid)
             if it.fx_rate_e4:
-                self.cents[it.account, it.asset] += it.amount * self._cents(
-                    genesis.currency_of(it.asset), it.fx_rate_e4
-                )
+                cents = it.amount * self._cents(genesis.currency_of(it.asset), it.fx_rate_e4)
+                self.cents[it.account, it.asset] += cents
+                self.opening_cents += ceil(cents)
                 self.roundings += 1
         self.programme_cents = sum(self.cents.values(), Fraction(0))
 

@@ -118,6 +118,7 @@ def _securities(books: Books, entries: Entries) -> None:
         if balance.locked_cents:
             books.cents[account, asset] = Fraction(balance.locked_cents)
             books.programme_cents += balance.locked_cents
+            books.opening_cents += balance.locked_cents
 
 
 def _coupons(books: Books, entries: Entries) -> None:

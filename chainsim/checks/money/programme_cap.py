@@ -2,7 +2,8 @@
 
 An issue is valued in US cents at the latest ordered exchange rate (for metal also price), which
 must be recent enough. Transfers move that value pro rata, and burning releases it. The total that
-the ledger reports may differ from this one by a cent per rounding (ledger invariant 4).
+the ledger reports may differ from this one by a cent per rounding (ledger invariant 4). A check
+that holds shows the ledger's total, because that is the one which the cap limits.
 """
 
 from __future__ import annotations
@@ -33,17 +34,17 @@ class ProgrammeCap(MoneyProperty):
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
-        self._highest = Fraction(0)
+        self._highest = 0
 
     def empty(self) -> str:
         if not self.books.policies.has_cap:
             return "the market has no cap"
-        if self._highest or self.books.programme_cents:
+        if self._highest or self.books.opening_cents or self.books.programme_cents:
             return ""
         return f"nothing counts towards a programme{self._outside()}"
 
     def held(self) -> str:
-        highest = _dollars(max(self._highest, self.books.programme_cents))
+        highest = _dollars(max(self._highest, self.books.opening_cents))
         cap = _dollars(self.books.policies.programme_cap_cents or 0)
         return f"at most {highest} outstanding, the cap is {cap}{self._outside()}"
 
@@ -64,11 +65,11 @@ class ProgrammeCap(MoneyProperty):
                 books.roundings += 1
         if not changes:
             return
-        self._highest = max(self._highest, books.programme_cents)
         for asset, moved in changes.items():
             self._move(step, asset, moved)
         counted = dict(step.receipt.data).get("programme_cents")
         if counted is not None:
+            self._highest = max(self._highest, int(counted))
             yield from miscounted(books, int(counted))
 
     def _move(self, step: Step, asset: str, moved: Counter[str]) -> None:

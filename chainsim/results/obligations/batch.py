@@ -82,6 +82,8 @@ class Batch(msgspec.Struct, kw_only=True, gc=False):
     """Why the rows will never settle; empty if they have settled or still can."""
     refusal: str = ""
     """For rows that can still settle: the code with which an attempt to pay them was refused."""
+    refusal_detail: str = ""
+    """The detail of the receipt with that code."""
     outcome: Outcome = "open"
     late_us: int = 0
     """The time from the due time until settlement or, if unpaid, until the end of the run."""

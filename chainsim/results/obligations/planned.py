@@ -28,19 +28,19 @@ def add_plan(
     """
     paid: dict[Digest, RequestRow] = {}
     attempted: dict[Subject, RequestRow] = {}
-    refusals: dict[Subject, str] = {}
+    refusals: dict[Subject, tuple[str, str]] = {}
     for row in planned:
         if row.plan is None or not (row.type in PAYING or row.type in QUEUEING):
             continue
         if row.succeeded:
             paid[row.digest] = attempted.pop(_paid_by(row), row) if attempted else row
         elif row.type in PAYING:
-            refusals.setdefault(subject := _paid_by(row), row.code)
+            refusals.setdefault(subject := _paid_by(row), (row.code, row.detail))
             if row.code in ("", E_FUNDS):
                 attempted.setdefault(subject, row)
     for batch in batches:
         if batch.outcome == "unpaid":
-            batch.refusal = refusals.get(_subject(batch), "")
+            batch.refusal, batch.refusal_detail = refusals.get(_subject(batch), ("", ""))
         if batch.is_owed and (paying := paid.get(batch.request) or attempted.get(_subject(batch))):
             batch.planned_us, batch.step = paying.due_us, paying.step
         if batch.planned_us is None:

@@ -15,6 +15,7 @@ from chainsim.results.obligations.values import (
     FAILURES,
     OUTCOMES,
     Delayed,
+    Limit,
     Obligation,
     Obligations,
     Outcome,
@@ -22,6 +23,7 @@ from chainsim.results.obligations.values import (
     business_minutes,
     net_of,
 )
+from nodes.ledger import details
 from scenarios.units import NO_DECIMALS, Decimals
 
 MAX_TOTALS: Final = 50
@@ -177,6 +179,7 @@ def _row(batch: Batch, account: str, day_us: int) -> Obligation:
         late_us=batch.late_us,
         late_minutes=business_minutes(batch.business_late_us, day_us),
         reason=batch.reason or batch.refusal,
+        limit=_limit(batch),
         planned_us=batch.planned_us,
         delay_us=batch.delay_us,
         tax=tax,
@@ -184,3 +187,15 @@ def _row(batch: Batch, account: str, day_us: int) -> Obligation:
         unit=batch.unit,
         baseline=batch.comparisons.get(account),
     )
+
+
+def _limit(batch: Batch) -> Limit | None:
+    """The limit on issuance at which the ledger refused a batch, if it did."""
+    limits: dict[details.Template, Limit] = {
+        details.ISSUANCE_CAP: "programme",
+        details.SUPPLY_LIMIT: "series",
+        details.MINTER_LIMIT: "minter",
+    }
+    detail = batch.origin.detail if batch.reason and batch.origin else batch.refusal_detail
+    parsed = details.parse(detail) if detail else None
+    return limits.get(parsed[0]) if parsed else None

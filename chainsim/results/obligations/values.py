@@ -57,6 +57,9 @@ Effect: TypeAlias = Literal["lost", "extra", "changed", "late", "delayed"]
 - delayed: it settles noticeably later, with the same outcome.
 """
 
+Limit: TypeAlias = Literal["programme", "series", "minter"]
+"""The limits on issuance, which share the receipt code E_CAP."""
+
 MINUTES_PER_DAY: Final = 24 * 60
 
 
@@ -105,6 +108,8 @@ class Obligation(msgspec.Struct, frozen=True, kw_only=True):
     """``amount`` less ``tax``; None if unknown, and in a summary of release 0.3.0."""
     unit: str = ""
     baseline: Comparison | None = None
+    limit: Limit | None = None
+    """The limit that refused the row, if ``reason`` is E_CAP."""
 
 
 class Delayed(msgspec.Struct, frozen=True, kw_only=True):

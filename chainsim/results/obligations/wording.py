@@ -10,6 +10,7 @@ from chainsim.results.changes.wording import cause
 from chainsim.results.obligations.values import (
     MINUTES_PER_DAY,
     Delayed,
+    Limit,
     Obligation,
     Obligations,
     Outcome,
@@ -37,6 +38,11 @@ LABELS: Final[dict[Outcome, str]] = {
     "open": "still open",
     "on-time": "on time",
     "void": "cancelled",
+}
+LIMITS: Final[dict[Limit, str]] = {
+    "programme": "the programme's cap",
+    "series": "the supply limit of the series",
+    "minter": "the minter's limit",
 }
 
 
@@ -111,6 +117,8 @@ def result(item: Obligation | Total, day_us: int = 0) -> str:
     if item.outcome == "late" and minutes:
         return f"{delay} late"
     reason = f" ({item.reason})" if isinstance(item, Obligation) and item.reason else ""
+    if isinstance(item, Obligation) and item.limit:
+        reason = f": refused at {LIMITS[item.limit]}{reason}"
     if item.outcome == "unpaid" and minutes:
         return f"unpaid for {delay}{reason}"
     if isinstance(item, Total) and item.delayed:

@@ -308,3 +308,8 @@ def test_scenario_errors_survive_pickling() -> None:
         raised.source,
         raised.errors,
     )
+
+
+def test_an_unknown_city_names_the_remedy() -> None:
+    with pytest.raises(ScenarioErrors, match=r"for other cities, set network\.latency"):
+        load_text('schema = 3\nname = "a"\nduration = "9s"\nvalidators = 4\ncities = ["amman"]')

@@ -120,3 +120,18 @@ def test_settlement_before_the_days_redemption_gets_a_warning(time, count):
     settles = f"workload[1].settles=2027-02-02T{time}"
     load_text(TEXT + COUPONS, overrides=[settles], report=read.append)
     assert sum("BILL-03 is paid for before BILL is redeemed" in it for it in read) == count
+
+
+def test_only_a_bank_that_bids_needs_accounts():
+    text = TEXT.replace('role = "bank" },', 'role = "bank" }, { id = "west", role = "bank" },')
+    assert len(schedule(text=text)) == 4
+    in_turn = '{amount="1000.00 USD", price=99}'
+    for setting in ("bids[0].dealer=west", f"bids=[{in_turn}, {in_turn}]"):
+        with pytest.raises(ScenarioErrors, match=r'\[1\]\.bids: "west" has no account'):
+            schedule(f"workload[1].{setting}", text=text)
+
+
+def test_a_programme_without_an_exchange_rate_gets_one_warning():
+    read, cap = [], "genesis.policies.programme_cap=9000000.00 USD"
+    load_text(TEXT.replace("USD", "EUR"), overrides=[cap], report=read.append)
+    assert sum("no rate of EUR" in str(it) for it in read) == 1

@@ -97,3 +97,9 @@ def test_no_union_drops_the_weekend():
     assert date(2027, 2, 5) in closed.union([date(2027, 2, 1)])
     with pytest.raises(TypeError):
         frozenset().union(closed)
+
+
+def test_the_warning_of_a_one_day_weekend_names_the_market_of_the_country():
+    text = reported("genesis.calendar=country:HK", text=BARE)
+    assert "set genesis.weekend, or name a market (market:XHKG" in text
+    assert genesis_of("genesis.calendar=market:XHKG", text=BARE).weekend == (5, 6)
