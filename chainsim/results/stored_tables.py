@@ -128,7 +128,7 @@ def liquidity_rows(table: SettlementTable) -> Iterator[Row]:
 def obligation_rows(batches: Iterable[Batch], day_us: int, stamp: Stamp) -> Iterator[Row]:
     """Yields a table row for each amount that one account owed another."""
     for batch in batches:
-        hours = round(business_minutes(batch.business_late_us, day_us) / 60, 2)
+        hours = round(business_minutes(batch.late_us, day_us) / 60, 2)
         due = (batch.due_date and batch.due_date.isoformat(), batch.due_us)
         end = (batch.outcome, batch.ended_us, batch.late_us, hours, batch.reason or batch.refusal)
         stamps = stamp(batch.planned_us), stamp(batch.ended_us)

@@ -183,7 +183,7 @@ def _overdue(owed: Obligations) -> dict[str, list[Text]]:
 def _total(owed: Obligations, total: Total) -> str:
     words = [f"{wording.subject(total)}: {', '.join(wording.amounts(owed, total))}"]
     words += [f"due {total.due}"] if total.due_date else []
-    words += [wording.result(total, owed.day_us)] if total.late_minutes or total.late_us else []
+    words += [wording.result(total)] if total.late_minutes else []
     return ", ".join(words)
 
 

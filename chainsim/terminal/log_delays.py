@@ -10,10 +10,10 @@ def delay_lines(log: LogDelays, limit: int) -> list[str]:
     """Yields a payment log's counts, then up to ``limit`` unsettled and most delayed rows each."""
     head = f"{log.settled:,} of {plural(log.rows, 'row')} settled"
     if log.settled:
-        head += f", {log.delayed:,} over a minute after the time in the log"
+        head += f", {log.delayed:,} delayed by over a minute"
     lines = [head]
     for row in (*log.unsettled[:limit], *log.longest[:limit]):
         delay = row.clock_delay_us
-        result = row.outcome if delay is None else f"after {long_duration(delay)}"
+        result = row.outcome if delay is None else f"delayed {long_duration(delay)}"
         lines.append(f"{row.reference} at {row.time}, {row.source} to {row.target}: {result}")
     return lines

@@ -29,7 +29,7 @@ def obligations_view(owed: Obligations, clock: Clock) -> RenderableType:
 def _parts(owed: Obligations, clock: Clock) -> Iterator[RenderableType]:
     totals = grid("for", ">count", ">amount", "due", "outcome")
     for total in owed.totals:
-        outcome = Text(wording.result(total, owed.day_us), STYLES.get(total.outcome, ""))
+        outcome = Text(wording.result(total), STYLES.get(total.outcome, ""))
         due = total.due.replace(" to ", " to\n")
         totals.add_row(
             Text(wording.subject(total)),

@@ -82,7 +82,8 @@ def check_one_row_each(run: Exported) -> None:
         for it in run.rows
         if it["kind"] in ("coupon", "redemption")
     )
-    assert set(paid.values()) <= {1}, paid.most_common(1)
+    further = Counter(it.cash_account for it in run.genesis.accounts)
+    assert not [key for key, count in paid.items() if count > 1 + further[key[-1]]]
 
 
 def _with_value(run: Exported) -> Iterator[Any]:
@@ -173,10 +174,13 @@ def check_liquidity(run: Exported, calm: Exported | None) -> None:
 
 def _largest_debits(run: Exported) -> dict[tuple[str, str, str], int]:
     owners, start = _owners(run), run.scenario.calendar.start
-    days = {
-        it["height"]: str(start + timedelta(int(it["time_us"]) // DAY_US))
-        for it in run.tables["blocks"]
-    }
+
+    def business_day(passed: int) -> str:
+        day = start + timedelta(passed)
+        is_closed = day.weekday() > 4 or day in run.genesis.holidays
+        return business_day(passed - 1) if is_closed else str(day)
+
+    days = {it["height"]: business_day(int(it["time_us"]) // DAY_US) for it in run.tables["blocks"]}
     debits, largest = Counter(), Counter()
     for _, postings in groupby(run.tables["postings"], lambda it: (it["height"], it["position"])):
         for it in postings:

@@ -107,7 +107,6 @@ def test_workloads_plan_the_same_dates_and_times_as_under_schema_2(settings):
     assert (datetime.fromisoformat("2027-03-15 11:00"), "COUPON_PAY") in plan(3)
 
 
-@pytest.mark.filterwarnings("ignore:time stands still")
 @pytest.mark.parametrize(("schema", "outcome", "down"), [(3, "on-time", 0), (2, "late", 7)])
 def test_a_repair_from_friday_evening_ends_on_saturday_only_under_schema_3(schema, outcome, down):
     scenario = week(COUPONS, f"schema={schema}", HOURS, outage("2027-03-12T18:00:00", "24h"))
@@ -127,7 +126,7 @@ def test_a_coupon_paid_after_the_weekend_is_66_hours_but_one_business_day_late()
     result = chainsim.run(week(COUPONS, HOURS, "calendar.start=2027-03-11", *dates, absence))
     [total] = result.summary.obligations.totals
     assert wording.result(total, 24 * HOUR_US) == "66 h late"
-    assert total.late_minutes == 18 * 60
+    assert total.late_minutes == 66 * 60
     assert result.summary.figures["late_coupon_days"] == 1
 
 

@@ -66,9 +66,7 @@ def _overdue(owed: Obligations, harms: Sequence[Outcome], limit: int) -> list[Ro
             mark, style = ("!", "warn") if total.outcome == "late" else ("✗", "bad")
             due = span(f", due {total.due}" if total.due_date else "", "dim")
             rows.append(row(span(f" {mark} {wording.subject(total)}", style), due))
-            rows.append(
-                row(f"   {wording.money(owed, total)} {wording.result(total, owed.day_us)}")
-            )
+            rows.append(row(f"   {wording.money(owed, total)} {wording.result(total)}"))
     return rows
 
 

@@ -112,11 +112,6 @@ class Batch(msgspec.Struct, kw_only=True, gc=False):
         return None if self.reason else self.ended_us
 
     @property
-    def business_late_us(self) -> int:
-        """The part of ``late_us`` that falls on business days."""
-        return self.late_us - self.closed_us
-
-    @property
     def asset(self) -> str:
         """The asset in which ``value`` counts: the currency or, without cash, the series."""
         return self.currency or self.series

@@ -76,9 +76,8 @@ def late_coupon_days(batches: Iterable[Batch], day_us: int) -> int:
     for batch in batches:
         if batch.kind == "coupon":
             key = (batch.series, batch.reference)
-            longest_us[key] = max(
-                longest_us[key], batch.business_late_us, batch.outcome in BREACHES
-            )
+            business_us = batch.late_us - batch.closed_us
+            longest_us[key] = max(longest_us[key], business_us, batch.outcome in BREACHES)
     return sum(-(-us // day_us) for us in longest_us.values())
 
 
@@ -130,8 +129,7 @@ def _total(group: Sequence[Batch], day_us: int) -> Total:
         currency=first.currency,
         due_date=min((batch.due_date for batch in group if batch.due_date), default=None),
         last_due_date=max((batch.due_date for batch in group if batch.due_date), default=None),
-        late_minutes=business_minutes(max(batch.business_late_us for batch in group), day_us),
-        late_us=max(batch.late_us for batch in group),
+        late_minutes=business_minutes(max(batch.late_us for batch in group), day_us),
         delayed=_delayed([batch for batch in group if batch.is_delayed]),
         tax=tax,
         net=net_of(amount, tax),
@@ -177,7 +175,7 @@ def _row(batch: Batch, account: str, day_us: int) -> Obligation:
         outcome=batch.outcome,
         ended_us=batch.ended_us,
         late_us=batch.late_us,
-        late_minutes=business_minutes(batch.business_late_us, day_us),
+        late_minutes=business_minutes(batch.late_us, day_us),
         reason=batch.reason or batch.refusal,
         limit=_limit(batch),
         planned_us=batch.planned_us,

@@ -98,7 +98,7 @@ class Obligation(msgspec.Struct, frozen=True, kw_only=True):
     ended_us: int | None
     late_us: int
     late_minutes: int
-    """``late_us`` in business time: ``calendar.day`` is 24 hours, and closed days don't count."""
+    """``late_us`` in business time, in which ``calendar.day`` is 24 hours; rounded up."""
     reason: str
     planned_us: int | None = None
     delay_us: int | None = None
@@ -138,8 +138,6 @@ class Total(msgspec.Struct, frozen=True, kw_only=True):
     """The earliest due date of these obligations."""
     late_minutes: int
     """The longest delay, in business time."""
-    late_us: int = 0
-    """The longest delay in virtual time; 0 in a summary of a release before 0.6.0."""
     delayed: Delayed | None = None
     tax: int = 0
     net: int | None = None

@@ -15,7 +15,6 @@ from chainsim.results.obligations.values import (
     Obligations,
     Outcome,
     Total,
-    business_minutes,
 )
 from chainsim.text.amounts import OUNCES, amount
 from chainsim.text.moments import Clock
@@ -95,31 +94,26 @@ def subject(item: Obligation | Total) -> str:
 
 
 def hours(minutes: int) -> str:
-    """A delay: ``45 min``, ``27.1 h``."""
+    """A delay in business time: ``45 min``, ``27.1 h``."""
     whole, tenths = divmod((minutes + 3) // 6, 10)
     return f"{whole:,}.{tenths}".removesuffix(".0") + " h" if minutes >= 60 else f"{minutes} min"
 
 
 def result(item: Obligation | Total, day_us: int = 0) -> str:
-    """Describe an obligation's outcome with its delay or reason, such as ``12 h late``.
-
-    If ``day_us`` is 24 hours, the delay is the time that really passed, closed days included, and a
-    single obligation's delay of about a minute is given in seconds.
-    """
-    is_real = day_us == FULL_DAY_US and item.late_us
-    minutes = business_minutes(item.late_us, day_us) if is_real else item.late_minutes
-    delay = hours(minutes)
-    if isinstance(item, Obligation) and is_real and minutes == 1:
+    """Describe an obligation's outcome with its delay or reason, such as ``12 h late``. If
+    ``day_us`` is 24 hours, a single obligation's delay of about a minute is given in seconds."""
+    delay = hours(item.late_minutes)
+    if isinstance(item, Obligation) and day_us == FULL_DAY_US and item.late_minutes == 1:
         delay = seconds(item.late_us)
     is_uniform = item.outcome == "unpaid" and item.kind in _ISSUERS
     if isinstance(item, Total) and item.count > 1 and not is_uniform:
         delay = f"up to {delay}"
-    if item.outcome == "late" and minutes:
+    if item.outcome == "late" and item.late_minutes:
         return f"{delay} late"
     reason = f" ({item.reason})" if isinstance(item, Obligation) and item.reason else ""
     if isinstance(item, Obligation) and item.limit:
         reason = f": refused at {LIMITS[item.limit]}{reason}"
-    if item.outcome == "unpaid" and minutes:
+    if item.outcome == "unpaid" and item.late_minutes:
         return f"unpaid for {delay}{reason}"
     if isinstance(item, Total) and item.delayed:
         return f"on time, {item.delayed.count:,} delayed"

@@ -428,4 +428,4 @@ def test_settlement_delay_is_measured_from_the_time_in_the_log_row(tmp_path: Pat
     head, unsettled, longest = delay_lines(delays, 1)
     assert head.startswith("3 of 4 rows settled")
     assert unsettled.startswith("never at 13:00:00")
-    assert longest.startswith("waits at 09:00:00, north/cash to south/cash: after 3 h")
+    assert longest.startswith("waits at 09:00:00, north/cash to south/cash: delayed 3 h")
