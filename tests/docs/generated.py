@@ -329,6 +329,7 @@ GENERATED: dict[str, Callable[[], str]] = {
         ("code", "mutants", "harmful survivors", "harmless", "equivalent", "score"),
         sampled.totals(),
     ),
+    "sampled-ledger": lambda: table(("commit", "score", "data"), sampled.ledger_scores()),
     "sampled-survivors": lambda: table(
         ("place", "mutation", "seeds changed", "class", "reason"), sampled.survivors()
     ),

@@ -9,11 +9,12 @@ from typing import Any
 from tools.mutation.sites import AREAS, area_of
 
 SAVED = Path(__file__).parents[1] / "measured/sampled.json"
+LEDGER_AGAIN = SAVED.with_name("sampled-ledger.json")
 HARMS = ("harmful", "harmless", "equivalent")
 
 
-def _mutants(package: str = "") -> list[dict[str, Any]]:
-    mutants = json.loads(SAVED.read_text(encoding="utf-8"))["mutants"]
+def _mutants(package: str = "", saved: Path = SAVED) -> list[dict[str, Any]]:
+    mutants = json.loads(saved.read_text(encoding="utf-8"))["mutants"]
     return [mutant for mutant in mutants if package in ("", area_of(mutant["file"]))]
 
 
@@ -21,9 +22,9 @@ def _fate(mutant: dict[str, Any]) -> str:
     return "found" if "found_by" in mutant else mutant.get("harm", "harmful")
 
 
-def score(package: str = "") -> str:
+def score(package: str = "", saved: Path = SAVED) -> str:
     """The found mutants, of those that are found or harmful."""
-    fates = list(map(_fate, _mutants(package)))
+    fates = list(map(_fate, _mutants(package, saved)))
     found, harmful = fates.count("found"), fates.count("found") + fates.count("harmful")
     return f"{found} of {harmful} ({100 * found // harmful} %)" if harmful else "none harmful"
 
@@ -37,6 +38,14 @@ def totals() -> list[tuple[str, ...]]:
         name = f"`{package}`" if package else "**total**"
         rows.append((name, str(len(fates)), *counts, score(package)))
     return rows
+
+
+def ledger_scores() -> list[tuple[str, ...]]:
+    """The commit and the score of each measurement of the ledger's mutants."""
+    return [
+        (f"`{json.loads(it.read_bytes())['commit']}`", score("nodes/ledger/", it), f"`{it.name}`")
+        for it in (SAVED, LEDGER_AGAIN)
+    ]
 
 
 def survivors() -> list[tuple[str, ...]]:

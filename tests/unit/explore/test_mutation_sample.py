@@ -11,7 +11,16 @@ from typing import Any
 import pytest
 
 from tools.mutation import measure, patching
-from tools.mutation.sites import ASSIGNMENT, BOUNDARY, GUARD, NEGATION, Site, parse, sites_of
+from tools.mutation.sites import (
+    ASSIGNMENT,
+    BOUNDARY,
+    GUARD,
+    NEGATION,
+    Site,
+    located,
+    parse,
+    sites_of,
+)
 
 SOURCE = """
 def check(amount):
@@ -95,3 +104,10 @@ def test_hang_is_stopped_and_not_counted_as_found():
             pass
 
     assert measure.isolated(hang) == {"stopped": "time limit"}
+
+
+def test_saved_mutant_is_located_at_the_nearest_line_with_the_same_code():
+    old = Site("a.py", 10, 4, GUARD, 0, "pay", "if late:")
+    near, far, other = old._replace(line=13), old._replace(line=2), old._replace(code="if due:")
+    assert located(old, [other, far, near]) == near
+    assert located(old, [other]) is None
