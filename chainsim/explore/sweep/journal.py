@@ -82,7 +82,8 @@ def program_digest(protocol: str) -> str:
 def base_text(base: Scenario) -> str:
     """Return the scenario as TOML without its ``[explore]`` table, to identify it in a journal."""
     # The schema and warnings concern only the reading of data files, which is done.
-    return resolved_toml(msgspec.structs.replace(base, explore=None, schema=1, warnings=None))
+    text = resolved_toml(msgspec.structs.replace(base, explore=None, schema=1, warnings=None))
+    return text.replace("\nper_usd = 0\n", "\n")  # once loaded, that is the same as no rate
 
 
 def hashed(model: FaultModel) -> dict[str, object]:
