@@ -77,7 +77,9 @@ def short_run(
     slowness: list[Fault] = []
     if stream.chance(SLOW_CHANCE) and "link" in drawn_kinds(model):
         latency_us = cast.timeout_us * stream.between(2, 4) // 4
-        until_us = None if _must_back_off(cast.protocol) else stop_us
+        # The messages until a livelock has its verdict grow with the cube of the cluster's size.
+        is_small = all(len(cast.ids) <= size for size in model.sizes)
+        until_us = None if is_small and _must_back_off(cast.protocol) else stop_us
         slowness = [Link(from_=cast.ids, to=cast.ids, latency=latency_us, at=1, until=until_us)]
     model = replace(model, byzantine=model.byzantine // 2)
     quiet_us = stop_us - QUIET * cast.timeout_us  # later requests get no help from an attacker

@@ -1,7 +1,7 @@
 """Runs a seed of ``aimed`` or ``locks``: shows each message to an ``Aimer``, and adds its faults.
 
-A run that doesn't pass is repeated from its scenario alone, with those faults. Only the outcome of
-that second run counts, so every reported failure replays.
+A run that doesn't pass within its duration is repeated from its scenario alone, with those faults.
+Only the outcome of that second run counts, so every reported failure replays.
 """
 
 from __future__ import annotations
@@ -13,10 +13,16 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import Host
+from chainsim.simulation.status import Progress
+from chainsim.stopping import checkpoint
 from consensus.messages import Message, Reply, Request
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT
 from scenarios.schema import Scenario, declared
+
+
+class _Overtime(Exception):
+    """Ends a first run that is likely to fail, so that only the second waits for the verdict."""
 
 
 def run_aimed(job: Job, seed: int, scenario: Scenario, kind: type[Aimer] = Aimer) -> Outcome:
@@ -53,5 +59,12 @@ def aim(job: Job, scenario: Scenario, kind: type[Aimer] = Aimer) -> tuple[Outcom
 
         world.faults.watch((SENT, DECIDED), watcher)
 
-    outcome = run_scenario(scenario, memoise=True, further=job.further, begin=begin)
+    def progress(reached: Progress) -> None:
+        checkpoint()
+        if reached.now_us > scenario.duration:
+            raise _Overtime
+
+    outcome = run_scenario(
+        scenario, memoise=True, further=job.further, begin=begin, progress=progress
+    )
     return outcome, replace(scenario, faults=tuple(faults))
