@@ -6,6 +6,7 @@ deployment replaces the workloads.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from decimal import Decimal
 
 from msgspec.structs import replace
@@ -23,6 +24,7 @@ from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
 from scenarios.validation.genesis import cheap_keys, checked_genesis
 from scenarios.validation.planned_issues import outline
+from scenarios.workload import Workload
 
 
 def with_implied(scenario: Scenario) -> tuple[Scenario, list[ScenarioError]]:
@@ -47,6 +49,19 @@ def with_implied(scenario: Scenario) -> tuple[Scenario, list[ScenarioError]]:
                 errors.append(ScenarioError("genesis.policies.programme_cap", message))
     scenario = replace(scenario, genesis=replace(own, series=by_key(own.series, rated, "id")))
     return scenario, errors + (checked_genesis(scenario, keys)[1] if rated else [])
+
+
+def with_workloads(scenario: Scenario, workloads: Iterable[Workload]) -> Scenario:
+    """Replace a loaded scenario's workloads, so that a saved copy still has the same genesis.
+
+    It states the cash accounts that loading would otherwise derive from the new workloads.
+    """
+    scenario = replace(scenario, workload=tuple(workloads))
+    if not has_new_defaults(scenario):
+        return scenario
+    own, usual = scenario.genesis, usual_cash_accounts(merged(scenario).accounts)
+    kept = (replace(it, cash_account=usual.get(it.id, it.id)) for it in _cash_accounts(scenario))
+    return replace(scenario, genesis=replace(own, accounts=by_key(own.accounts, kept, "id")))
 
 
 def uncounted_series(scenario: Scenario) -> list[str]:

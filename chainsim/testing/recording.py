@@ -12,6 +12,7 @@ from typing import Any, Final
 import msgspec
 
 from scenarios.faults import Fault, When
+from scenarios.implied import with_workloads
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 from scenarios.workload.script import Script, Step, step_of
@@ -36,7 +37,7 @@ class Recording:
         """The initial scenario plus the faults and transactions that the test added."""
         script = (Script(steps=tuple(self.steps)),) if self.steps else ()
         return msgspec.structs.replace(
-            self.base, faults=tuple(self.faults), workload=(*self.base.workload, *script)
+            with_workloads(self.base, (*self.base.workload, *script)), faults=tuple(self.faults)
         )
 
     def up_to(self, end_us: int, planned: Iterable[Submission]) -> Scenario:
@@ -51,10 +52,9 @@ class Recording:
             base = ()
         script = (Script(steps=tuple(steps)),) if steps else ()
         return msgspec.structs.replace(
-            self.base,
+            with_workloads(self.base, (*base, *script)),
             duration=end_us,
             faults=tuple(_cut(fault, end_us) for fault in self.faults),
-            workload=(*base, *script),
         )
 
 

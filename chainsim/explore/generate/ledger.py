@@ -21,9 +21,8 @@ from chainsim.explore.generate.model import resized
 from nodes.ledger.currencies import MAX_DECIMALS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
-from scenarios.cash_accounts import usual_cash_accounts
 from scenarios.expect_spec import Expect
-from scenarios.genesis import by_key, has_new_defaults, make_genesis, merged
+from scenarios.genesis import by_key, make_genesis, merged
 from scenarios.genesis_spec import (
     PARTY_ROLES,
     BalanceSpec,
@@ -32,7 +31,7 @@ from scenarios.genesis_spec import (
     TaxSpec,
     TermsSpec,
 )
-from scenarios.implied import uncounted_series
+from scenarios.implied import uncounted_series, with_workloads
 from scenarios.keys import Keys
 from scenarios.plan.submissions import context_of, of_workload
 from scenarios.rng import PPM, Stream
@@ -132,20 +131,13 @@ def as_script(scenario: Scenario, plan: list[Submission] | None = None) -> Scena
     if plan is None:
         plan = planned(scenario, make_genesis(scenario, keys), keys)
     steps = tuple(step_of(replace(each, ordering="round"), keys) for each in plan)
-    genesis = _explicit(scenario)
-    return replace(scenario, genesis=genesis, workload=(Script(steps=steps),), explore=None)
+    scenario = replace(scenario, genesis=_explicit(scenario), explore=None)
+    return with_workloads(scenario, [Script(steps=steps)])
 
 
 def _explicit(scenario: Scenario) -> GenesisSpec:
-    """State the cash accounts and rates that schema 3 would otherwise derive anew from a script."""
+    """State the rates of opening holdings that schema 3 would otherwise take from a script."""
     own = scenario.genesis
-    if has_new_defaults(scenario):
-        accounts = merged(scenario).accounts
-        usual = usual_cash_accounts(accounts)
-        paid = (
-            replace(it, cash_account=it.cash_account or usual.get(it.id, it.id)) for it in accounts
-        )
-        own = replace(own, accounts=tuple(paid))
     unrated = uncounted_series(scenario) if scenario.schema == 3 else ()
     rates = (SeriesSpec(id=it, per_usd=Decimal(0)) for it in unrated)
     return replace(own, series=by_key(own.series, rates, "id"))

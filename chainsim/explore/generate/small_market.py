@@ -12,8 +12,8 @@ from chainsim.explore.generate.market_rules import with_latest_rules, without_ca
 from nodes.ledger.calendar import add_months
 from nodes.ledger.records import Rules
 from nodes.ledger.transactions import SeriesDefine
-from nodes.ledger.versions import LATEST_RULES, RULES_V3
-from scenarios.genesis import first_business_day, merged, rules_version
+from nodes.ledger.versions import LATEST_RULES, RULES_V1, RULES_V3
+from scenarios.genesis import first_business_day, merged, rules_version, under_rules
 from scenarios.genesis_spec import (
     PARTY_ROLES,
     GenesisSpec,
@@ -60,7 +60,7 @@ def small_market(scenario: Scenario) -> Scenario:
         near_misses=stream.pick((0, 0, market.near_misses)),
         stop=min(scenario.duration, market.stop + (market.stop - market.start) // 3),
     )
-    scenario = replace(scenario, workload=(market,))
+    scenario = _with_earlier_rules(replace(scenario, workload=(market,)))
     return _if_valid(scenario, _small_genesis(scenario, stream), stream)
 
 
@@ -91,6 +91,15 @@ def with_rules(draft: Draft, plan: Plan) -> Draft:
     rules = Rules() if body.underlying else rules  # its asset is the limit
     rules = replace(rules, topics=plan.pick((), ("accredited",)), countries=body.rules.countries)
     return replace(draft, body=replace(body, rules=rules))
+
+
+def _with_earlier_rules(scenario: Scenario) -> Scenario:
+    """Start one chain in four under an earlier version of the rules, as deployments still do."""
+    stream = Stream(scenario.seed, "explore/earlier-rules")
+    if scenario.genesis.rules_version or stream.below(4):
+        return scenario
+    earlier = under_rules(scenario, stream.between(RULES_V1, RULES_V3))
+    return earlier if checked_genesis(earlier, cheap_keys(earlier))[0] else scenario
 
 
 def _if_valid(scenario: Scenario, genesis: GenesisSpec, stream: Stream) -> Scenario:

@@ -17,6 +17,7 @@ from chainsim.explore.generate.reconfiguration import without_idle_observers
 from consensus.types import max_faulty
 from scenarios.faults import Fault
 from scenarios.genesis import has_assets, make_genesis
+from scenarios.implied import with_workloads
 from scenarios.keys import Keys
 from scenarios.plan.submissions import of_workload, submissions
 from scenarios.schema import Consensus, ConsensusLimits, Disk, Scenario, declared
@@ -52,7 +53,7 @@ def spelt_out(scenario: Scenario) -> Scenario:
         if isinstance(workload, Transfers | Market):
             planned = of_workload(scenario, genesis, keys, index)
             workloads[index] = Script(steps=tuple(step_of(item, keys) for item in planned))
-    return msgspec.structs.replace(scenario, workload=tuple(workloads))
+    return with_workloads(scenario, workloads)
 
 
 def without_parts(items: Sequence[T]) -> Iterator[tuple[T, ...]]:
