@@ -19,15 +19,16 @@ from typing import Final
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
+from scenarios.files.formats import plain_sign, stray_symbol
 from scenarios.files.money_words import (
     MINOR,
     MONEY,
     MoneyUnit,
-    format_unit,
     is_unit,
     titles,
     unit_of,
 )
+from scenarios.files.number_formats import are_alike, format_text, format_unit, has_debits
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, Column, Entry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
@@ -56,10 +57,6 @@ _SCALE_NAMES: Final = {
     10**7: "crores", 10**9: "billions", 10**12: "trillions",
 }  # fmt: skip
 _NEUTRAL: Final = ("face", "value", "nominal", "par", "amount")
-_NEGATIVE: Final = re.compile(
-    r"[-\u2212\u2013] ?(.+)|\((.+)\)|([\d.,]*\d[.,]\d\d) ?-|(.*\d) ?D[Rr]\.?"
-)
-"""Matches amounts like -$5, ($5), 5.00- and 5 Dr; "5.-" and "5/-" are whole amounts."""
 _ROUNDINGS: Final = {"half-even": ROUND_HALF_EVEN, "half-up": ROUND_HALF_UP, "down": ROUND_DOWN}
 
 
@@ -71,7 +68,7 @@ def money(
     ``asset`` is the row's currency or series; ``default`` replaces the home currency.
     """
     cell = record.required(key)
-    text = None if asset else in_notation(signed(cell), options)
+    text = None if asset else in_notation(cell, options)
     if text is None:
         text = _converted(found, record, options, key, asset, default)
     elif options.earlier.loaded:
@@ -86,7 +83,11 @@ def money(
 
 def in_notation(cell: Entry, options: Reading) -> str | None:
     """Parse a cell in scenario notation, like "50000000000 PIB-3Y-20AUG2023"; else None."""
-    if not isinstance(cell.value, str) or " " not in cell.value:
+    if (
+        not isinstance(cell.value, str)
+        or " " not in cell.value
+        or plain_sign(cell.value) != cell.value
+    ):
         return None
     try:
         major = parse_major(cell.value, options.series_places)
@@ -98,7 +99,7 @@ def in_notation(cell: Entry, options: Reading) -> str | None:
         if errors := from_minor(cells, options.minor_codes):
             raise FileError(errors[0].message, cell.line, cell.column)
         return cells[0]
-    if amount.asset.lower() in MONEY or re.fullmatch(r"[\d.]+", amount.asset):
+    if amount.asset.lower().removesuffix(".") in MONEY or re.fullmatch(r"[\d.]+", amount.asset):
         if amount.asset not in options.series_places:
             return None
         options.summary.warn(f'"{amount.asset}" after an amount is read as the series, not a unit')
@@ -109,7 +110,10 @@ def states_unit(found: Table, key: str) -> bool:
     """Whether a header, title, option or cell gives a column's scale or currency."""
     told = titles(found.remarks)
     in_cells = any(
-        re.search(r"[^\d\s.,'eE+-]", str(it.value)) or it.format for it in found.column(key)
+        re.search(r"[^\d\s.,'eE+-]", str(it.value))
+        or format_text(it.format, Decimal(1))
+        or DIVISION.search(it.format)
+        for it in found.column(key)
     )
     return bool(
         key in found.units or "unit" in found.headers or told.scales or told.currencies or in_cells
@@ -122,7 +126,7 @@ def _converted(
     cell, currencies, tokens = record.cells[key], options.currencies, options.decimals
     if asset not in currencies and asset.upper() in CURRENCIES:
         asset = asset.upper()
-    number, beside = (Decimal(0), "") if cell.value in NIL else found.number(signed(cell))
+    number, beside = (Decimal(0), "") if cell.value in NIL else found.figure(cell)
     number = abs(number) if options.negative else number
     if beside in tokens:  # "1.625 USDC" that is too fine, or beside a column of assets
         if asset and currencies.get(asset) != beside:
@@ -189,9 +193,9 @@ def _asset_and_scale(
     if not named and not is_declined:
         named = _title_currency(found, key, own, usual, asks=key not in options.units)
     scale = next((place.scale for place in places if place.scale is not None), None)
-    scale = _title_scale(found, key) if scale is None else scale
+    scale = _title_scale(found, key, options) if scale is None else scale
     if cell.format and not is_declined:
-        shown = _format_unit(cell, key, (own,) if own else named, options)
+        shown = _format_unit(found, cell, key, (own,) if own else named, options)
         named = named or shown.currency
         if key not in options.units or places[2].scale is None:
             scale = _stored_scale(cell, key, scale, shown.scale, options)
@@ -206,7 +210,7 @@ def _stored_scale(
 ) -> int | None:
     """The scale of a workbook's stored number. The scales that the file has ``stated``, and that
     the number format shows as a ``suffix``, may describe a number that the format has divided."""
-    division = DIVISION.search(cell.format.partition(";")[0])
+    division = DIVISION.search(cell.format)
     if division is None:
         if stated is None and suffix and "cr" in words(cell.format).split():
             cause = 'the number format shows "Cr", which is taken for crores'
@@ -232,15 +236,29 @@ def _credit_or_crore(cell: Entry, key: str, places: list[MoneyUnit], options: Re
     return places[0]
 
 
-def _format_unit(cell: Entry, key: str, stated: tuple[str, ...], options: Reading) -> MoneyUnit:
+def _format_unit(
+    found: Table, cell: Entry, key: str, stated: tuple[str, ...], options: Reading
+) -> MoneyUnit:
     """The unit in a cell's number format, unless it contradicts the ``stated`` currencies."""
+    if not isinstance(cell.value, Decimal):
+        return _NO_UNIT
+    codes = found.formats[cell.column]
     try:
-        shown = format_unit(cell.format)
+        shown = format_unit(cell.format, cell.value, has_credits=has_debits(codes))
     except ValueError as error:
-        if not stated:
-            text = f"the number format has an {error}; write the amounts' currency in place of this"
-            remedy = {key: options.currencies[""]}
-            raise OptionNeeded(text, cell.line, cell.column, units=remedy) from None
+        cause, text = f"the number format has an {error}", format_text(cell.format, cell.value)
+        if stated and f"[${text}" in cell.format:  # the format declares it to be a currency
+            return _NO_UNIT
+        question = "if it is neither a sign nor a scale, and the amounts are in this currency"
+        remedy = {key: f"{stated[0] if stated else options.currencies['']} units"}
+        if is_by_row := "currency" in found.headers:
+            question, remedy = "if it is neither a sign nor a scale", {key: "units"}
+        marks_rows = not are_alike(codes) and (options.negative or not is_by_row)
+        if not stated or marks_rows or stray_symbol(text):
+            raise OptionNeeded(
+                f"{cause}; {question}", cell.line, cell.column, units=remedy
+            ) from None
+        options.doubt(cause, question, cell.line, since=3, units=remedy)
         return _NO_UNIT
     if not (stated and shown.currency) or {*stated} & {*shown.currency}:
         return shown
@@ -249,20 +267,11 @@ def _format_unit(cell: Entry, key: str, stated: tuple[str, ...], options: Readin
     return _NO_UNIT
 
 
-def signed(cell: Entry) -> Entry:
-    """The cell with any notation of a negative amount rewritten as a minus before the digits."""
-    found = _NEGATIVE.fullmatch(cell.value) if isinstance(cell.value, str) else None
-    if found is None:
-        return cell
-    text = re.sub(r"(?=[.,]?\d)", "-", found[found.lastindex or 0], count=1)
-    return Entry(text, cell.line, cell.column, cell.format)
-
-
 def readable_numbers(found: Table, cells: Iterable[Entry]) -> Iterator[Decimal]:
     """The numbers in ``cells``. Other cells are reported when their rows are converted."""
     for cell in cells:
         with suppress(FileError):
-            yield found.number(signed(cell))[0]
+            yield found.figure(cell)[0]
 
 
 def _refuse_undivided(cell: Entry) -> None:
@@ -348,7 +357,7 @@ def _header_unit(header: str) -> tuple[MoneyUnit, bool]:
         return _NO_UNIT, False
 
 
-def _title_scale(found: Table, key: str) -> int | None:
+def _title_scale(found: Table, key: str, options: Reading) -> int | None:
     told = titles(found.remarks)
     rows = list(told.scales.values())
     if len(rows) > 1:
@@ -359,6 +368,10 @@ def _title_scale(found: Table, key: str) -> int | None:
         text = f'"{told.unclear.text[:80]}" may give the unit'
         text += '; if it is millions ("ones" for no scale)'
         raise OptionNeeded(text, told.unclear.line, units={key: "million"})
+    if (row := told.unreadable) and not rows:
+        cause = f'"{row.text[:80]}" is not understood, and may give a scale for units.{key}'
+        question = 'name the scale, like "million"; if there is none'
+        options.doubt(cause, question, row.line, since=3, units={key: "ones"})
     return next(iter(told.scales), None)
 
 

@@ -185,7 +185,7 @@ def _factor(found: Table, options: Reading, key: str, series: Raw) -> Decimal:
 
 
 def _quote(found: Table, cell: Entry, factor: Decimal) -> Decimal:
-    number, unit = found.number(cell)
+    number, unit = found.figure(cell)
     if any(word not in _PER_YEAR for word in words(unit).split()):
         raise FileError(f'unknown unit "{unit}"', cell.line, cell.column)
     factor = factor_of(words(unit)) or factor

@@ -32,7 +32,9 @@ _CLOCK: Final = re.compile(
 )
 _COMPACT: Final = re.compile(r"(\d{8})T(\d\d)(\d\d)(\d\d)(.*)")
 _DAY: Final = re.compile(r"(19|20)\d{6}|\w{1,9}([-/]|\.? )\w{1,9},?[-/ ]\d{2,4}|\d+\.\d+\.\d{4}")
-"""Matches the form of a date without a time; "09.30.15" may be a time."""
+"""Matches the form of a date without a time."""
+_DOTTED: Final = re.compile(r"\d\d?\.\d\d?\.\d\d")
+"""Matches a cell such as "09.03.15", which may be a date or a time."""
 _TIMEDELTA: Final = re.compile(r"(-?[0-9]{1,18})us")
 """A DataFrame's timedelta, as the API writes it."""
 _UNIX: Final = {"unix": 10**6, "unix-ms": 10**3, "unix-us": 1}
@@ -77,8 +79,11 @@ class ClockTimes:
         self._column_zone: Final = next((_region(w) for w in unit if w in HEADER_ZONES), None)
         self._dates: Final[dict[object, date]] = {}
         self._has_parsed = False
+        is_dated = options.dates and not (found.column("date") or found.column("settlement_date"))
         self.has_dates_only: Final = not self._format and all(
-            isinstance(it.value, date) or _DAY.fullmatch(str(it.value))
+            isinstance(it.value, date)
+            or _DAY.fullmatch(str(it.value))
+            or (is_dated and _DOTTED.fullmatch(str(it.value)))
             for it in found.column("time")
         )
         """Whether the column of times has dates without times."""

@@ -23,11 +23,15 @@ UNCALCULATED: Final = "#UNCALCULATED!"
 """Stands for a formula that was never calculated."""
 DIVISION: Final = re.compile(r"[0#?](,+)(?![0#?,])")
 """The commas after the digits of a number format; each divides the shown number by 1,000."""
+CURRENCY_SIGNS: Final = "$¢-¥\u058f\u060b\u09f3\u0e3f\u17db\u20a0-\u20c0"
+"""The signs of currencies, as the content of a character class."""
 _UNKNOWN_DIVISION: Final = "0" + "," * 9
 """A number format whose divisor equals no scale, so that a stated scale raises a question."""
 
 _REFERENCE: Final = re.compile(r"([A-Za-z]+)([0-9]+)")
-_LITERAL: Final = re.compile(r'"[^"]*"|\\.|\[\$[^\]]*\]|[$¢-¥\u20a0-\u20c0]')
+_LITERAL: Final = re.compile(r'"[^"]*"|\\.|\[\$[^\]]*\]')
+_SHOWN: Final = re.compile(r'([^\d"]*?)[.,]?\d(?:.*\d)?([^\d"]*)')
+"""Matches the text of an OpenDocument cell before and after its number."""
 _BUILT_IN: Final = {**{str(n): "d" for n in (*range(14, 23), 45, 47)}, "46": "[h]"}
 """The built-in number formats of dates and times (ECMA-376, 18.8.30)."""
 
@@ -66,7 +70,7 @@ class Marks(msgspec.Struct):
 
     def set_format(self, row: int, column: int, code: str) -> None:
         """Record a number format, if it contains text or divides."""
-        if _LITERAL.search(code) or DIVISION.search(code):
+        if code.lower().removeprefix("general").strip("0#?.,@") or DIVISION.search(code):
             self.formats[row, column] = code
 
 
@@ -86,6 +90,8 @@ class Scanner:
         """The values that mean that a formula was never calculated."""
         self._division = ""
         """For OpenDocument, whose styles aren't traced to cells: set if any of them divides."""
+        self._numbers: list[tuple[int, int]] = []
+        """For OpenDocument: the places of the current number, whose text stands for its format."""
 
     def scan(self, name: str, file: IO[bytes]) -> None:
         """Scan the part with the sheet ``name``. Raises ``ValueError`` if it is damaged."""
@@ -138,6 +144,8 @@ class Scanner:
             raise WithRemedy(f"the file has more than {self._limits.sheets} sheets; {ALONE}")
         if tag.startswith("table:"):
             self._start_open_document(name, attributes)
+        elif tag == "text:p" and self._numbers:
+            self._value = []
         elif name == "c":
             self._cell = attributes
             self._row, self._column = _place(attributes.get("r", ""), self._row, self._column + 1)
@@ -172,7 +180,9 @@ class Scanner:
     def _end(self, tag: str) -> None:
         if tag.endswith("sheetData"):
             self._row = 0  # formulas of validations and charts are no cells
-        if self._value is None:
+        if self._numbers and tag == "table:table-cell":
+            self._end_open_document()
+        if self._value is None or self._numbers:
             return
         value, self._value = "".join(self._value), None
         place, kind = (self._row, self._column), self._cell.get("t", "n")
@@ -211,10 +221,22 @@ class Scanner:
                     marks.errors[place] = ERROR
                 elif currency := attributes.get("office:currency"):
                     marks.set_format(*place, f"[${currency}]{self._division}")
-                elif "office:value" in attributes:
-                    marks.set_format(*place, self._division)
+                elif "office:value" in attributes and name == "table-cell":
+                    self._cell = attributes
+                    self._numbers.append(place)
             if spanned := int(attributes.get("table:number-rows-spanned", 1)) - 1:
                 marks.merged.setdefault(self._row, []).append((left, self._row + spanned))
+
+    def _end_open_document(self) -> None:
+        """Derive a number's format from the text that its cell shows."""
+        code = self._division
+        if shown := _SHOWN.fullmatch("".join(self._value or ())[:200]):
+            code = f'"{shown[1]}"{code or 0}"{shown[2]}"'.replace('""', "")
+            if float(self._cell["office:value"]) < 0:
+                code = re.sub(r"[-\u2212()]|\b[CD][Rr]\b", "", code) + f";{code}"
+        for place in self._numbers:
+            self._marks.set_format(*place, code)
+        self._numbers, self._value = [], None
 
 
 def _place(reference: str, row: int, column: int) -> tuple[int, int]:

@@ -8,21 +8,19 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Final
 
-from scenarios.files.amounts import signed
 from scenarios.files.clock_times import zone_of
-from scenarios.files.formats import DateOrder, Dates, Unclear, written
+from scenarios.files.formats import DateOrder, Dates, Unclear, plain_sign, written
 from scenarios.files.headerless import kind_of
 from scenarios.files.meanings import Samples
 from scenarios.files.options import OPEN, OptionNeeded, Reading, merged
 from scenarios.files.quotes import BASES
-from scenarios.files.records import Entry
 
 DEFAULTS: Final = {"from": "from", "to": "to", "account": "owner"}
 """For each required field that may be the same party in all rows, its key in ``defaults``."""
 
 SIGNS: Final = (
     'negative is "debit" if from is the statement\'s own account and pays the negative amounts, '
-    '"credit" if it receives them, or "ignore" if from pays or delivers in every row'
+    '"credit" if it receives them, or "ignore" if the other columns give the direction'
 )
 PRICES: Final = f'units.price is "clean", or "dirty" with accrued interest, followed by {BASES}'
 
@@ -82,7 +80,7 @@ def _entries(
 
 
 def _is_negative(text: str) -> bool:
-    number = written(str(signed(Entry(text, 0, 0)).value))
+    number = written(plain_sign(text))
     return number is not None and number.sign == "-"
 
 

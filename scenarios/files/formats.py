@@ -15,6 +15,7 @@ from typing import Final, Literal
 import msgspec
 
 from scenarios.errors import WithRemedy
+from scenarios.files.extent import CURRENCY_SIGNS
 from scenarios.files.sheets import MAX_TEXT
 
 DecimalMark = Literal[".", ","]
@@ -44,10 +45,43 @@ _NUMBER: Final = re.compile(
     r"(?P<digits>[.,]?\d[\d.,]*)(?P<power>e[+-]?\d{1,3})?(?P<after>[^\d,()+-]*)",
     re.IGNORECASE,
 )
-_NEGATIVE: Final = re.compile(r"\((.*)\)")
+_NEGATIVE: Final = re.compile(r"\((.*)\)(?![\d.,])")
 """Matches a negative number in accounting notation, such as (100)."""
 _GROUPED: Final = re.compile(r"\d{1,3}(,\d{2,3})*,\d{3}|\d{1,3}(\.\d{2,3})*\.\d{3}")
 """Matches digits grouped in thousands, or in lakhs and crores."""
+_QUOTED: Final = re.compile(r"""^=?(["'])(.*)\1$""")
+_DASH: Final = re.compile(r"[\u2010-\u2013\u2212]")
+_LAYOUT: Final = re.compile(
+    r"[\u061c\u200b-\u200f\u202a-\u202c\u2060\u2066-\u2069\ufeff]"
+    r"""|^'| ?/[-=]$|(?<=\d[.,])[-\u2014]$"""
+)
+"""Matches invisible marks, a spreadsheet's prefix for text, and the end of "5/-" and "5.-"."""
+_SIGNED: Final = re.compile(
+    r"([^\d()+-]*)(?:(?P<sign>[+-]) ?(.*\d.*)|\( ?(.*\d.*)\)(\D*)|([\d.,]*\d[.,]\d\d) ?-"
+    r"|(\d.*?) ?(?<![a-z])dr\.?)",
+    re.IGNORECASE,
+)
+"""Matches amounts like +$5, -$5, ($5), 5.00- and 5 Dr."""
+_UNIT_TEXT: Final = re.compile(rf"[^\W_][.:]?|[\s%{CURRENCY_SIGNS}]|[,'\u2019](?=000)")
+
+
+def plain_sign(text: str) -> str:
+    """Rewrite any notation of an amount's sign as a plus or minus right before its digits."""
+    if len(text) > MAX_TEXT or text.replace(".", "").isdecimal():
+        return text
+    bare = _LAYOUT.sub("", _DASH.sub("-", _QUOTED.sub(r"\2", text)))
+    found = _SIGNED.fullmatch(bare)
+    if found is None:
+        return bare
+    before, sign, *rest = found.groups("")
+    digits = r"(?=\d|(?<![^\W\d])[.,]\d)"  # the point of "Rs.5" is not a decimal mark
+    return re.sub(digits, sign or "-", before + "".join(rest), count=1)
+
+
+def stray_symbol(unit: str) -> str:
+    """Describe the first character beside a number that can't be part of a unit; "" if none."""
+    rest = _UNIT_TEXT.sub("", unit)
+    return rest and f'"{rest[0]}" (U+{ord(rest[0]):04X})'
 
 
 class Written(msgspec.Struct, frozen=True):
@@ -144,7 +178,7 @@ _NAMED: Final = (
     re.compile(rf"{_MONTH}[\s./-]*(?P<day>\d\d?)(?:st|nd|rd|th)?[\s,./-]+{_YEAR}"),
 )
 _YEAR_FIRST: Final = re.compile(r"(\d{4})([-/.]?)(\d\d?)\2(\d\d?)")
-_YEAR_LAST: Final = re.compile(r"(\d\d?)([-/.])(\d\d?)\2(\d{4})")
+_YEAR_LAST: Final = re.compile(r"(\d\d?)([-/.])(\d\d?)\2(\d{4}|\d\d)")
 
 
 class Dates:
@@ -152,9 +186,10 @@ class Dates:
 
     def __init__(self, texts: Iterable[str], setting: str | None) -> None:
         self.order = setting or ""
+        self._is_stated: Final = bool(setting)
         for text in texts if setting is None else ():
             found = _YEAR_LAST.fullmatch(_date_alone(text)) if _YEAR_LAST.search(text) else None
-            if found is None or self.order:
+            if found is None or self.order or len(found[4]) == 2:
                 continue
             if int(found[1]) > 12 or found[2] == ".":
                 self.order = "day-first"
@@ -167,13 +202,17 @@ class Dates:
         for pattern in _NAMED:
             found = pattern.fullmatch(alone)
             if found is not None and found["name"][:3] in MONTHS:
-                year = int(found["year"].lstrip("'"))
                 month = MONTHS.index(found["name"][:3]) + 1
-                return _date(text, year if year > 99 else 2000 + year, month, int(found["day"]))
+                return _date(text, found["year"].lstrip("'"), month, int(found["day"]))
         if found := _YEAR_FIRST.fullmatch(alone):
-            return _date(text, int(found[1]), int(found[3]), int(found[4]))
+            return _date(text, found[1], int(found[3]), int(found[4]))
         if found := _YEAR_LAST.fullmatch(alone):
             first, second = int(found[1]), int(found[3])
+            if len(found[4]) == 2 and not self._is_stated:
+                raise AmbiguousOrder(
+                    f'"{text}" may begin with the day, the month or the year; '
+                    "a year that comes first needs four digits"
+                )
             if first != second and not self.order:
                 raise AmbiguousOrder(
                     f'"{text}" may begin with the day or the month; say which: '
@@ -181,7 +220,7 @@ class Dates:
                 )
             month_first = self.order == "month-first"
             day, month = (second, first) if month_first else (first, second)
-            return _date(text, int(found[4]), month, day)
+            return _date(text, found[4], month, day)
         if re.fullmatch(r"[3-6]\d{4}(\.0*)?", alone):
             raise Misformatted(
                 f'"{text}" is a spreadsheet\'s day number; show the column as dates there'
@@ -194,8 +233,8 @@ def _date_alone(text: str) -> str:
     return _TIME.sub("", _WEEKDAY.sub("", text[:MAX_TEXT].lower(), count=1).strip()).strip()
 
 
-def _date(text: str, year: int, month: int, day: int) -> date:
+def _date(text: str, year: str, month: int, day: int) -> date:
     try:
-        return date(year, month, day)
+        return date(int(year) + (2000 if len(year) == 2 else 0), month, day)
     except ValueError:
         raise Unclear(f'"{text}" is not a valid date') from None

@@ -117,7 +117,11 @@ def _rank_as_header(header: Header, options: Reading) -> tuple[bool, int, float,
     row, *below = header.sheet.rows[header.index : header.index + 4]
     filled = {n for it in below for n, cell in enumerate(it.cells) if cell != ""}
     heads = [it for n, it in enumerate(row.cells) if it != "" and n in filled]
-    texts = 0 if row.text.startswith("# ") else sum(kind_of(it) == "text" for it in heads)
+    heads_data = any(
+        len(it.cells) == len(row.cells) and "number" in map(kind_of, it.cells) for it in below[:1]
+    )
+    is_comment = str(row.cells[0]).startswith("# ") and not heads_data
+    texts = 0 if is_comment else sum(kind_of(it) == "text" for it in heads)
     mapped = sum(key in options.columns for key, _ in header.places.values())
     return not row.line, mapped, texts + len(header.places) / 2 if len(heads) > 1 else 0, len(heads)
 

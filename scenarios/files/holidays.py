@@ -11,7 +11,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from scenarios.files import regions, table
-from scenarios.files.formats import Dates, Unclear
+from scenarios.files.formats import AmbiguousOrder, Dates, Unclear
 from scenarios.files.header import Column, Header, find
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import Record, Table
@@ -115,8 +115,8 @@ def _bare_list(sheets: list[Sheet], *, has_remedy: bool) -> Header | None:
 def _is_date(cell: Cell) -> bool:
     try:
         Dates((str(cell), "31/1/2000"), None).date(str(cell))  # day first, unless it can't be
-    except Unclear:
-        return False
+    except Unclear as error:
+        return isinstance(error, AmbiguousOrder)
     return True
 
 

@@ -97,7 +97,9 @@ class _Reader:
         row = self._when(record) | self._what(record)
         reference = record.cells.get("reference")
         row["reference"] = _text(reference) if reference else f"line {record.line}"
-        row["from"], row["to"] = self._sides.parties(record, has_securities="quantity" in row)
+        row["from"], row["to"] = self._sides.parties(
+            record, has_securities="quantity" in row, is_trade=_kind(row) == "trades"
+        )
         return row
 
     def _when(self, record: Record) -> dict[str, Any]:
@@ -191,7 +193,11 @@ class _Reader:
         if len(kinds) != 1:
             text = f"{PRICES}; if it is clean, and per 100"
             raise OptionNeeded(text, cell.line, cell.column, units={"price": "clean per 100"})
-        price = found.number(cell)[0]
+        price, beside = found.figure(cell)
+        if not PERCENT.issuperset(words(beside).split()):
+            cause = f'the unit "{beside}" beside a price is not understood'
+            question = "remove it and state units.price or, to leave the row out"
+            options.doubt(cause, question, cell.line, since=3, skip=[cell.line])
         if price <= 0:
             raise FileError("expected a price above zero", cell.line, cell.column)
         if factor is None:

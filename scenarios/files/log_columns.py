@@ -59,7 +59,8 @@ COLUMNS: Final = (
     Column("seller", _SELLERS, required=False),
     Column("buyer", _named("buyer", "buying"), required=False),
     Column("side", _DIRECTIONS, required=False, doubtful=_DIRECTIONS,
-           meaning='add names = { VALUE = "debit" } where from pays, "credit" where it is paid'),
+           meaning='add names = { VALUE = "debit" } where from pays, "credit" where it is paid; '
+                   'for trades, "buy" or "sell"'),
     Column("quantity", ("quantity", "qty", "nominal", "nominal amount", "nominal value", "face",
                         "face value", "face amount", "par", "par amount", "par value"),
            required=False, numeric=True, units=MONEY, meaning="of securities"),

@@ -14,10 +14,15 @@ from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.files.statements import WAYS, is_debit, signs_needed
 from scenarios.workload.log_lookup import plain_name
 
-_GIVES: Final = frozenset(
-    ("s", "sell", "sale", "deli", "deliver", "d", "dr", "debit", "dbit", "out")
-)
-_TAKES: Final = frozenset(("b", "buy", "rece", "receive", "c", "cr", "credit", "crdt", "in"))
+_MOVES: Final = {"deli": True, "deliver": True, "rece": False, "receive": False}
+_OF_TRADES: Final = _MOVES | {"s": True, "sell": True, "sale": True, "b": False, "buy": False}
+_OF_PAYMENTS: Final = {
+    **_MOVES,
+    **dict.fromkeys(("d", "dr", "debit", "dbit", "out"), True),
+    **dict.fromkeys(("c", "cr", "credit", "crdt", "in"), False),
+}
+_GIVES: Final = _OF_TRADES | _OF_PAYMENTS
+"""Whether ``from`` pays or delivers, by side. In a trade, a debit may be that of either leg."""
 
 
 def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
@@ -53,6 +58,8 @@ class Sides:
         self._found: Final = found
         self._options: Final = options
         self.has_sides: Final = self._check_sides()
+        has_buys = any(it.value in ("B", "b") for it in found.column("side"))
+        self._of_payments: Final = _OF_PAYMENTS | ({} if has_buys else {"s": True})  # sent, Soll
         self.direction = ""
         """A note on the way in which securities go, if only the headers show it."""
 
@@ -67,7 +74,7 @@ class Sides:
             raise OptionNeeded(text, columns={"from": headers["from"]})
         return False
 
-    def parties(self, record: Record, *, has_securities: bool) -> tuple[str, str]:
+    def parties(self, record: Record, *, has_securities: bool, is_trade: bool) -> tuple[str, str]:
         """A row's (paying or selling party, receiving or buying party)."""
         cells, headers = record.cells, self._found.headers
         one = "seller" if "seller" in cells and (has_securities or "from" not in cells) else "from"
@@ -96,11 +103,13 @@ class Sides:
             raise OptionNeeded(text, record.line, columns=self._columns(sides))
         if has_securities and not self.has_sides and one in headers and other in headers:
             self.direction = f'securities go from "{headers[one]}" to "{headers[other]}"'
-        if one == "from" and not self._gives(record, has_securities=has_securities):
+        if one == "from" and not self._gives(
+            record, has_securities=has_securities, is_trade=is_trade
+        ):
             pair = pair[::-1]
         return names.renamed(pair[0], self._options), names.renamed(pair[1], self._options)
 
-    def _gives(self, record: Record, *, has_securities: bool) -> bool:
+    def _gives(self, record: Record, *, has_securities: bool, is_trade: bool) -> bool:
         """Whether a row's ``from`` pays or delivers, by its side and the sign of its amount."""
         options = self._options
         is_signed = options.negative not in (None, IGNORE)
@@ -110,31 +119,42 @@ class Sides:
         if not self.has_sides:
             return not is_signed or is_debit(self._found, record, options)
         cell = record.required("side")
-        side = words(names.renamed(cell, options))
-        if side not in _GIVES | _TAKES:
-            raise self._sides_needed(cell)
-        if options.negative and not has_securities:
-            by_sign = not is_signed or is_debit(self._found, record, options)
-            if by_sign != (side in _GIVES):
-                text = f"the side {quoted(str(cell.value))} contradicts the amount "
-                text += f'{record.cells["amount"].value} under negative = "{options.negative}"; '
-                text += "correct the row or the option, or ignore the column of sides"
-                raise FileError(text, cell.line, cell.column, Remedy.STATED)
-        return side in _GIVES
+        known = _OF_TRADES if is_trade else _GIVES if has_securities else self._of_payments
+        gives = known.get(self._side(cell, known))
+        if gives is None:
+            raise self._sides_needed(cell, known, has_securities=has_securities)
+        if is_signed and gives != is_debit(self._found, record, options):
+            text = f"the side {quoted(str(cell.value))} contradicts the amount "
+            text += f'{record.cells["amount"].value} under negative = "{options.negative}"; '
+            text += "correct the row or the option, or ignore the column of sides"
+            raise FileError(text, cell.line, cell.column, Remedy.STATED)
+        return gives
 
-    def _sides_needed(self, cell: Entry) -> OptionNeeded:
-        """The question about all the unknown labels in the column ``side``."""
-        cells, party = self._found.column("side"), quoted(self._found.headers.get("from", "from"))
-        labels = {str(it.value): names.renamed(it, self._options) for it in cells}
-        unknown = [it for it, side in labels.items() if words(side) not in _GIVES | _TAKES]
-        text = f'unknown sides; answer "debit" where {party} pays or delivers, and "credit" where '
+    def _side(self, cell: Entry, known: dict[str, bool]) -> str:
+        """A cell's side. An entry in ``names`` for trades leaves payments alone, and vice versa."""
+        side = words(names.renamed(cell, self._options))
+        return words(cell.value) if side in _GIVES and side not in known else side
+
+    def _sides_needed(
+        self, cell: Entry, known: dict[str, bool], *, has_securities: bool
+    ) -> OptionNeeded:
+        """The question about the unknown sides of all rows with securities, or of all others."""
+        rows = (it.cells for it in self._found.records if "side" in it.cells)
+        cells = [it["side"] for it in rows if ("quantity" in it) == has_securities]
+        labels = {str(it.value): it for it in cells}
+        unknown = [label for label, it in labels.items() if self._side(it, known) not in known]
+        party = quoted(self._found.headers.get("from", "from"))
+        text = f'unknown sides; answer "debit" where {party} pays, and "credit" where it is paid'
+        if has_securities:
+            text = f'unknown sides of trades; answer "sell" where {party} delivers the securities, '
+            text += 'and "buy" where it receives them'
         question = OptionNeeded(
-            f"{text}it receives", cell.line, cell.column, names=dict.fromkeys(unknown[:20], OPEN)
+            text, cell.line, cell.column, names=dict.fromkeys(unknown[:20], OPEN)
         )
         question.details = [
             commonest(self._found.headers.get("side", "side"), (str(it.value) for it in cells))
         ]
-        question.examples = [{"names": dict.fromkeys(unknown, "debit")}]
+        question.examples = [{"names": dict.fromkeys(unknown, "deliver")}]
         return question
 
     def _columns(self, sides: dict[str, str]) -> dict[str, str | int]:

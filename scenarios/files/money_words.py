@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 from functools import lru_cache
-from locale import windows_locale
 from typing import Final
 
 import msgspec
 
+from scenarios.files.extent import CURRENCY_SIGNS
 from scenarios.files.sheets import Row, words
 from scenarios.units import CURRENCIES
 
@@ -37,6 +38,11 @@ CURRENCY_WORDS: Final[dict[str, tuple[str, ...]]] = {
     **dict.fromkeys(("€", "euro", "euros"), ("EUR",)),
     **dict.fromkeys(("£", "sterling"), ("GBP",)),
     "₹": ("INR",),
+    "฿": ("THB",),
+    "৳": ("BDT",),
+    "֏": ("AMD",),
+    "៛": ("KHR",),
+    "\u060b": ("AFN",),
     "¥": ("JPY", "CNY"),
     "yen": ("JPY",),
 }
@@ -91,25 +97,6 @@ def is_unit(text: str) -> bool:
         return False
 
 
-@lru_cache(maxsize=256)
-def format_unit(code: str) -> MoneyUnit:
-    """The unit in a workbook's number format, such as ``[$€-407] #,##0``. Beside "Dr", "Cr" is a
-    credit and no scale. Raises ``ValueError``."""
-    positive = code.partition(";")[0]
-    literal = r'\[\$([^\]-]*)[^\]]*\]|"([^"]*)"|\\(.)|[_*].|\[[^\]]*\]|([$¢-¥\u20a0-\u20c0])|.'
-    shown, whole = (
-        re.sub(literal, lambda it: "".join(it.groups("")) or " ", part) for part in (positive, code)
-    )
-    unit = unit_of(re.sub(r"(?i)\bcr\b", "", shown) if "dr" in words(whole).split() else shown)
-    place = re.search(r"\[\$[^\]-]+-(?:([0-9A-F]+)|[a-z]+-([A-Z]{2}))\]", positive)
-    if place and len(unit.currency) > 1:  # the locale says which dollar or rupee it is
-        country = place[2] or windows_locale.get(int(place[1], 16) & 0xFFFF, "")[-2:]
-        unit = MoneyUnit(unit.scale, tuple(it for it in unit.currency if it.startswith(country)))
-        if not unit.currency:
-            raise ValueError(f"the currency of {country} is unknown")
-    return unit
-
-
 class Titles(msgspec.Struct):
     """The units in a table's titles and notes, each with the row that names it."""
 
@@ -119,17 +106,21 @@ class Titles(msgspec.Struct):
     """A title row that names a scale, such as millions, which may not apply to the table."""
     unknown: Row | None = None
     """A row that gives the amounts an unknown unit, such as "in millions of pesos"."""
+    unreadable: Row | None = None
+    """A row in another alphabet, or with unknown words where a unit usually stands."""
     mentioned: dict[tuple[str, ...], Row] = {}
     """Currencies that a title mentions without saying that the table's amounts are in them."""
 
 
-_TOKEN: Final = re.compile(r"\d+(?:[.,/'-]\d+)*s?|[^\W\d_]+|[()$¢-¥\u20a0-\u20c0]")
+_TOKEN: Final = re.compile(rf"\d+(?:[.,/'-]\d+)*s?|[^\W\d_]+|[(){CURRENCY_SIGNS}]")
 _DATE: Final = re.compile(
     r"(?i)\b\d{1,4}[./-]\d\d?[./-]\d{2,4}\b|\b(?:19|20)\d\d$"
     r"|\b\d\d?(?:st|nd|rd|th)?[ .-]*(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)"
 )
 _THOUSANDS: Final = re.compile(r"(?i)(\b(?:in|x) ?(?:\S{1,3} )?)1((?:[ ,.']?000)+)(?!\d)")
 _OTHER_UNIT: Final = re.compile(r"[Ss]ow|ai[ow]")
+_UNKNOWN_SCALE: Final = re.compile(r"^\(w\)$|\((?=[Cio]*w)[wCio]{2,}\)|iwo?C|iCw$|^w{1,2}o?C$|^Cw$")
+"""Matches unknown words in brackets or next to a currency, as in "(dalam jutaan)" or "EUR tys."."""
 _AMOUNTS: Final = ("amounts", "figures", "values", "beträge", "montants")
 _FILLERS: Final = ("are", "stated", "expressed", "shown", "us", "pak", "pakistani")
 _NO_UNITS: Final = ("face", "nominal", "par", "brackets", "parentheses", "bold", "the", "this")
@@ -145,8 +136,9 @@ def titles(rows: tuple[Row, ...]) -> Titles:
     """
     found = Titles()
     for row in rows:
-        text = _THOUSANDS.sub(lambda it: it[1] + " 000" * it[2].count("000"), row.text)
-        written = _TOKEN.findall(_DATE.sub(" date ", text))
+        text = unicodedata.normalize("NFKC", row.text)
+        text = _THOUSANDS.sub(lambda it: it[1] + " 000" * it[2].count("000"), text)
+        written = _TOKEN.findall(_DATE.sub(" the ", text))
         tokens = [
             part
             for it in written
@@ -159,6 +151,8 @@ def titles(rows: tuple[Row, ...]) -> Titles:
         ):  # "in 100 million", a footnote
             found.unclear = row
             continue
+        if _UNKNOWN_SCALE.search(letters) or any(it.isalpha() and it > "\xff" for it in text):
+            found.unreadable = found.unreadable or row
         if _OTHER_UNIT.search(letters):
             found.unknown = row
         letters = re.sub(r"[(CiSso)]*[Nn][Ss]*o?C?", lambda it: "w" * len(it[0]), letters)

@@ -111,14 +111,18 @@ class Reading(FileTable, frozen=True, kw_only=True):
     earlier: EarlierReading = msgspec.field(default_factory=lambda: EarlierReading({}))
     is_strict: bool = False
     """Whether ambiguities in the file are errors (from schema 2 on) rather than warnings."""
+    schema: int = 1
+    """The scenario's schema."""
     is_trial: bool = False
     """Whether this is a repeated read of a refused file, to find all the options that it needs."""
     weekend: Weekend = USUAL_WEEKEND
     """The weekend of the scenario's market."""
 
-    def doubt(self, cause: str, question: str, line: int = 0, **remedy: Any) -> None:
-        """Report an ambiguity in the file: warn under schema 1, raise ``OptionNeeded`` under 2."""
-        if self.is_strict:
+    def doubt(
+        self, cause: str, question: str, line: int = 0, since: int = 2, **remedy: Any
+    ) -> None:
+        """Report an ambiguity in the file: warn, or from schema ``since`` on raise a question."""
+        if self.schema >= since or (self.is_strict and since == 2):
             raise OptionNeeded(f"{cause}; {question}", line, **remedy)
         self.summary.warn(cause)
 

@@ -10,7 +10,16 @@ from typing import Final
 import msgspec
 
 from scenarios.files.extent import UNCALCULATED
-from scenarios.files.formats import AmbiguousMark, AmbiguousOrder, Dates, Numbers, Unclear
+from scenarios.files.formats import (
+    AmbiguousMark,
+    AmbiguousOrder,
+    Dates,
+    Numbers,
+    Unclear,
+    plain_sign,
+    stray_symbol,
+)
+from scenarios.files.number_formats import shown_number
 from scenarios.files.options import OptionNeeded
 from scenarios.files.sheets import Cell, FileError, Remedy, Row
 
@@ -104,6 +113,8 @@ class Table(msgspec.Struct, frozen=True):
     """Each column's header, as written."""
     unread: dict[int, str] = {}
     """The headers of the other columns that have cells, by index."""
+    formats: dict[int, frozenset[str]] = {}
+    """In a workbook, the number formats of each column that is read, by its number from 1."""
 
     def column(self, key: str) -> list[Entry]:
         """The filled cells of a field."""
@@ -121,6 +132,22 @@ class Table(msgspec.Struct, frozen=True):
             raise OptionNeeded(text, cell.line, cell.column, decimal=numbers.likely_mark) from None
         except Unclear as error:
             raise _at(cell, error) from None
+
+    def figure(self, cell: Entry) -> tuple[Decimal, str]:
+        """An amount or price with the sign that its cell shows, and the unit beside it. Raises
+        ``FileError`` for a character that is neither, since it may be a sign."""
+        if isinstance(cell.value, Decimal):
+            codes = self.formats.get(cell.column, frozenset())
+            return shown_number(cell.format, cell.value, codes) if cell.format else cell.value, ""
+        text = plain_sign(str(cell.value))
+        number, unit = self.number(Entry(text, cell.line, cell.column))
+        if unit and (symbol := stray_symbol(unit)):
+            text = f'"{cell.value}" has the unknown symbol {symbol}; write a sign as a minus, '
+            raise FileError(f"{text}and a currency as its code", cell.line, cell.column)
+        if unit.lower() in ("k", "m", "b") and text.startswith(unit):  # K5 is five kwacha
+            text = f'"{unit}" before a number may be a currency or a scale'
+            raise FileError(text, cell.line, cell.column)
+        return number, unit
 
     def date(self, cell: Entry) -> datetime.date:
         """A cell's date. Raises ``FileError``."""

@@ -18,7 +18,7 @@ from typing import Final
 import msgspec
 
 from scenarios.errors import WithRemedy
-from scenarios.files.extent import Limits, Marks
+from scenarios.files.extent import CURRENCY_SIGNS, Limits, Marks
 
 MAX_BYTES: Final = 32_000_000
 """The maximum file size; a workbook may unpack to ``EXPANSION`` times as much."""
@@ -287,15 +287,23 @@ def _has_content(row: Row) -> bool:
 
 def trimmed(text: str) -> str:
     """Normalise text to NFKC and strip surrounding whitespace and invisible characters."""
-    plain = text if text.isascii() else unicodedata.normalize("NFKC", text)
+    plain = text if text.isascii() or _has_footnote(text) else unicodedata.normalize("NFKC", text)
     plain = plain.replace("\0", "")
     return plain.strip().strip("\ufeff\u200b\u200e\u200f").strip()
+
+
+def _has_footnote(text: str) -> bool:
+    """Whether a number has a raised or circled mark, which NFKC would make a digit or a scale."""
+    marks = re.findall(r"(?:(?<=\d)|(?<=\d[ .,]))[^ -~]|[^ -~](?= ?\d)", text)
+    kinds = set(map(unicodedata.category, marks))
+    is_name = re.search(r"[^\W\d]{4}", text)  # like "Fund № 5"
+    return "No" in kinds or bool(kinds & {"Nl", "Lm", "So"} and not is_name)
 
 
 def words(header: Cell) -> str:
     """Normalise a header to lower-case words: ``BidAmount`` becomes ``bid amount``."""
     apart = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", str(header))
-    return " ".join(re.findall(r"[^\W_]+|[%#$¢-¥\u20a0-\u20c0]", apart.casefold()))
+    return " ".join(re.findall(rf"[^\W_]+|[%#{CURRENCY_SIGNS}]", apart.casefold()))
 
 
 def same(one: Cell, other: Cell) -> bool:

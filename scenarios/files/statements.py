@@ -11,9 +11,10 @@ from scenarios.files.follow_ups import SIGNS
 from scenarios.files.money_words import is_unit, unit_of
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
 from scenarios.files.records import NIL, Entry, Record, Table
+from scenarios.files.sheets import FileError
 
-WAYS: Final = {"paid": "debit", "received": "credit"}
-"""The side that each column of amounts stands for."""
+WAYS: Final = {"paid": ("debit", "buy"), "received": ("credit", "sell")}
+"""The side that each column of amounts stands for: in a payment, and in a trade."""
 
 
 def by_way(found: Table, options: Reading) -> Table:
@@ -27,9 +28,12 @@ def by_way(found: Table, options: Reading) -> Table:
     records = []
     for record in found.records:
         ways = [key for key in keys if key in record.cells and _sign(found, record.cells[key]) != 0]
+        is_trade = "quantity" in record.cells
+        if is_trade and len(ways) > 1:
+            raise FileError("the trade has both an amount paid and one received", record.line)
         for key in ways:
             cell = record.cells[key]
-            own = {"amount": cell, "side": Entry(WAYS[key], cell.line, cell.column)}
+            own = {"amount": cell, "side": Entry(WAYS[key][is_trade], cell.line, cell.column)}
             records.append(replace(record, cells=record.cells | own))
         records += [] if ways else [record]
     unit = options.units.get("amount") or found.units.get(keys[0])
@@ -49,7 +53,12 @@ def _sign(found: Table, cell: Entry) -> int | None:
 
 def is_debit(found: Table, record: Record, options: Reading) -> bool:
     """Whether the sign of a record's amount says that ``from`` pays."""
-    return (_sign(found, record.required("amount")) == -1) == (options.negative == "debit")
+    cell = record.required("amount")
+    if cell.format and options.negative == "credit" and found.figure(cell)[0] != cell.value:
+        text = f"the number format reverses the sign of {cell.value}; if from pays the amounts "
+        text += 'that are shown as negative or with "Dr"'
+        raise OptionNeeded(text, cell.line, cell.column, negative="debit")
+    return (_sign(found, cell) == -1) == (options.negative == "debit")
 
 
 def check_signs(found: Table, options: Reading) -> None:
@@ -57,12 +66,14 @@ def check_signs(found: Table, options: Reading) -> None:
     reverse parties that already stand in the direction of the money."""
     if options.negative is None:
         cells = found.column("amount") + found.column("quantity")
-        marked = (it for it in cells if str(it.value).strip("0123456789.,"))
+        marked = (it for it in cells if it.format or str(it.value).strip("0123456789.,"))
         first = next((it for it in marked if _sign(found, it) == -1), None)
         if first and options.unreadable and not options.is_strict:
             options.summary.warn(f"rows with negative amounts are skipped; to read them, {SIGNS}")
         elif first:
-            raise signs_needed(f"{first.value} is negative; say what the sign means", first)
+            raise signs_needed(
+                f"{first.value} is shown as negative; say what the sign means", first
+            )
     elif options.negative != IGNORE:
         rows = [it for it in found.records if "amount" in it.cells]
         owners = {

@@ -134,6 +134,7 @@ def fill(
         directory=directory,
         earlier=earlier,
         is_strict=document.get("schema") in (2, 3),
+        schema=stated if isinstance(stated := document.get("schema"), int) else 1,
     )
 
     def content(named: Any, path: str, use: str, parent: dict[str, Any]) -> Content:

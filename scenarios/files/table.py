@@ -51,6 +51,8 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
                 units[key] = " ".join(dict.fromkeys(both))
         del rows[0]
     remarks = [row for row in sheet.rows[: max(0, header.index)] if row.line not in skip]
+    if remarks:
+        options.summary.note(f"skipped as titles: {listed(quoted(it.text) for it in remarks)}")
     records = _records(header, rows, columns, options, remarks)
     if len(records) > size * MAX_ROWS:
         raise FileError(f"the table has more than {size * MAX_ROWS:,} rows", remedy=Remedy.SIZE)
@@ -79,7 +81,10 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)
     unread = {n: names[n] for n in sorted(filled) if n not in places}
-    return replace(found, records=tuple(records), unread=unread)
+    found = replace(found, records=tuple(records), unread=unread)
+    for number, (key, _) in () if sheet.separator else places.items():
+        found.formats[number + 1] = frozenset(it.format for it in found.column(key))
+    return found
 
 
 def _check_options(found: Table, names: list[str], options: Reading) -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from scenarios.loader import ScenarioErrors
 from tests.unit.scenarios.registers import imported, proposal
-from tests.unit.scenarios.test_log import loaded, rows_of
+from tests.unit.scenarios.test_log import BOND, loaded, rows_of
 
 OWN = 'defaults = { from = "north" }'
 SIGNED = 'Time,Counterparty,Amount\n09:00,south,"{}"\n10:00,east,7.00\n'
@@ -100,3 +100,41 @@ def test_rows_on_a_weekend_can_be_moved_to_monday(tmp_path: Path) -> None:
     text = "Time,From,To,Amount\n2026-03-28 09:00,north,south,5\n"
     (row,) = rows_of(loaded(tmp_path, text, 'weekends = "monday"'))
     assert (str(row.date), str(row.time)) == ("2026-03-30", "00:00:00")
+
+
+def test_side_gives_the_direction_if_signs_are_ignored(tmp_path: Path) -> None:
+    text = "Time,Party,Counterparty,Side,Amount\n09:00,north,south,D,-5\n10:00,north,east,C,7\n"
+    assert payments(tmp_path, text, 'negative = "ignore"') == OUT_THEN_IN
+
+
+def test_party_that_pays_for_a_trade_is_its_buyer(tmp_path: Path) -> None:
+    text = f"Time,To,ISIN,Nominal,Out,In\n09:00,south,{BOND},100,,5\n10:00,east,{BOND},100,7,\n"
+    options = f'{OWN}, meanings = {{ Out = "paid", In = "received" }}'
+    assert payments(tmp_path, text, options) == OUT_THEN_IN
+    with pytest.raises(ScenarioErrors, match="both an amount paid and one received"):
+        loaded(tmp_path, text.replace(",,5", ",1,5"), options)
+
+
+@pytest.mark.parametrize(("side", "answer"), [("Debit", "buy"), ("Out", "buy"), ("Buy", "debit")])
+def test_side_of_the_other_kind_of_row_is_a_question(
+    tmp_path: Path, side: str, answer: str
+) -> None:
+    text = "Time,Party,Counterparty,Side,Amount,ISIN,Nominal\n"
+    text += f"09:00,north,south,{side},5,,\n10:00,north,east,{side},7,{BOND},100\n"
+    assert f'{side} = "?"' in asked(tmp_path, text)
+    assert payments(tmp_path, text, f'names.{side} = "{answer}"') == OUT_THEN_IN
+
+
+@pytest.mark.parametrize(
+    ("cell", "order"), [("27/03/26 09:00", "day"), ("3-27-26", "month"), ("27.03.26", "day")]
+)
+def test_year_of_two_digits_needs_the_stated_order(tmp_path: Path, cell: str, order: str) -> None:
+    text = f"Time,From,To,Amount\n{cell},north,south,5\n"
+    assert str(rows_of(loaded(tmp_path, text, f'dates = "{order}-first"'))[0].date) == "2026-03-27"
+    assert 'dates = "?"' in asked(tmp_path, text.replace(".", "/"))
+
+
+@pytest.mark.parametrize("start", ["#", "# of row", "# a, b, c, d, e\n#"])
+def test_header_may_begin_with_a_hash(tmp_path: Path, start: str) -> None:
+    text = f"{start},Time,Own,Other,Amount\n1,09:00,north,south,5\n2,09:20,north,south,7\n"
+    assert 'Own = "?"' in asked(tmp_path, text)

@@ -1,0 +1,97 @@
+"""Reads the sign and the unit that a workbook's number format shows (ECMA-376, 18.8.31).
+
+A format is rendered as the text that a spreadsheet would show, with a 1 in place of the number.
+That text is then read by the same rules as the text of a cell.
+"""
+
+from __future__ import annotations
+
+import re
+from decimal import Decimal
+from functools import lru_cache
+from locale import windows_locale
+from typing import Final
+
+from scenarios.files.formats import plain_sign, stray_symbol
+from scenarios.files.money_words import MoneyUnit, unit_of
+from scenarios.files.sheets import words
+
+_SECTION: Final = re.compile(r'(?:^|;)((?:"[^"]*"|[\\_*].|[^;])*)')
+_CONDITION: Final = re.compile(r"\[([<=>]+) ?(-?[0-9]*\.?[0-9]+)\]")
+_PART: Final = re.compile(
+    r"""(?P<number>(?i:general)|@|[.,]?[0#?]
+            (?:[0#?.,]|[Ee][+-]|(?:\\?[\s,'\u2019]|"[\s,'\u2019]")(?=[0#?])
+              |(?:\\\.|"\.")(?=[0#?]{3}|[0#?]+,))*)  # digits, and the marks that group them
+        |\[\$([^\]-]*)[^\]]*\]|"([^"]*)"|\\(.)  # a currency, and literal text
+        |[_*].|\[[^\]]*\]                       # padding, a colour or a condition
+        |(.)""",
+    re.VERBOSE,
+)
+_WHOLE: Final = re.compile(r'(?<=[0#])[\\"]?[.,](?:[\\"]?[-\u2013\u2014])+')
+"""Matches the dash that stands for the decimals of a whole amount, as in ``0.-``."""
+
+
+def _section(code: str, number: Decimal) -> str:
+    """The section of a format that applies to a number; zero counts as positive."""
+    sections: list[str] = _SECTION.findall(code)
+    for index, section in enumerate(sections):
+        if condition := _CONDITION.search(section):
+            if "=><"[int(number.compare(Decimal(condition[2])))] in condition[1]:
+                return section
+        elif index or number >= 0:
+            return section
+    return sections[0]
+
+
+@lru_cache(maxsize=256)
+def _rendered(section: str) -> str:
+    section = _WHOLE.sub(lambda it: '"' * (it[0].count('"') % 2), section)
+    text = _PART.sub(lambda it: "1" if it["number"] else "".join(it.groups("")), section)
+    return plain_sign(" ".join(text.split()))
+
+
+def shown_number(code: str, number: Decimal, codes: frozenset[str]) -> Decimal:
+    """A stored number with the sign that its format shows, as in ``0.00" Dr"``. A negative number
+    without a known mark stays so, unless its column's formats, ``codes``, mark positive ones."""
+    own = _section(code, number)
+    is_marked = "-1" in _rendered(own)
+    if own == _section(code, abs(number)):  # the spreadsheet adds the minus of a negative number
+        return -number if is_marked else number
+    return -number if not is_marked and _reverses_signs(codes) else number
+
+
+@lru_cache(maxsize=32)
+def _reverses_signs(codes: frozenset[str]) -> bool:
+    return any("-1" in _rendered(_section(it, Decimal(1))) for it in codes)
+
+
+def format_text(code: str, number: Decimal) -> str:
+    """The text that a format shows beside a number, apart from its sign."""
+    return re.sub("[+-]?1", " ", _rendered(_section(code, abs(number))), count=1).strip()
+
+
+@lru_cache(maxsize=32)
+def has_debits(codes: frozenset[str]) -> bool:
+    """Whether any of a column's formats shows "Dr", so that "Cr" is a credit and not crores."""
+    return any(re.search(r"(?i)(?<![a-z])dr\b", it.replace("\\", "")) for it in codes)
+
+
+@lru_cache(maxsize=32)
+def are_alike(codes: frozenset[str]) -> bool:
+    """Whether all of a column's formats show the same words."""
+    return len({words(format_text(it, Decimal(1))) for it in codes}) == 1
+
+
+def format_unit(code: str, number: Decimal, *, has_credits: bool) -> MoneyUnit:
+    """The unit in a number format, such as ``[$€-407] #,##0``. Raises ``ValueError``."""
+    text = format_text(code, number)
+    if symbol := stray_symbol(text):
+        raise ValueError(f"unknown symbol {symbol}")
+    unit = unit_of(re.sub(r"(?i)\bcr\b", "", text) if has_credits else text)
+    place = re.search(r"\[\$[^\]-]+-(?:([0-9A-F]+)|[a-z]+-([A-Z]{2}))\]", code)
+    if place and len(unit.currency) > 1:  # the locale says which dollar or rupee it is
+        country = place[2] or windows_locale.get(int(place[1], 16) & 0xFFFF, "")[-2:]
+        unit = MoneyUnit(unit.scale, tuple(it for it in unit.currency if it.startswith(country)))
+        if not unit.currency:
+            raise ValueError(f"unknown currency of {country}")
+    return unit
