@@ -89,12 +89,19 @@ def unknown(path: str, what: str, name: object, known: Collection[str]) -> Itera
         yield ScenarioError(path, f"unknown {what} {quoted(name)}{did_you_mean(name, known)}")
 
 
+_JOINER: Final = re.compile("(?<=[\u0600-\u0dff])[\u200c\u200d]")
+"""A zero-width joiner or non-joiner in Arabic or Indic script, where it is part of the spelling."""
+
+
 def printable(text: str) -> str:
     """Escape newlines and control characters, so that ``text`` is safe to print."""
     if text.isprintable():
         return text
-    characters = (c if c.isprintable() else c.encode("unicode_escape").decode() for c in text)
-    return "".join(characters)
+    joiners = {it.start() for it in _JOINER.finditer(text)}
+    return "".join(
+        c if c.isprintable() or n in joiners else c.encode("unicode_escape").decode()
+        for n, c in enumerate(text)
+    )
 
 
 BARE_KEY: Final = re.compile(r"[A-Za-z0-9_-]+")

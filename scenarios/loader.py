@@ -37,6 +37,7 @@ from scenarios.implied import with_implied
 from scenarios.market_warnings import market_warnings
 from scenarios.notation import Notation, written
 from scenarios.overridden import override_warnings
+from scenarios.party_names import matches_note
 from scenarios.plan.submissions import context_of
 from scenarios.programmes.expansion import Programmes
 from scenarios.programmes.rollover import rollover_warnings
@@ -229,14 +230,18 @@ def _idle_warning(scenario: Scenario) -> str:
 
 
 def _add_remarks(scenario: Scenario, summaries: list[FileSummary | str]) -> None:
-    """Add to each log file's summary the notes on how its rows are placed in the run."""
+    """Add to each log file's summary the notes on how its rows are placed in the run. For rows in
+    the scenario itself, add a warning about names that match only loosely."""
     by_field = {it.field: it for it in summaries if isinstance(it, FileSummary)}
     for index, workload in enumerate(scenario.workload):
         summary = by_field.get(f"workload[{index}].rows")
-        if summary is not None and isinstance(workload, Log):
+        if isinstance(workload, Log):
             keys = cheap_keys(scenario)
             context = context_of(scenario, make_genesis(scenario, keys), keys, index)
-            summary.notes += workload.remarks(context)
+            if summary is not None:
+                summary.notes += workload.remarks(context)
+            elif matched := workload.similar_names(context):
+                summaries.append(f"workload[{index}].rows: {matches_note(matched)}")
 
 
 def stored_settings(rules_version: int | None) -> list[str]:

@@ -13,6 +13,7 @@ from chainsim.api.capacity import Capacity
 from chainsim.api.varying import csv_lines
 from chainsim.planning.capacity import Capacity as OneSeed
 from chainsim.planning.variation import Row
+from chainsim.text.foreign import harmless
 
 
 def as_csv(rows: Sequence[Row], answer: Capacity | None) -> str:
@@ -26,7 +27,7 @@ def as_csv(rows: Sequence[Row], answer: Capacity | None) -> str:
     writer = csv.DictWriter(written, list(lines[0]), lineterminator="\n")
     writer.writeheader()
     writer.writerows(lines)
-    return written.getvalue()
+    return harmless(written.getvalue())
 
 
 def as_json(rows: Sequence[Row], answer: Capacity | None) -> dict[str, object]:

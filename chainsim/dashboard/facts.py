@@ -15,6 +15,8 @@ from consensus.types import Committee, Digest, NodeId, Sequence, View
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
+from scenarios.genesis import merged
+from scenarios.party_names import obscured_names
 from scenarios.schema import Validator, ledger_nodes
 
 MILESTONES: Final = ("pre-prepare-accepted", "prepared", "committed")
@@ -36,6 +38,8 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     faults: tuple[PlannedFault, ...] = ()
     opening: Mapping[tuple[str, str, str], int] = {}
     """(account, asset, partition) -> minor units at genesis."""
+    party_names: Mapping[str, str] = {}
+    """By id, the names that the ids of parties don't spell."""
 
     @property
     def ids(self) -> tuple[NodeId, ...]:
@@ -97,6 +101,7 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
         protocol=simulation.context.protocol,
         faults=planned(scenario.faults, given),
         opening=simulation.context.opening,
+        party_names=obscured_names(merged(scenario).parties),
     )
 
 

@@ -39,7 +39,11 @@ def journal(
     first = (start - datetime.timedelta(days=1)).isoformat()
     opening = chain.opening()
     lines = [f'option "title" "{_quoted(title)}"', ""]
-    lines += [f"{first} open {name}" for name in names.accounts()]
+    owners = {names.account(key): key[0].partition("/")[0] for key in names.keys}
+    for account in names.accounts():
+        lines.append(f"{first} open {account}")
+        if holder := chain.party_names.get(owners.get(account, "")):
+            lines.append(f'  holder: "{_quoted(holder)}"')
     lines += ["", f'{first} * "genesis"']
     for key, amount in sorted(opening.items()):
         lines.append(names.posting(key, amount))

@@ -57,6 +57,8 @@ class Chain(msgspec.Struct, frozen=True):
     balances: dict[tuple[str, str, str], int]
     """Final balances by (account, asset, partition)."""
     taxed: tuple[Taxed, ...] = ()
+    party_names: dict[str, str] = {}
+    """By id, the names that the ids of parties don't spell."""
 
     def opening(self) -> dict[tuple[str, str, str], int]:
         """Balances at genesis: the final balances minus all postings."""
@@ -104,7 +106,17 @@ def read_chain(path: Path) -> Chain:
     with opened(
         path, msgspec.MsgspecError, KeyError, TypeError, ValueError, RecursionError
     ) as connection:
-        return Chain(tuple(_entries(connection)), _balances(connection), _taxed(connection))
+        return Chain(
+            tuple(_entries(connection)),
+            _balances(connection),
+            _taxed(connection),
+            _names(connection),
+        )
+
+
+def _names(connection: sqlite3.Connection) -> dict[str, str]:
+    is_stored = connection.execute("PRAGMA table_info(party_names)").fetchall()
+    return dict(connection.execute("SELECT party, name FROM party_names")) if is_stored else {}
 
 
 def _taxed(connection: sqlite3.Connection) -> tuple[Taxed, ...]:

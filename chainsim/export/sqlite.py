@@ -79,6 +79,7 @@ RUN_TABLES: Final = {
     baseline_settled_us INTEGER""",
     "liquidity": """
     date TEXT, party TEXT NOT NULL, currency TEXT NOT NULL, used NOT NULL, baseline_used""",
+    "party_names": "party TEXT NOT NULL, name TEXT NOT NULL",
     "log": """
     workload INTEGER NOT NULL, reference TEXT NOT NULL, date TEXT NOT NULL, time TEXT NOT NULL,
     source TEXT NOT NULL, target TEXT NOT NULL, amount, currency TEXT NOT NULL, quantity,

@@ -25,6 +25,7 @@ TABLES: Final = (
     "service",
     "settlements",
     "liquidity",
+    "party_names",
 )
 
 

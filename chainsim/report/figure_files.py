@@ -12,6 +12,8 @@ import matplotlib
 from matplotlib.backends.backend_pdf import PdfPages
 from matplotlib.figure import Figure
 
+from chainsim.text.foreign import harmless
+
 DPI: Final = 150
 
 
@@ -21,6 +23,7 @@ def literal(text: str) -> str:
     Text between two "$" would be a formula; the setting ``text.parse_math`` doesn't cover wrapped
     text. A legend would omit a label that begins with "_", so a zero-width space precedes it.
     """
+    text = harmless(text).replace("\t", " ")
     return ("\u200b" if text.startswith("_") else "") + text.replace("$", r"\$")
 
 

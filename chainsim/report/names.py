@@ -14,6 +14,7 @@ from chainsim.results.changes import wording
 from chainsim.results.changes.values import Cause
 from chainsim.results.settlement_values import Auction
 from chainsim.results.summary import FaultLine, RunSummary
+from chainsim.text.parties import labelled
 from scenarios.faults import traits_of
 
 MAX_NAMED: Final = 3
@@ -49,7 +50,9 @@ class Names:
 
     def __init__(self, summary: RunSummary, parties: Mapping[str, str] | None = None) -> None:
         self._members: Final = {node.id for node in summary.nodes}
+        self._obscured: Final = summary.party_names
         self._names: Final = {
+            **summary.party_names,
             **unique_roles({node.id: node.role for node in summary.nodes}),
             **(parties or {}),
             **{node.id: node.name for node in (*summary.nodes, *summary.observers) if node.name},
@@ -58,6 +61,10 @@ class Names:
     def party(self, id_: str) -> str:
         """An institution's full name, else its role if that is unique, else its id."""
         return self._names.get(id_, id_)
+
+    def account(self, id_: str) -> str:
+        """An account's id, with its holder's name if the id doesn't spell that."""
+        return labelled(id_, self._obscured)
 
     def of(self, nodes: Iterable[str]) -> str:
         """Lists the institutions of these nodes."""

@@ -42,7 +42,7 @@ from chainsim.results.settlement_values import auction_overview
 from chainsim.results.settlements import wording as money_wording
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, notes, verdict
-from chainsim.text.foreign import harmless
+from chainsim.text.foreign import harmless, harmless_json
 from chainsim.text.names import shown_node
 from chainsim.text.quantities import seconds
 from scenarios import loader
@@ -224,7 +224,7 @@ def asset(name: str) -> str:
 def embedded(value: Any) -> Markup:
     """Encodes JSON for a ``<script>`` element, escaping "<" so that it can't close the element."""
     # Bokeh passes NumPy's scalars on, since they are subclasses of float.
-    text = harmless(msgspec.json.encode(value, enc_hook=float).decode())
+    text = harmless_json(msgspec.json.encode(value, enc_hook=float).decode())
     return Markup(text.replace("<", "\\u003c"))
 
 
@@ -298,7 +298,7 @@ def _contents(observed: Observed) -> tuple[str, list[str]]:
 
 def _packed(value: Any) -> str:
     """Encodes a value as gzipped JSON in base64, which the browser unpacks on demand."""
-    text = harmless(msgspec.json.encode(value).decode())
+    text = harmless_json(msgspec.json.encode(value).decode())
     return b64encode(gzip.compress(text.encode(), 9, mtime=0)).decode()
 
 

@@ -18,6 +18,7 @@ import msgspec
 
 from chainsim.report.messages import Flight
 from chainsim.report.observed import Observed
+from chainsim.text.foreign import harmless_json
 
 CPU, SENDS, ARRIVALS, VIEW, STATE, PROTOCOL = range(1, 7)
 TRACKS: Final = {
@@ -61,7 +62,7 @@ def trace(observed: Observed) -> str:
         },
         "traceEvents": events,
     }
-    return msgspec.json.encode(document).decode() + "\n"
+    return harmless_json(msgspec.json.encode(document).decode()) + "\n"
 
 
 def _names(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:

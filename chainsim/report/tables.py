@@ -20,6 +20,7 @@ from chainsim.results.summary import RunSummary
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.queues import queue_rows
 from chainsim.text.names import shown_node
+from chainsim.text.parties import with_labels
 from chainsim.text.quantities import per_second, percent, ppm_percent, seconds
 from consensus.protocol import known
 
@@ -171,7 +172,11 @@ def settlement(summary: RunSummary) -> dict[str, list[tuple[str, ...]]]:
     decimals = summary.obligations.decimals
     return {
         "Queues": [*queue_rows(queues, ", ", decimals)] if queues else [],
-        "Replayed log": [(line,) for line in delay_lines(log, MAX_LOG_ROWS)] if log else [],
+        "Replayed log": [
+            (line,) for line in delay_lines(with_labels(log, summary.party_names), MAX_LOG_ROWS)
+        ]
+        if log
+        else [],
     }
 
 

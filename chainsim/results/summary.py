@@ -434,6 +434,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     """False if the ledger can hold no money or securities; outputs then don't mention them."""
     settlements: Settlements | None = None
     """The totals of the table of settlements. Outputs read ``money``, which handles older runs."""
+    party_names: dict[str, str] = {}
+    """By id, the names that a party's derived id doesn't spell, such as those in other scripts."""
 
     @property
     def shows_places(self) -> bool:

@@ -49,8 +49,9 @@ from chainsim.timeline.collector import Collector
 from chainsim.timeline.steps import claimed_value
 from chainsim.trace.recorder import Level, Recorder
 from consensus.external import command_of
-from scenarios.genesis import rules_version
+from scenarios.genesis import merged, rules_version
 from scenarios.loader import resolved_toml
+from scenarios.party_names import obscured_names
 from scenarios.schema import Scenario
 
 
@@ -217,6 +218,8 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     write_table(path, "service", service_rows(tables.service, stamp))
     write_table(path, "settlements", settlement_rows(tables.settlements, stamp))
     write_table(path, "liquidity", liquidity_rows(tables.settlements))
+    if names := obscured_names(merged(scenario).parties):
+        write_table(path, "party_names", names.items())
     if result.log_delays is not None:
         write_table(path, "log", map(msgspec.structs.astuple, result.log_lines))
     name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
@@ -299,6 +302,7 @@ def summarise(
         warnings=tuple(filter(None, (*(scenario.warnings or ()), result.nondeterminism))),
         has_assets=any(check.kind == "money" for check in result.checks),
         settlements=result.money,
+        party_names=obscured_names(merged(scenario).parties),
     )
 
 

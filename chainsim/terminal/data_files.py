@@ -17,11 +17,13 @@ from msgspec.structs import replace
 
 from chainsim.text.amounts import amount, tokens_of, unit_of
 from chainsim.text.moments import clock_of
+from chainsim.text.parties import labelled
 from chainsim.text.quantities import seconds
 from nodes.ledger import transactions as tx
 from scenarios.cities import own_matrix
 from scenarios.errors import printable
-from scenarios.genesis import make_genesis
+from scenarios.genesis import make_genesis, merged
+from scenarios.party_names import obscured_names
 from scenarios.plan.submissions import context_of
 from scenarios.schema import MatrixLatency, Scenario
 from scenarios.validation.genesis import cheap_keys
@@ -43,6 +45,7 @@ class Preview:
         self._genesis: Final = make_genesis(scenario, keys)
         self._context: Final = context_of(scenario, self._genesis, keys)
         self._owners: Final = {it.id: it.owner for it in self._genesis.accounts}
+        self._names: Final = obscured_names(merged(scenario).parties)
         self._units: Final = {
             k: unit_of(it.series) for k, it in self._context.definitions().items()
         }
@@ -85,7 +88,8 @@ class Preview:
         held = [it for it in self._genesis.balances if it.account in accounts]
         shown = (it for account in first for it in held if it.account == account)
         yield from _first(
-            f"{self._owners[it.account]} holds {self._amount(it.amount, it.asset)} in {it.account}"
+            f"{labelled(self._owners[it.account], self._names)} holds "
+            f"{self._amount(it.amount, it.asset)} in {it.account}"
             + (f", frozen by {it.frozen_by}" if it.frozen_by else "")
             for it in shown
         )
@@ -104,7 +108,8 @@ class Preview:
     def _bids(self, auction: Auction) -> Iterator[str]:
         bids = list(auction.placed_bids(self._context))
         yield from _first(
-            f"{dealer} bids for {self._amount(bid.amount, auction.series)} {_quote(bid)}"
+            f"{labelled(dealer, self._names)} bids for "
+            f"{self._amount(bid.amount, auction.series)} {_quote(bid)}"
             for dealer, bid in bids
         )
         totals = Counter[str]()
@@ -165,7 +170,8 @@ class Preview:
     def _holder(self, account: str) -> str:
         """The owner of a party's usual account for cash or securities; else the account itself."""
         owner = self._owners.get(account, account)
-        return owner if account in (f"{owner}/cash", f"{owner}/bonds") else account
+        is_usual = account in (f"{owner}/cash", f"{owner}/bonds")
+        return labelled(owner if is_usual else account, self._names)
 
     def _amount(self, minor: int, asset: str) -> str:
         return amount(minor, asset, self._units.get(asset, ""), tokens_of(self._genesis))

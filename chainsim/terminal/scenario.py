@@ -17,9 +17,11 @@ from chainsim.terminal.layout import grid, section
 from chainsim.terminal.seats import committee_view
 from chainsim.terminal.timeline_chart import timeline
 from chainsim.text.foreign import harmless
+from chainsim.text.parties import labelled
 from consensus.external import command_of
 from scenarios.files.summary import listed
 from scenarios.genesis import decimals_of, has_assets, merged
+from scenarios.party_names import obscured_names
 from scenarios.schema import Scenario, Validator, declared
 from scenarios.table import ROLES
 from scenarios.units import as_written, show_duration
@@ -95,10 +97,11 @@ def _parties(scenario: Scenario) -> str:
     """Lists the parties that aren't validators, by role."""
     seats = {validator.id for validator in scenario.validators}
     spec = merged(scenario)
+    names = obscured_names(spec.parties)
     roles: dict[str, list[str]] = {}
     for party in spec.parties:
         if party.id not in seats:
-            roles.setdefault(party.role or "investor", []).append(party.id)
+            roles.setdefault(party.role or "investor", []).append(labelled(party.id, names))
     words = [
         ids[0] if ids == [role] else f"{listed(ids, MAX_LISTED_PARTIES)} ({role})"
         for role, ids in roles.items()

@@ -33,6 +33,7 @@ from chainsim.terminal.service import service_table
 from chainsim.terminal.settlements import liquidity_table, settlements_view
 from chainsim.text.moments import Clock
 from chainsim.text.names import fit_names, shown_node
+from chainsim.text.parties import with_labels
 from chainsim.text.quantities import plural, ppm_percent, seconds
 from consensus.protocol import known
 
@@ -55,7 +56,7 @@ def print_summary(
     ``brief`` selects the short form, of about one screen.
     """
     sections = _brief_sections if brief else _sections
-    console.print(Group(*sections(summary, console.options)))
+    console.print(Group(*sections(with_labels(summary, summary.party_names), console.options)))
     offers = [("run folder", summary.run_dir)] if summary.run_dir else []
     offers += commands
     pad = max((len(purpose) for purpose, _ in offers), default=0) + 2

@@ -6,6 +6,7 @@ are removed, and spreadsheet formulas are escaped.
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 _KEPT: Final = "\t\n"
@@ -30,7 +31,7 @@ _DELETIONS: Final = {
     if chr(code) not in _KEPT
 }
 
-_FORMULA: Final = ("=", "+", "-", "@", "\t", "\r", "\n", "\uff1d", "\uff0b", "\uff0d", "\uff20")
+_FORMULA: Final = ("=", "+", "-", "@", "\t", "\n", "\uff1d", "\uff0b", "\uff0d", "\uff20")
 """Prefixes that make a spreadsheet evaluate a cell; the last four are full-width forms."""
 
 
@@ -39,6 +40,14 @@ def harmless(text: str) -> str:
     return text if text.isprintable() else text.translate(_DELETIONS)
 
 
+def harmless_json(text: str) -> str:
+    """As ``harmless`` for the strings of a JSON text, in which ASCII control codes are escaped."""
+    return harmless(re.sub(r"(\\\\)|\\(?:u00[01][0-9a-f]|[bfr])", r"\1", text))
+
+
 def as_cell(value: object) -> object:
-    """Escapes a CSV value: a string that looks like a formula gets a leading apostrophe."""
-    return f"'{value}" if isinstance(value, str) and value.startswith(_FORMULA) else value
+    """Makes a CSV value ``harmless``; text that looks like a formula gets a leading apostrophe."""
+    if not isinstance(value, str):
+        return value
+    text = harmless(value)
+    return f"'{text}" if text.startswith(_FORMULA) else text

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable
 from decimal import Decimal
 from typing import Final
@@ -259,7 +259,7 @@ def _add_bidders(
     doesn't say how much cash they have, so they get enough to pay: twice the face value."""
     stated = auction.get("dealers")
     in_turn = stated if isinstance(stated, list) and stated else directory.with_role("dealer")
-    needed: Counter[tuple[str, str]] = Counter()
+    needed: dict[str, Counter[str]] = defaultdict(Counter)
     clients = []
     for index, row in enumerate(rows):
         amount = parse_amount(row["amount"], options.decimals)
@@ -271,14 +271,14 @@ def _add_bidders(
             cash = show_amount(Amount(2 * amount.minor, amount.asset), options.decimals)
             directory.add_account(row["account"], owner=client, custodian=dealer, balance=[cash])
         elif row.get("dealer") in directory.created:
-            needed[row["dealer"], amount.asset] += 2 * amount.minor
+            needed[row["dealer"]][amount.asset] += 2 * amount.minor
     funded = []
     for dealer in directory.with_role("dealer") if directory.created else ():
         cash_account = f"{dealer}/{auction.get('cash', 'cash')}"
         if dealer not in directory.created:
             continue
         if not directory.has_account(cash_account):
-            sums = [Amount(n, asset) for (owner, asset), n in needed.items() if owner == dealer]
+            sums = [Amount(n, asset) for asset, n in needed[dealer].items()]
             balance = [show_amount(it, options.decimals) for it in sums]
             directory.add_account(cash_account, owner=dealer, balance=balance)
             funded += [dealer] if sums else []

@@ -7,8 +7,7 @@ introduce to its ``genesis`` table. A resolved scenario thus has them without th
 from __future__ import annotations
 
 import re
-import unicodedata
-from collections.abc import Collection
+from collections.abc import Iterable, Iterator
 from copy import copy, deepcopy
 from difflib import get_close_matches
 from typing import Any, Final
@@ -16,20 +15,12 @@ from typing import Any, Final
 from scenarios.errors import quoted
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.genesis_spec import ACCOUNT_ID, PARTY_ROLES
+from scenarios.party_names import NameIndex, are_alike, derived_id, letters, name_key
 from scenarios.raw_genesis import Raw, RawGenesis, named_tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 
-_LONGEST_ID: Final = 48
-"""The maximum length of a derived id, which leaves room for a number and an account's name."""
 _MAX_STEM_WORDS: Final = 20
 """The longest beginning of a name, in words, that is compared with the names of other parties."""
-_LETTERS: Final = str.maketrans({"ø": "o", "æ": "ae", "œ": "oe", "ł": "l", "đ": "d", "\u0131": "i"})
-
-
-def name_key(name: str) -> str:
-    """Normalise a name: "Crédit Agricole S.A." becomes "credit-agricole-s-a"."""
-    plain = unicodedata.normalize("NFKD", name.casefold().translate(_LETTERS))
-    return "-".join(re.findall(r"[^\W_]+", re.sub("[\u0300-\u036f]", "", plain))) or name
 
 
 class Directory:
@@ -59,9 +50,22 @@ class Directory:
         listed = document.get("cities")
         self._nodes, self._listed = nodes, [*map(str, listed if isinstance(listed, list) else ())]
         self._declared = list(self.parties)
-        self._parties = _index([*nodes, *self.parties.values()], "name", "lei")
-        self._series = _index(self.series.values(), "name", "isin")
-        self._accounts = {name_key(id_): id_ for id_ in self.accounts}
+        own_names = filter(self._owns_name, nodes)
+        self._parties = NameIndex(_names([*own_names, *self.parties.values()], "name", "lei"))
+        self._series = NameIndex(_names(self.series.values(), "name", "isin"))
+        self._accounts = NameIndex((it, it) for it in self.accounts)
+        self._added: dict[tuple[str, str], str] = {}
+        """("party" or "account", ``name_key``) -> the id, for what files added."""
+        self._first_with_letters: dict[str, str] = {}
+        self.begin_file(())
+
+    def begin_file(self, stated_ids: Iterable[str]) -> None:
+        """Prepare for the next file, whose options translate some names to ``stated_ids``."""
+        self.matched: dict[str, str] = {}
+        """The ids for those of the file's names that are only similar to a declared one."""
+        self._stated = set(stated_ids)
+        self._derived: set[tuple[str, str]] = set()
+        """The kinds and ids made from this file's names. A cell equals one only by chance."""
 
     @property
     def cities(self) -> set[str]:
@@ -79,26 +83,48 @@ class Directory:
     def party(self, name: str) -> str | None:
         """The id of the party with this id, full name or LEI, or whose node has this name. Raises
         ``FileError`` if there are several."""
-        if name in self.parties or self._in_crowd(name, "-"):
+        is_id = name in self.parties or self._in_crowd(name, "-")
+        return self._find("party", name, self._parties, is_id=is_id)
+
+    def known_account(self, name: str) -> str | None:
+        """The id of the account with this id or name. Raises ``FileError`` if there are several."""
+        return self._find("account", name, self._accounts, is_id=self.has_account(name))
+
+    def _find(self, kind: str, name: str, declared: NameIndex, *, is_id: bool) -> str | None:
+        if is_id and name in self._stated:
             return name
-        ids = self._parties.get(name_key(name)) or self._parties.get(_joined(name), [])
+        if added := self._added.get((kind, name_key(name))):
+            return added
+        if is_id and (kind, name) not in self._derived:
+            return name
+        ids = declared.alike(name)
         if len(ids) > 1:
             text = f"{quoted(name)} may be {' or '.join(ids)}; choose one beside the file's name, "
             text += f'like names = {{ {quoted(name)} = "{ids[0]}" }}'
             raise FileError(text, remedy=Remedy.STATED)
+        if ids and not declared.equal(name):
+            self.matched[name] = ids[0]
         return next(iter(ids), None)
 
+    def ledger_names(self) -> NameIndex:
+        """The names of all parties and accounts so far, as a workload finds them in genesis."""
+        accounts = ((it, it) for it in self.accounts)
+        return NameIndex([*accounts, *_names(self.parties.values(), "name", "lei")])
+
     def namesake(self, party: str) -> str | None:
-        """A declared party with whose name or id that of a new firm begins, as "Kivu Bank Ltd"
-        begins with "Kivu Bank"."""
-        parts = name_key(self.parties[party].get("name", party)).split("-", _MAX_STEM_WORDS)
-        stems = ("-".join(parts[:count]) for count in range(len(parts) - 1, 0, -1))
-        ids = (id_ for it in stems for id_ in self._parties.get(it, ()) if id_ not in self.created)
+        """A party that a new one may duplicate: an earlier new one with a name like its own, or a
+        declared one with whose name that of a firm begins, as "Kivu Bank Ltd" does."""
+        name = self.parties[party].get("name", party)
+        first = self._first_with_letters[letters(name)]
+        if first != party and are_alike(name, self.parties[first].get("name", first)):
+            return first
+        ends = [it.start() for it in re.finditer(r"[\s,._/-]+", name)][:_MAX_STEM_WORDS]
+        ids = (id_ for end in reversed(ends) for id_ in self._parties.alike(name[:end]))
         return None if self.parties[party]["role"] == "investor" else next(ids, None)
 
     def security(self, name: str) -> str | None:
         """The id of the series with this id, full name or ISIN."""
-        ids = [name] if name in self.series else self._series.get(name_key(name), [])
+        ids = [name] if name in self.series else self._series.alike(name)
         return ids[0] if len(ids) == 1 else None
 
     def with_role(self, *roles: str) -> list[str]:
@@ -111,17 +137,17 @@ class Directory:
         """The declared party of which ``name`` looks like a misspelling; None if there is none."""
         near = (
             get_close_matches(name, self._declared, n=1, cutoff=0.75)
-            if name == name_key(name)
+            if name == derived_id(name)
             else []
         )
         return next(iter(near), None)
 
     def add_party(self, name: str, role: str, code: str = "", /, **fields: str) -> str:
         """Add a party to the genesis; return the id derived from its ``code``, or else its name."""
-        id_ = _unused(code or name, self.parties, "party")
+        id_ = self._new_id("party", code or name, self.parties)
         party = {"id": id_, "role": role, **({"name": name} if name != id_ else {}), **fields}
-        self.parties[id_], self._parties[name_key(name)] = party, [id_]
-        self._parties.setdefault(name_key(id_), [id_])
+        self.parties[id_], self._added["party", name_key(name)] = party, id_
+        self._first_with_letters.setdefault(letters(name), id_)
         self.created.add(id_)
         self._append("parties", party)
         return id_
@@ -137,13 +163,10 @@ class Directory:
 
     def account(self, name: str) -> str:
         """The id of the account with this name; a new account keeps a name that is a valid id."""
-        if self.has_account(name):
-            return name
-        if re.fullmatch(ACCOUNT_ID, name):
-            return name.lower() if self.has_account(name.lower()) else name
-        if name_key(name) not in self._accounts:
-            self._accounts[name_key(name)] = _unused(name, self.accounts, "account")
-        return self._accounts[name_key(name)]
+        id_ = name.lower() if self.has_account(name.lower()) and name not in self.accounts else name
+        if re.fullmatch(ACCOUNT_ID, name) and ("account", id_) not in self._derived:
+            return id_
+        return self.known_account(name) or self._new_id("account", name, self.accounts)
 
     def add_account(self, id_: str, **fields: Any) -> None:
         """Add an account to the genesis."""
@@ -164,6 +187,21 @@ class Directory:
         else:
             self._append("series", {"id": series, "terms": terms})
 
+    def _new_id(self, kind: str, name: str, taken: dict[str, Any]) -> str:
+        """Derive a free id for a party or an account, with a number if needed, and record it."""
+        id_ = stem = derived_id(name, kind)
+        number = len(taken)
+        while id_ in taken or self._in_crowd(id_, "-"):
+            id_, number = f"{stem}-{number}", number + 1
+        self._added[kind, name_key(name)] = id_
+        self._derived.add((kind, id_))
+        return id_
+
+    def _owns_name(self, node: Raw) -> bool:
+        """Whether a node's name means that node, and doesn't spell the id of another party."""
+        id_ = derived_id(name := str(node.get("name", "")))
+        return id_ == node["id"] or id_ not in self.parties or not are_alike(name, id_)
+
     def _in_crowd(self, id_: str, separator: str) -> bool:
         name, _, number = id_.rpartition(separator)
         count = self.crowds.get(name, {}).get("count")
@@ -176,26 +214,6 @@ class Directory:
             genesis[field].append(item)
 
 
-def _joined(name: str) -> str:
-    """Normalise a name so that "S.A." equals "SA"."""
-    return name_key(name).replace("-", "")
-
-
-def _index(items: Collection[Raw], *fields: str) -> dict[str, list[str]]:
-    """Map the normalised values of ``fields`` to the ids that have them; an id maps to itself."""
-    found: dict[str, dict[str, None]] = {}
-    for item in items:
-        for name in (str(item[field]) for field in fields if field in item):
-            for key in (name_key(name), _joined(name)):
-                found.setdefault(key, {})[item["id"]] = None
-    named = {key: list(ids) for key, ids in found.items()}
-    return named | {name_key(item["id"]): [item["id"]] for item in items}
-
-
-def _unused(name: str, taken: dict[str, Any], fallback: str) -> str:
-    """Derive a free id from the ASCII letters and digits of ``name``, adding a number if needed."""
-    stem = "-".join(re.findall("[a-z0-9]+", name_key(name)))[:_LONGEST_ID].strip("-") or fallback
-    id_, number = stem, len(taken)
-    while id_ in taken:
-        id_, number = f"{stem}-{number}", number + 1
-    return id_
+def _names(items: Iterable[Raw], *fields: str) -> Iterator[tuple[str, str]]:
+    """Yield each item's id and the values of its ``fields``, paired with that id."""
+    return ((str(it[key]), it["id"]) for it in items for key in ("id", *fields) if key in it)

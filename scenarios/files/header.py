@@ -187,7 +187,7 @@ def _places(
         if found and (fits := found[0].fits) and (below := cells_below(sheet, index, number)):
             found = found if any(fits(str(it)) for it in below) else None
         key = found[0].key if found else words(cell).replace(" ", "_")
-        if key in options.columns or any(same(cell, name) for name in options.ignore):
+        if key in options.columns or options.ignores(cell):
             continue
         if found is None and rest:
             places[number] = (key, "")

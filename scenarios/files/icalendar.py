@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import re
 import warnings
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from datetime import date, datetime, time, timedelta, tzinfo
+from itertools import starmap
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -24,6 +25,7 @@ from scenarios.files.recurrence import LAST_YEAR, Timing, Zones, listed
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.summary import listed as first_few
 from scenarios.files.unused import question
+from scenarios.syntax.toml_writer import inline
 
 __all__ = ["ICALENDAR", "LAST_YEAR", "from_icalendar"]
 
@@ -32,8 +34,10 @@ ICALENDAR: Final = ("begin:vcalendar", "begin:vevent")
 MAX_LINES: Final = 200_000
 MAX_DAYS: Final = 200_000
 """The maximum number of occurrences and days that all events expand to."""
-MAX_TITLES: Final = 30
+MAX_TITLES: Final = 500
 """The number of holiday titles to list, so that a reader can spot events that are no holidays."""
+MAX_PROPERTIES: Final = 100
+"""The maximum number of distinct properties that are checked for regions and kinds of event."""
 BUSINESS_HOURS: Final = (time(9), time(16))
 """An event with start and end times closes the market only if it covers these hours."""
 
@@ -69,9 +73,8 @@ def from_icalendar(text: str, options: FileTable | None = None) -> Days:
     days, summary = reader.days(), options.summary
     summary.rows = len(events)
     summary.note(extent(day for day, _ in days))
-    if titles := list(reader.closing):
-        rest = f" and {len(titles) - MAX_TITLES:,} more" if len(titles) > MAX_TITLES else ""
-        summary.note(f"closed on: {', '.join(map(quoted, titles[:MAX_TITLES]))}{rest}")
+    if reader.closing:
+        summary.note(f"closed on: {first_few(map(inline, reader.closing), MAX_TITLES)}")
     for why, names in reader.left_open.items():
         summary.note(f"open on {why}: {first_few(map(quoted, names))}")
     summary.note('to correct an event, add the option open = ["its title"] or closed = [...]')
@@ -95,6 +98,8 @@ def _events(text: str, options: FileTable) -> Iterator[tuple[Any, Zones, int]]:
         with warnings.catch_warnings(action="ignore"):
             calendars: Any = Calendar.from_ical("\r\n".join(lines).strip().encode(), multiple=True)
         walked = [(it, it.walk("VEVENT"), it.walk("VTIMEZONE")) for it in calendars]
+    except MemoryError:
+        raise
     except Exception as error:  # the library raises various types for malformed input
         raise FileError(
             f"the file can't be read as iCalendar: {str(error)[:200]}", remedy=Remedy.EXPORT
@@ -193,10 +198,11 @@ class _Reader:
             why = "cancelled events"
         else:
             why = "" if forced else self._why_open(event, line)
-        places = _places(event)
-        places |= dict.fromkeys(sorted(self._labels), _ABSENT) | _labels(event, self._has_codes)
-        chosen = self._options.where.items()
-        if not (why or forced or all(regions.applies(places[k.upper()], v) for k, v in chosen)):
+        places = _places(event) | dict(sorted(_labels(event, self._has_codes).items()))
+        if "CATEGORIES" in self._labels:
+            places["CATEGORIES"] = places["CATEGORIES"] or _ABSENT
+        chosen = ((self._cell(places, k.upper()), it) for k, it in self._options.where.items())
+        if not (why or forced or all(starmap(regions.applies, chosen))):
             why = "holidays of other regions or kinds"
             self._unselected.append(places)
         if why:
@@ -228,19 +234,34 @@ class _Reader:
         options, unused = self._options, {}
         chosen = {name.upper(): wanted for name, wanted in options.where.items()}
         titles = len(self.closing)
-        for name in dict.fromkeys([*chosen, *(name for it in self._kept for name in it)]):
-            cells = [places[name] for places in self._kept]
+        for name in dict.fromkeys([*chosen, *self._properties()]):
+            cells = [self._cell(places, name) for places in self._kept]
             is_text = name in self._labels and not name.endswith(("CATEGORIES", "TRANSP", "CLASS"))
             most = min(titles - 1, max(_FEW, titles // 2)) if is_text else len(cells)
             if name in chosen:
-                cells += [places[name] for places in self._unselected]
+                cells += [self._cell(places, name) for places in self._unselected]
                 regions.check_choice(name, cells, chosen[name], options)
-            elif 1 < len(set(cells)) <= most and not options.ignores(name):
+            elif 1 < len(set(cells)) <= most:
                 unused[name] = cells
         remark = '; these may name regions or kinds of event; "only A|B" closes the market for '
         remark += "those values, and for the holidays of all regions"
         remark += "; SUMMARY stands for the brackets in titles" if "SUMMARY" in unused else ""
         question(unused, options, (), remark)
+
+    def _properties(self) -> list[str]:
+        """The holidays' properties that aren't ignored. If there are too many to ask about, a
+        warning names the rarest instead."""
+        uses = Counter(name for it in self._kept for name in it)
+        names = [it for it in uses if not self._options.ignores(it)]
+        least = max(sorted(uses[it] for it in names)[:-MAX_PROPERTIES], default=0)
+        if rare := [it for it in names if uses[it] <= least]:
+            text = "there are too many properties to ask what each means; these were not checked"
+            self._options.summary.warn(f"{text}: {first_few(rare)}")
+        return [it for it in names if uses[it] > least]
+
+    def _cell(self, places: dict[str, str], name: str) -> str:
+        """The value of a property among those of one event, which may lack it."""
+        return places.get(name, _ABSENT if name in self._labels else "")
 
     def _why_open(self, event: Any, line: int) -> str:
         """Why an event leaves the market open; "" if it doesn't. Raises ``FileError``."""

@@ -12,7 +12,6 @@ from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.files.statements import WAYS, is_debit, signs_needed
-from scenarios.workload.log_lookup import plain_name
 
 _MOVES: Final = {"deli": True, "deliver": True, "rece": False, "receive": False}
 _OF_TRADES: Final = _MOVES | {"s": True, "sell": True, "sale": True, "b": False, "buy": False}
@@ -28,26 +27,27 @@ _GIVES: Final = _OF_TRADES | _OF_PAYMENTS
 def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
     """Add each unknown name as a party with the default role, and two empty accounts. Without
     ``defaults.role``, the workload's validation reports the names instead. Return the ids for
-    the names that the genesis lacks, such as those of nodes."""
+    the names that the workload would not find in genesis, such as those of nodes."""
     directory, role, created = options.directory, options.defaults.get("role"), []
-    known = {plain_name(id_) for id_ in directory.accounts}
-    for party in directory.parties.values():
-        known |= {plain_name(str(party[key])) for key in ("id", "name", "lei") if key in party}
-    parties = {name: directory.party(name) for name in dict.fromkeys(named)}
-    unknown = [name for name in parties if plain_name(name) not in known]
-    ids = {name: id_ for name in unknown if (id_ := parties[name])}
-    for name in unknown if role or options.is_trial else ():
-        if plain_name(name) in known or directory.party(name) or directory.has_account(name):
-            continue
-        if not role:
+    before, ids = directory.ledger_names(), {}
+    for name in dict.fromkeys(named):
+        is_account = name in directory.accounts and name not in directory.parties
+        if id_ := (not is_account and directory.party(name)) or directory.known_account(name):
+            ids[name] = id_
+        elif role and all(it in directory.parties for it in before.equal(name)):
+            ids[name] = id_ = directory.add_party(name, role)
+            created.append(id_)
+            for option, usual in (("cash", "cash"), ("securities", "bonds")):
+                directory.add_account(f"{id_}/{options.parent.get(option, usual)}", owner=id_)
+        elif not before.alike(name) and (options.is_trial or before.nearest(name)):
             text = f"unknown party {quoted(name)}; to add all such parties, without funds"
             raise OptionNeeded(text, defaults={"role": "dealer"})
-        known.add(plain_name(name))
-        created.append(id_ := directory.add_party(name, role))
-        for option, usual in (("cash", "cash"), ("securities", "bonds")):
-            directory.add_account(f"{id_}/{options.parent.get(option, usual)}", owner=id_)
     what = "new parties, without funds (genesis.balances gives some)"
     names.note_created(what, created, options)
+    after = directory.ledger_names() if created else before
+    for name in [name for name, id_ in ids.items() if after.alike(name) == [id_]]:
+        del ids[name]
+        directory.matched.pop(name, None)  # the workload shows its own matches
     return ids
 
 

@@ -15,7 +15,7 @@ from scenarios.files.money_words import is_unit, unit_of
 from scenarios.files.options import FileTable, OptionNeeded, Reading
 from scenarios.files.records import ERRORS, Entry, Table
 from scenarios.files.sheets import FileError, Remedy
-from scenarios.files.summary import listed
+from scenarios.files.summary import MAX_LISTED, listed
 from scenarios.syntax.toml_writer import inline
 from scenarios.units import CURRENCIES
 
@@ -156,10 +156,13 @@ def note_skipped(options: Reading) -> None:
 def note_created(what: str, ids: list[str], options: Reading) -> None:
     """Add a note to a file's summary that lists the parties created for it, and warn of those
     that may exist already."""
-    for id_ in ids:
-        name = options.directory.parties[id_].get("name", id_)
-        if name not in options.names and (other := options.directory.namesake(id_)):
-            text = f"{quoted(name)} became a new party beside {other}; set names = "
-            options.summary.warn(f"{text}{inline({name: other})}, or map it to itself if it is new")
+    named = ((options.directory.parties[it].get("name", it), it) for it in ids)
+    others = ((name, options.directory.namesake(it)) for name, it in named)
+    doubts = [(name, other) for name, other in others if other and name not in options.names]
+    for name, other in doubts[:MAX_LISTED]:
+        text = f"{quoted(name)} became a new party beside {other}; set names = "
+        options.summary.warn(f"{text}{inline({name: other})}, or map it to itself if it is new")
+    if rest := doubts[MAX_LISTED:]:
+        options.summary.warn(f"more new parties resemble others: {listed(it for it, _ in rest)}")
     if ids:
         options.summary.note(f"{what}: {listed(map(options.directory.shown, ids))}")

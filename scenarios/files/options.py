@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from functools import lru_cache
 from typing import Annotated, Any, Final, Literal
 
 import msgspec
@@ -12,7 +13,7 @@ from msgspec.structs import asdict, replace
 from nodes.ledger.closed_days import USUAL_WEEKEND, Weekend
 from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark
-from scenarios.files.sheets import FileError, Remedy, same
+from scenarios.files.sheets import FileError, Remedy, header_key
 from scenarios.files.summary import FileSummary
 from scenarios.syntax.earlier_amounts import EarlierReading
 
@@ -159,7 +160,7 @@ class Reading(FileTable, frozen=True, kw_only=True):
 
     def ignores(self, header: str) -> bool:
         """Whether the option ``ignore`` names a column."""
-        return any(same(header, it) for it in self.ignore)
+        return bool(self.ignore) and header_key(header) in _header_keys(self.ignore)
 
     def refuse_others(self, what: str, *effective: str) -> None:
         """Raises ``FileError`` for an option that has no effect on ``what``, a kind of file."""
@@ -167,6 +168,11 @@ class Reading(FileTable, frozen=True, kw_only=True):
         for name in FileTable.__struct_fields__:
             if name not in effective and getattr(self, name) != getattr(blank, name):
                 raise FileError(f"the option {name} has no effect on {what}", remedy=Remedy.OPTION)
+
+
+@lru_cache(maxsize=1)
+def _header_keys(headers: tuple[str, ...]) -> frozenset[str]:
+    return frozenset(map(header_key, headers))
 
 
 class SkippedLines:
@@ -202,6 +208,8 @@ class OptionNeeded(FileError):
         """The answers with which trials look for further questions."""
         self.guesses: dict[str, str] = {}
         """The meanings of columns that the trial which met this question assumed."""
+        self.is_spurious = False
+        """Whether the question arose only because a trial read a sample of the rows."""
         self.details: list[str] = []
         """Further lines that help to choose, such as the values of columns."""
 

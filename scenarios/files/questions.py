@@ -24,7 +24,7 @@ from scenarios.syntax.toml_writer import inline
 MAX_TRIALS: Final = 30
 """The maximum number of times that a refused file is read again."""
 MAX_UNSAMPLED: Final = 5_000
-"""Trials read only a sample of a log with more rows than this."""
+"""Trials read only a sample of a table with more rows than this, or ten times as many cells."""
 _ENDS: Final = 500
 _VALUES: Final = 100
 
@@ -106,7 +106,7 @@ class _Trials:
                 for later in outcomes[-1][0]:
                     later.guesses = guesses | later.guesses
         readable = [it for it in outcomes if it[1] is None] or outcomes[:1] or [([], None)]
-        asked = [question]
+        asked = [] if question.is_spurious else [question]
         for later in (it for questions, _ in readable for it in questions):
             if not _is_covered(later, asked):
                 asked.append(later)
@@ -116,9 +116,11 @@ class _Trials:
 def sampled(sheet: Sheet) -> Sheet:
     """The rows of a long sheet that trials read: the first and last ones, and those that are the
     first with an empty cell or with one of a column's first values."""
-    if len(sheet.rows) <= MAX_UNSAMPLED:
+    count, size = len(sheet.rows), sum(len(row.cells) for row in sheet.rows)
+    if max(count, size // 10) <= MAX_UNSAMPLED:
         return sheet
-    kept = {*range(_ENDS), *range(len(sheet.rows) - _ENDS, len(sheet.rows))}
+    ends = min(_ENDS, 10 * _ENDS * count // size + 1)
+    kept = {*range(ends), *range(count - ends, count)}
     for cells in zip_longest(*(row.cells for row in sheet.rows), fillvalue=""):
         values = {*islice(dict.fromkeys(cells), _VALUES), *([""] if "" in cells else ())}
         kept.update(map(cells.index, values))

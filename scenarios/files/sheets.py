@@ -306,9 +306,14 @@ def words(header: Cell) -> str:
     return " ".join(re.findall(rf"[^\W_]+|[%#{CURRENCY_SIGNS}]", apart.casefold()))
 
 
+def header_key(header: Cell) -> str:
+    """A header without letter case, spaces and punctuation."""
+    return words(header).replace(" ", "")
+
+
 def same(one: Cell, other: Cell) -> bool:
     """Whether two headers are equal apart from letter case, spaces and punctuation."""
-    return words(one).replace(" ", "") == words(other).replace(" ", "")
+    return header_key(one) == header_key(other)
 
 
 def folded(cell: Cell) -> str:

@@ -9,6 +9,7 @@ import re
 import tomllib
 from collections import Counter
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final
@@ -34,6 +35,7 @@ from scenarios.files.sheets import WORKBOOK, FileError, Remedy, Sheet, decoded, 
 from scenarios.files.summary import FileSummary, Report
 from scenarios.files.weekends import Weekends
 from scenarios.genesis import USUAL_START
+from scenarios.party_names import matches_note
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
@@ -150,6 +152,8 @@ def fill(
             if (
                 found := _content(use, reading, answered(named, is_open=True), folder, errors)
             ) is not None:
+                if directory.matched:
+                    summary.note(matches_note(directory.matched))
                 report(summary)
                 origins[path] = (options, found.places)
                 return found
@@ -226,21 +230,31 @@ def _content(
 ) -> Content | None:
     """Read a data file; if that fails, or an option is ``unanswered``, add a single error for the
     whole file to ``errors``."""
+    outcome: Content | list[str] = [f"{options.file}: out of memory; use fewer rows or columns"]
+    with suppress(MemoryError):  # reported below, when the traceback no longer holds the memory
+        outcome = _content_or_refusal(use, options, unanswered, folder)
+    if isinstance(outcome, Content):
+        return outcome
+    message = "\n".join(map(printable, outcome))
+    errors.append(ScenarioError(options.summary.field, message, has_lines=True))
+    return None
+
+
+def _content_or_refusal(
+    use: str, options: Reading, unanswered: dict[str, Any], folder: Path
+) -> Content | list[str]:
+    options.directory.begin_file(id_ for name, id_ in options.names.items() if id_ != name)
     untouched = replace(options, directory=options.directory.detached())
     try:
         read = _reader(use, options.resolved(), folder)
     except FileError as error:
-        lines = [explained(error, options)]
-    else:
-        try:
-            if not unanswered:
-                return read(options.resolved())
-            lines = refusal(untouched, None, unanswered, read)
-        except FileError as error:
-            lines = refusal(untouched, error, unanswered, read)
-    message = "\n".join(map(printable, lines))
-    errors.append(ScenarioError(options.summary.field, message, has_lines=True))
-    return None
+        return [explained(error, options)]
+    try:
+        return (
+            refusal(untouched, None, unanswered, read) if unanswered else read(options.resolved())
+        )
+    except FileError as error:
+        return refusal(untouched, error, unanswered, read)
 
 
 def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Content]:
@@ -264,7 +278,7 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     sample = cache(lambda: list(map(sampled, found)))
 
     def read(reading: Reading) -> Content:
-        used = sample() if reading.is_trial and use == "log" else found
+        used = sample() if reading.is_trial and use != "latency" else found
         try:
             return KINDS[use](_chosen(used, reading), reading)
         except OptionNeeded as question:
@@ -272,6 +286,7 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
                 question.details.append(f"its sheets are {inline([it.name for it in found])}")
             rows = sum(len(it.rows) for it in used)
             if used != found:
+                question.is_spurious = "lines" in question.options  # a sample has other sums
                 question.details.append(f"this covers only a sample of {rows:,} rows")
             elif "meanings" in question.options and question.line and rows > SAMPLED_ROWS:
                 question.details.append(f"the counts cover the first {SAMPLED_ROWS - 1} rows")

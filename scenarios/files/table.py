@@ -26,6 +26,7 @@ from scenarios.files.sheets import (
     Remedy,
     Row,
     folded,
+    header_key,
     same,
     words,
 )
@@ -89,8 +90,9 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
 
 def _check_options(found: Table, names: list[str], options: Reading) -> None:
     """Raises ``FileError`` for an entry of ``ignore`` or ``units`` that names nothing."""
+    known = set(map(header_key, names))
     for name in options.ignore:
-        if name != SECTION and not any(same(name, it) for it in names):
+        if name != SECTION and header_key(name) not in known:
             text = f"ignore names the unknown column {quoted(name)}{did_you_mean(name, names)}"
             raise FileError(text, remedy=Remedy.OPTION)
     for key in options.units.keys() - found.headers.keys() - options.defaults.keys():

@@ -20,7 +20,7 @@ from scenarios.files.meanings import meanings_needed
 from scenarios.files.money_words import SCALES, is_unit, titles, unit_of
 from scenarios.files.options import Reading
 from scenarios.files.records import SECTION, Table
-from scenarios.files.sheets import words
+from scenarios.files.sheets import header_key, words
 from scenarios.files.summary import listed
 
 HARMLESS: Final = re.compile(
@@ -48,17 +48,19 @@ def account_for(
     The reader has ``used`` some of them in its own way. The pattern ``harmless`` adds headers to
     ``HARMLESS``. Raises ``OptionNeeded``.
     """
-    chosen = {words(it).replace(" ", "") for it in (*used, *options.where)}
-    unread = {n: it for n, it in found.unread.items() if words(it).replace(" ", "") not in chosen}
+    chosen = {header_key(it) for it in (*used, *options.where)}
+    unread = {n: it for n, it in found.unread.items() if header_key(it) not in chosen}
     options.summary.ignored += unread.values()
     unused: dict[str, list[str]] = {}
     for index, header in unread.items():
+        if options.ignores(header):
+            continue
         name, cells = words(header), [record.at(index) for record in found.records]
         field = match(header, columns)  # another column is read as this field
         is_replaced = field and (name.endswith(" name") or field[0].key in options.columns)
         is_index = name in (f"column {index + 1}", "unnamed 0") and counts_rows(cells)
         is_harmless = HARMLESS.fullmatch(name) or (harmless and re.fullmatch(harmless, name))
-        if not (options.ignores(header) or is_harmless or is_replaced or is_index):
+        if not (is_harmless or is_replaced or is_index):
             unused[header] = cells
     headings = [record.section for record in found.records]
     if len(set(headings)) > 1 and SECTION not in (*chosen, *options.ignore):

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError
+from scenarios.party_names import matches_note
 from scenarios.syntax.conversion import whole
 from scenarios.table import Table
 from scenarios.units import Duration, Money, show_duration, takes_file
@@ -145,11 +146,18 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
             count = f" ({len(alike):,} such rows)" if len(alike) > 1 else ""
             yield problem.at(index, f"{problem}{count}")
 
+    def similar_names(self, context: Context) -> dict[str, str]:
+        """The ids for the names in the rows that only resemble that of a party or account."""
+        names = dict.fromkeys(name for row in self.rows for name in (row.from_, row.to))
+        return Directory(context, self.cash, self.securities).similar(names)
+
     def remarks(self, context: Context) -> Iterator[str]:
         """Describe how the clock times were placed in the run; requires a valid workload."""
         planner = _Planner(self, context)
         times = [planner.time_us(row) for row in self.rows]
         inside = [at_us for at_us in times if at_us is not None]
+        if matched := self.similar_names(context):
+            yield matches_note(matched)
         if any(row.date is None for row in self.rows):
             yield f"rows without a date are on {context.genesis.first_business_day}"
         if len(inside) < len(times):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-import unicodedata
+from collections.abc import Iterable
 from decimal import Decimal
 from fractions import Fraction
 from typing import Final
@@ -16,6 +16,7 @@ from nodes.ledger.records import MAX_AMOUNT, Account
 from nodes.ledger.transactions import Money
 from scenarios.business_days import CLOCK_DAY_US as CLOCK_DAY_US  # noqa: PLC0414
 from scenarios.errors import ScenarioError, WithRemedy, did_you_mean, nearest, option_advice, quoted
+from scenarios.party_names import NameIndex
 from scenarios.units import parse_amount, show_duration
 from scenarios.workload.base import Context
 from scenarios.workload.days import Days
@@ -83,11 +84,6 @@ class Clock:
         return min(self._timetable.time_on(day, CLOCK_DAY_US), 2**62 - 1)
 
 
-def plain_name(name: str) -> str:
-    """A name without letter case, accents, spaces and punctuation."""
-    return "".join(filter(str.isalnum, unicodedata.normalize("NFKD", name).casefold()))
-
-
 class Directory:
     """The accounts and assets of a genesis, by the names that a log may use for them."""
 
@@ -100,14 +96,11 @@ class Directory:
         self._held: Final = {(it.account, it.asset) for it in self._genesis.balances}
         self._holders: Final = {account for account, _ in self._held}
         self._owned: Final[dict[str, list[Account]]] = {it.id: [] for it in self._genesis.parties}
-        self._named: Final[dict[str, set[str]]] = {}
-        """Normalised name -> the ids of the accounts and parties that have it."""
         for account in self._genesis.accounts:
             self._owned[account.owner].append(account)
-            self._named.setdefault(plain_name(account.id), set()).add(account.id)
-        for party in self._genesis.parties:
-            for name in filter(None, (party.id, party.name, party.lei)):
-                self._named.setdefault(plain_name(name), set()).add(party.id)
+        names = [(name, it.id) for it in self._genesis.parties for name in (it.id, it.name, it.lei)]
+        names += [(it, it) for it in self._accounts]
+        self._named: Final = NameIndex((name, id_) for name, id_ in names if name)
         self._found: Final[dict[tuple[str, str, bool], Account]] = {}
         self._unknown: Final[dict[str, str]] = {}
 
@@ -159,18 +152,23 @@ class Directory:
 
     def knows(self, name: str) -> bool:
         """Whether any party or account has this name."""
-        return plain_name(name) in self._named
+        return bool(self._named.nearest(name))
+
+    def similar(self, names: Iterable[str]) -> dict[str, str]:
+        """The ids for those ``names`` that only resemble the name of a party or an account."""
+        found = {it: self._named.nearest(it) for it in names if not self._named.equal(it)}
+        return {name: ids[0] for name, ids in found.items() if len(ids) == 1}
 
     def _id(self, name: str, field: str) -> str:
         if name in self._accounts or name in self._owned:
             return name
-        ids = self._named.get(plain_name(name), set())
+        ids = self._named.nearest(name)  # the rows of stored runs rely on the widest match
         if len(ids) == 1:
-            return next(iter(ids))
+            return ids[0]
         if name not in self._unknown:
             remedy = f'name it beside the file: names = {{ {quoted(name)} = "PARTY" }}'
             if ids:
-                text = f"{quoted(name)} may be {' or '.join(sorted(ids))}; {remedy}"
+                text = f"{quoted(name)} may be {' or '.join(ids)}; {remedy}"
             else:
                 hint = nearest(name, self._owned) if len(self._unknown) < 20 else ""
                 text = f"{quoted(name)} is not a known party or account{hint}"

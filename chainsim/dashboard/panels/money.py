@@ -13,6 +13,7 @@ from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES, FAILURES, Obligations, Outcome
 from chainsim.results.settlements.values import Settlements
 from chainsim.results.settlements.wording import outcomes
+from chainsim.text.parties import labelled
 
 FREE_TO_TRADE: Final = "LICENSED"
 
@@ -42,7 +43,8 @@ def money(scene: Scene, _width: int, height: int) -> list[Row]:
         ranked = sorted(books.balances.items(), key=lambda item: (-item[1], item[0]))
         rows += [
             row(
-                f" {cells(account, 18)} {amount(balance, ledger.places(asset)):>13} ",
+                f" {cells(labelled(account, scene.info.party_names), 18)} "
+                f"{amount(balance, ledger.places(asset)):>13} ",
                 span(asset, "dim"),
             )
             for (account, asset), balance in ranked[: space - 1]

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import csv
+import json
 import re
 import tomllib
 from pathlib import Path
 
 import pytest
 
-from chainsim.text.foreign import as_cell, harmless
+from chainsim.report.figure_files import literal
+from chainsim.text.foreign import as_cell, harmless, harmless_json
 from tests.unit.cli.conftest import Chainsim
 
 TITLE = "\x1b[31mred\x1b]0;title\x07 \u202eabc\x9b2J [/x] [bold]:smile: </script><b>&"
@@ -57,11 +59,33 @@ def test_untrusted_text_is_sanitised_in_terminal_html_and_csv(
     with (tmp_path / "tables" / "receipts.csv").open(encoding="utf-8", newline="") as file:
         [receipt] = csv.DictReader(file)
     assert receipt["detail"].startswith("'=1+1 [/x]")
+    assert not CONTROL_CHARACTERS.search(receipt["detail"])
 
 
-@pytest.mark.parametrize("text", ["=1+1", "+1", "-1", "@SUM(1)", "\t=1", "\r=1"])
+def test_chart_labels_have_no_control_characters() -> None:
+    assert literal(TITLE) == SHOWN
+    encoded = json.dumps([TITLE, "a\\b\\u001b\r\n"], ensure_ascii=False)
+    assert json.loads(harmless_json(encoded)) == [SHOWN, "a\\b\\u001b\n"]
+
+
+def test_name_keeps_its_script_in_the_summary_and_exports(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
+    rows = (
+        'file = "t", text = "Time,From,To,Amount\\n00:01,bank-a,করিম,5", defaults.role = "dealer"'
+    )
+    text = SCENARIO.partition('kind = "script"')[0] + f'kind = "log"\nrows = {{ {rows} }}'
+    (tmp_path / "log.toml").write_text(text, encoding="utf-8")
+    assert "to করিম (party/cash)" in chainsim("run", "./log.toml", "--verbose").stdout
+    chainsim("export", "@last", "--format", "csv", "-o", "tables")
+    assert "party,করিম" in (tmp_path / "tables" / "party_names.csv").read_text("utf-8")
+    chainsim("export", "@last", "--format", "beancount", "-o", "journal")
+    assert 'Party:Cash:Free\n  holder: "করিম"' in (tmp_path / "journal").read_text("utf-8")
+
+
+@pytest.mark.parametrize("text", ["=1+1", "+1", "-1", "@SUM(1)", "\t=1", "\r=1", "\x1b=1"])
 def test_csv_cell_that_looks_like_a_formula_is_escaped(text: str) -> None:
-    assert as_cell(text) == f"'{text}"
+    assert as_cell(text) == "'" + text.lstrip("\r\x1b")
 
 
 @pytest.mark.parametrize("value", [-5, 0, None, "1-1", "", "a=b"])

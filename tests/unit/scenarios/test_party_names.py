@@ -1,13 +1,22 @@
-"""A name in a data file resolves to the party that has it, and never creates a second one."""
+"""A name in a data file resolves to the party that has it, and different names stay apart."""
 
 from __future__ import annotations
 
+import sys
+import unicodedata
 from pathlib import Path
 
 import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
 
+from chainsim.terminal.data_files import Preview
+from scenarios.files.directory import Directory
+from scenarios.files.log_parties import resolve_parties
+from scenarios.files.options import Reading
 from scenarios.genesis import merged
 from scenarios.loader import ScenarioErrors, load_text
+from scenarios.party_names import name_key
 from scenarios.schema import Scenario
 from tests.unit.scenarios.registers import AUCTION, MARKET
 
@@ -21,11 +30,11 @@ FILES = {
 }
 
 
-def with_name(folder: Path, use: str, name: str, *settings: str) -> Scenario:
+def with_name(folder: Path, use: str, name: str, *more: str) -> Scenario:
     workload, field, text, defaults = FILES[use]
     (folder / "t.csv").write_text(text.format(name), "utf-8")
     file = f'{field}={{ file = "t.csv", defaults = {{ {defaults} }} }}'
-    overrides = [f"validators={NODES}", file, *settings]
+    overrides = [f"validators={NODES}", file, *more]
     return load_text(MARKET + workload, overrides=overrides, folder=folder)
 
 
@@ -53,3 +62,77 @@ def test_name_of_two_parties_is_refused(tmp_path: Path, use: str) -> None:
 def test_misspelt_series_beside_a_bid_file_names_the_nearest_one(tmp_path: Path) -> None:
     with pytest.raises(ScenarioErrors, match=r"series: unknown series .* did you mean"):
         with_name(tmp_path, "dealer", "bank-a", "workload[1].series=PIB-5Y-05MAR2042")
+
+
+def with_names(use, names, *more):
+    """A scenario whose file has a row for each name, and what was reported about it."""
+    workload, field, text, defaults = FILES[use]
+    header, row = text.split("\n")
+    rows = "\\n".join([header, *map(row.format, names)])
+    file = f'{field}={{ file = "t.csv", text = "{rows}", defaults = {{ {defaults} }} }}'
+    read = []
+    scenario = load_text(MARKET + workload, overrides=[file, *more], report=read.append)
+    return scenario, "\n".join(map(str, read))
+
+
+PAIRS = [
+    ("12-345", "123-45"), ("12 345", "12-345"), ("किरण", "करण"), ("রানা", "রিনা"), ("มี", "มู"),
+    ("Lê", "Lệ"), ("Müller", "muller"), ("Fund A+", "Fund A-"), ("中", "party"),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize("use", ["dealer", "holder", "payer"])
+@pytest.mark.parametrize("pair", PAIRS)
+def test_new_names_that_differ_get_their_own_parties_and_money(use, pair):
+    scenario, _ = with_names(use, pair)
+    new = merged(scenario).parties[-2:]
+    assert tuple(it.name or it.id for it in new) == pair
+    _, *rows = Preview(scenario).of(FILES[use][1])
+    for party, row in zip(new, rows, strict=False):
+        assert row.strip().startswith((f"{party.id} ", f"{party.name} ({party.id}) "))
+
+
+@pytest.mark.parametrize("use", FILES)
+def test_loose_match_with_a_declared_party_is_shown(use):
+    assert 'similar name: "Bank_A." as bank-a' in with_names(use, ["Bank_A."])[1]
+    assert "similar name" not in with_names(use, ["BANK-A"])[1]
+
+
+@pytest.mark.parametrize("use", ["dealer", "holder", "payer"])
+@pytest.mark.parametrize(("declared", "name"), [("No 12-345", "No 123-45"), ("करण", "किरण")])
+def test_other_vowels_or_groups_of_digits_match_no_declared_party(use, declared, name):
+    scenario, _ = with_names(use, [name], f'genesis.parties=[{{id="bank-a", name="{declared}"}}]')
+    assert merged(scenario).parties[-1].name == name
+
+
+def test_new_names_that_are_alike_get_a_warning():
+    _, read = with_names("payer", ["Acme Ltd.", "ACME  LTD.", "Acme Ltd"])
+    assert read.count("became a new party") == 1
+    assert '"Acme Ltd" became a new party beside acme-ltd' in read
+
+
+def test_folding_drops_no_character_of_unicode():
+    characters = map(chr, range(sys.maxunicode + 1))
+    assigned = (it for it in characters if unicodedata.category(it) not in ("Cn", "Co"))
+    assert [it for it in assigned if name_key(f"a{it}b") in ("ab", "a b") and it.strip()] == []
+
+
+def folded(name):
+    """The words of a name under Unicode's compatibility caseless matching."""
+    once = unicodedata.normalize("NFKD", unicodedata.normalize("NFD", name).casefold())
+    return tuple(unicodedata.normalize("NFKD", once.casefold()).split())
+
+
+@settings(max_examples=150)
+@given(st.text(min_size=1, max_size=4), st.text(max_size=5))
+def test_new_names_are_one_party_exactly_if_they_fold_alike(stem, extras):
+    names = [stem, stem.upper(), *(stem[:n] + it + stem[n:] for it in extras for n in (1, 2))]
+    directory = Directory({})
+    options = Reading(file="", currencies={}, directory=directory, defaults={"role": "dealer"})
+    ids, index = resolve_parties(names, options), directory.ledger_names()
+    found = set()
+    for name in names:
+        written = ids.get(name, name)
+        [party] = [written] if written in directory.parties else index.nearest(written)
+        found.add((folded(name), party))
+    assert len(found) == len(dict(found)) == len({party for _, party in found})
