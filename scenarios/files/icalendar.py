@@ -58,9 +58,9 @@ def from_icalendar(text: str, options: FileTable | None = None) -> Days:
     options.refuse_others("iCalendar", "encoding", "timezone", "closed", "open", "where", "ignore")
     events = list(_events(text, options))
     reader = _Reader(options, [event for event, _, _ in events])
-    for event, zones, line in events:
+    for (event, zones, line), places in zip(events, reader.places, strict=True):
         try:
-            reader.read(event, zones, line)
+            reader.read(event, places, zones, line)
         except (ValueError, OverflowError, TypeError, IndexError) as error:
             raise FileError(
                 f"the event {quoted(_title(event))} {error}",
@@ -161,8 +161,14 @@ class _Reader:
         self._latest: Final[dict[tuple[str, str], int]] = defaultdict(int)
         self._replaced: Final[dict[str, list[date]]] = defaultdict(list)
         self._series: Final[set[str]] = set()
-        self._has_codes: Final = any(_places(it)["CATEGORIES"] for it in events)
-        self._labels: Final = {name for it in events for name in _labels(it, self._has_codes)}
+        has_codes = any(regions.is_code(name) for it in events for name in _categories(it))
+        self._labels: Final[set[str]] = set()
+        self.places: Final = list(map(_places, events))
+        """For each event, the properties that it has and that may select it."""
+        for event, places in zip(events, self.places, strict=True):
+            labels = _labels(event, places, has_codes)
+            places.update(sorted(labels.items()))
+            self._labels.update(labels)
         self._kept: Final[list[dict[str, str]]] = []
         """For each holiday, the event properties that may select it."""
         self._unselected: Final[list[dict[str, str]]] = []
@@ -183,7 +189,7 @@ class _Reader:
         years = {day.year for day, _ in self._single}
         return self._single + [it for it in self._recurring if not years or it[0].year in years]
 
-    def read(self, event: Any, zones: Zones, line: int) -> None:
+    def read(self, event: Any, places: dict[str, str], zones: Zones, line: int) -> None:
         """Add the days of an event. Raises ``ValueError`` and ``FileError``."""
         for name, problem in event.errors:
             if name in _TIMES:
@@ -198,7 +204,6 @@ class _Reader:
             why = "cancelled events"
         else:
             why = "" if forced else self._why_open(event, line)
-        places = _places(event) | dict(sorted(_labels(event, self._has_codes).items()))
         if "CATEGORIES" in self._labels:
             places["CATEGORIES"] = places["CATEGORIES"] or _ABSENT
         chosen = ((self._cell(places, k.upper()), it) for k, it in self._options.where.items())
@@ -290,10 +295,10 @@ def _places(event: Any) -> dict[str, str]:
     return places
 
 
-def _labels(event: Any, has_codes: bool) -> dict[str, str]:
+def _labels(event: Any, places: Iterable[str], has_codes: bool) -> dict[str, str]:
     """The properties that may state an event's kind. If the file ``has_codes`` of regions in its
     categories, the remaining categories have a name of their own."""
-    others = {*event} - {*_TIMES, *_BOOKKEEPING, *_places(event)}
+    others = {*event} - {*_TIMES, *_BOOKKEEPING, *places}
     labels = {name: " ".join(",".join(map(str, listed(event, name))).split()) for name in others}
     kinds = ",".join(it for it in _categories(event) if not regions.is_code(it))
     labels["OTHER CATEGORIES" if has_codes else "CATEGORIES"] = kinds

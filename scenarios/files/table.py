@@ -35,6 +35,8 @@ from scenarios.files.totals import question_sum, without_totals
 
 MAX_REMARK: Final = 5_000
 """The maximum length of a title or note."""
+MAX_AREA: Final = 10_000_000
+"""The limit on rows times unread columns, which a small file with one long row can exceed."""
 
 _NOTE: Final = re.compile(r"(sources?|notes?) ?:.*|(\*|# )\D*", re.IGNORECASE)
 
@@ -82,6 +84,9 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)
     unread = {n: names[n] for n in sorted(filled) if n not in places}
+    if len(records) * len(unread) > size * MAX_AREA:
+        text = f"the table has more than {size * MAX_AREA:,} cells, counting empty ones"
+        raise FileError(text, remedy=Remedy.SIZE)
     found = replace(found, records=tuple(records), unread=unread)
     for number, (key, _) in () if sheet.separator else places.items():
         found.formats[number + 1] = frozenset(it.format for it in found.column(key))

@@ -111,10 +111,11 @@ def without_totals(
     numeric, value = {it.key for it in columns if it.numeric}, partial(_value, found, key)
     fields = {it for it in plain[0].cells if all(it in r.cells and r.cells[it].line for r in plain)}
     sums = _Sums(plain, [*notes, *labels], value)
+    chosen_lines = {it.line for it in chosen}
     for record in [it for it in found.records if it.line in labels]:
         if _is_complete(record, labels[record.line], fields, numeric):
             label = labels.pop(record.line)
-            if record in chosen:
+            if record.line in chosen_lines:
                 _question_complete(record, label, sums, options)
     rows = [it for it in found.records if it.line not in labels]
     others = [it for it in skipped if _label(it, key, options) is None]

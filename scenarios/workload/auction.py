@@ -348,7 +348,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
 
     def _dealer_problems(self, context: Context) -> Iterator[ScenarioError]:
         known = {p.id: p.role for p in context.genesis.parties}
-        accounts = [account.id for account in context.genesis.accounts]
+        accounts = {account.id for account in context.genesis.accounts}
         for path, bid in entries("bids", self.bids, BidSpec):
             yield from unknown(f"{path}.dealer", "party", bid.dealer, known)
         if not self._dealers(context):

@@ -26,6 +26,12 @@ def test_trials_read_a_sample_of_a_register_and_do_not_question_its_total(tmp_pa
     assert max(sizes[1:]) < 1200
 
 
+def test_one_very_long_row_among_many_short_ones_is_refused(tmp_path):
+    text = "Holder;Amount\nbank-a;1" + ";x" * 1900 + "\nbank-a;1" * 5300
+    with pytest.raises(ScenarioErrors, match="cells, counting empty ones"):
+        imported(tmp_path, "balances", text)
+
+
 def test_running_out_of_memory_names_the_file(tmp_path, monkeypatch):
     def exhausted(*_):
         raise MemoryError
