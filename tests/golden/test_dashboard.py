@@ -12,7 +12,7 @@ from scenarios.loader import load, load_text, resolved_toml
 from tests.unit.dashboard.support import finish, live, screen, small, until
 
 Golden = Callable[[str, str], None]
-HASHES = re.compile(r"\b(?=[0-9a-f]*[a-f])(?=[0-9a-f]*[0-9])[0-9a-f]{8}\b")
+HASHES = re.compile(r"\b[0-9a-f]{8}\b(?!\.\d)")
 """Block hashes, which are masked because the frames test layout and not block contents."""
 
 
