@@ -10,9 +10,13 @@ from scenarios.faults import traits_of
 from scenarios.faults.clock import ClockFault
 
 
-def is_planned(cluster: ClusterState, history: History) -> bool:
+def is_planned(cluster: ClusterState, history: History, waits_since_us: int | None) -> bool:
     """Whether the latest leader took its turn: it has the next term, and got it too soon after its
-    last decision, or after the start of the previous term, for a time-out to have expired."""
+    last decision, or after the start of the previous term, for a time-out to have expired.
+
+    A Byzantine protocol may rest between requests, so its time-out starts no sooner than the
+    current wait for results, which began at ``waits_since_us``.
+    """
     before, lead = history.leads[-2:]
     if lead.view != before.view + 1:
         return False
@@ -20,7 +24,10 @@ def is_planned(cluster: ClusterState, history: History) -> bool:
     if any(issubclass(traits_of(it.kind), ClockFault) for it in faults):
         return False  # its time-out may have expired early
     timeout = leader_timeout(cluster.context.protocol, cluster.context.parameters)
-    return lead.at_us - max(before.at_us, history.decided_us.get(lead.node, 0)) < timeout.length_us
+    since_us = max(before.at_us, history.decided_us.get(lead.node, 0))
+    if cluster.context.protocol.fault_model == "byzantine":
+        since_us = max(since_us, waits_since_us or 0)
+    return lead.at_us - since_us < timeout.length_us
 
 
 def explained(

@@ -352,7 +352,7 @@ class ServiceTracker:
             return
         before = self._history.leader_before(record.at_us)
         was_led = self._history.leads[-2].node in self._quorum.working and not self._gap_cause
-        if was_led and is_planned(self._cluster, self._history):
+        if was_led and is_planned(self._cluster, self._history, self._gap_us):
             return
         self._end_term(record.at_us)
         self._blame_leader(before)

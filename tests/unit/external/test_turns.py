@@ -52,8 +52,8 @@ signatures = "fast"
 
 @pytest.fixture
 def run(tmp_path):
-    def run(*settings, turn_us=0, last=99):
-        (child := tmp_path / "child.py").write_text(CHILD, "utf-8")
+    def run(*settings, turn_us=0, last=99, model="crash"):
+        (child := tmp_path / "child.py").write_text(CHILD.replace("crash", model), "utf-8")
         command = shlex.join([sys.executable, "-S", str(child), str(turn_us), str(last)])
         scenario = load_text(SCENARIO, overrides=[setting(command), *settings])
         return summarise(scenario, build(scenario).run(), 0)
@@ -73,6 +73,10 @@ def test_a_planned_rotation_of_leaders_is_no_outage(run, turn_us):
 
 def test_replacing_a_healthy_leader_after_a_time_out_is_an_outage(run):
     assert states(run(turn_us=500_000)) == {"changing-leader"}
+
+
+def test_idle_time_before_a_byzantine_protocols_next_turn_is_no_time_out(run):
+    assert states(run("validators=4", turn_us=500_000, model="byzantine")) == set()
 
 
 def test_leaders_that_rotate_without_deciding_are_a_stall(run):
