@@ -29,6 +29,8 @@ INVALID_DECISION: Final = "invalid-decision"
 """The milestone of a node that decided a value which was never submitted."""
 MAX_SHOWN: Final = 500
 """The number of characters of a packet's data that traces and reports show."""
+TOKEN: Final = re.compile("[0-9a-f]{16}")
+"""Matches the result of ``token_of``."""
 
 Path = tuple[str | int, ...]
 """The keys and indexes that lead to a part of a JSON value."""
@@ -74,6 +76,11 @@ class Packet(Message, frozen=True, dict=True, tag="packet"):
     def signer_keys(self) -> tuple[str | int, ...]:
         """The keys and indexes under which ``data`` names signers; not a struct field either."""
         return ()
+
+    @lazy
+    def rivals(self) -> Mapping[str, str]:
+        """For a Byzantine sender: a valid new token for each token in ``data``."""
+        return {}
 
     def mutable_values(self) -> dict[str, Any]:
         """The current values, by name, of the fields that a Byzantine sender may alter."""

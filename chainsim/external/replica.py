@@ -251,6 +251,8 @@ class ExternalReplica:
             packet.__dict__["mutable"] = send.mutable
             if missing := session.missing_fields(packet):
                 return self._fail("misuse", f'declared "{missing}" mutable, but its data lacks it')
+            if env.id in session.altering:
+                packet.__dict__["rivals"] = session.rivals_in(packet)
         return [do.Send(to, packet), SIGNATURE]
 
     def _claim(self, claim: wire.Claim) -> Effects:

@@ -12,7 +12,7 @@ from chainsim.external import commands, wire
 from chainsim.external.child import Child, ChildFailure, shown
 from consensus.effects import Effect
 from consensus.encoding import digest_of
-from consensus.external import Packet, packet_type, token_of
+from consensus.external import TOKEN, Packet, packet_type, token_of
 from consensus.messages import Batch
 from consensus.types import Digest, NodeId, Sequence, View
 
@@ -88,6 +88,14 @@ class Session:
         self.batches[token] = batch
         self.sizes[token] = sum(request.wire_size for request in batch.requests)
         return token
+
+    def rivals_in(self, packet: Packet) -> dict[str, str]:
+        """For each token in a packet, that of the sender's own batch of the same requests."""
+        return {
+            token: self.token_of(Batch(batch.time_us + 1, batch.requests, packet.sender))
+            for token in TOKEN.findall(packet.data.decode(errors="replace"))
+            if (batch := self.batches.get(token))
+        }
 
     def packet_type(self, kind: str | None) -> type[Packet]:
         """The ``Packet`` subclass for the protocol's messages of this ``kind``."""

@@ -3,8 +3,8 @@
 After the small-scope mutations of ByzzFuzz (Winter et al., OOPSLA 2023). Each ``send`` declares the
 fields that are the sender's own claims, and only those change. A field gets a nearby number, a
 rearrangement of its own list, or a value that some validator has sent in a field of that name. A
-certificate is rebuilt from true votes and the attacker's own. So no token, signer or vote of
-another validator is ever invented.
+leader may also propose a batch of its own. A certificate is rebuilt from true votes and the
+attacker's own. So no request, signer or vote of another validator is ever invented.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ import msgspec
 
 from consensus.declaration import LEADER_ELECTED
 from consensus.effects import Effect, Milestone, Send
-from consensus.external import NOTE, Packet, field_at
+from consensus.external import NOTE, TOKEN, Packet, field_at
 from consensus.messages import Message
 from consensus.types import NodeId, View
 from nodes.byzantine.alteration_plan import EXTRA, FAR, PPM, Plan
@@ -33,6 +33,9 @@ RECENT_PACKETS: Final = 64
 """The number of its own messages that the attacker keeps for replays."""
 SILENT: Final = 200_000
 """Probability (ppm) that the attacker sends nothing in a term that it leads."""
+RIVAL: Final = 500_000
+"""Probability (ppm) that it replaces the first token of such a term by a new one. The tokens that
+it has seen are mostly decided, so a receiver would refuse them before it consults its lock."""
 REDRAWN: Final = (0, 300_000, PPM, PPM)
 """The choices for the probability (ppm) that an attacker picks new alterations in a new round."""
 VARIANTS: Final = 4
@@ -54,6 +57,8 @@ class AlterMessages(Behaviour):
         self._planned_fields = 0
         self._led_term: View | None = None
         self._is_silent = False
+        self._rivals: dict[str, str] | None = None
+        """The tokens that are replaced in ``_led_term``, once known; None to replace none."""
         self._round = (0, 0)
         """The highest (index, term) that the attacker's own messages were labelled with."""
         self._sent: Final[deque[Packet]] = deque(maxlen=RECENT_PACKETS)
@@ -90,6 +95,7 @@ class AlterMessages(Behaviour):
                 is_far = effect.view > self._round[1] + FAR // 2  # where time-outs may be long
                 self._led_term = effect.view
                 self._is_silent = self._plan.drawn(PPM if is_far else SILENT)
+                self._rivals = {} if self._plan.drawn(RIVAL) else None
         return done
 
     def _rewrite(self, send: Send, packet: Packet) -> Iterator[Effect]:
@@ -113,12 +119,29 @@ class AlterMessages(Behaviour):
             elif send.to != self.attacker.id:
                 for variant in self._variants(packet, values):
                     yield from self._send(packet, send.to, variant, "alters")
+        if rivals := self._rivals_for(packet, values):
+            altered = values | rivals
         false = self._send(packet, send.to, altered, "alters") if altered != values else []
         yield from false
         if plan.adds_original or (not false and (values or not plan.withholds)):
             yield send
         if plan.replays:
             yield from self._send(self._recent(self._sent), send.to, {}, "replays")
+
+    def _rivals_for(self, packet: Packet, values: dict[str, Any]) -> dict[str, Any]:
+        """The fields in which the attacker, as the leader, supports its own batch instead."""
+        if self._rivals is None or packet.view != self._led_term:
+            return {}
+        rivals = self._rivals or dict(packet.rivals)
+        certificates, changed = self._certificates_of(packet), {}
+        for name, value in values.items():
+            true = msgspec.json.encode(value).decode()
+            false = TOKEN.sub(lambda it: rivals.get(it[0], it[0]), true)
+            if false != true and not certificates.occur_in(packet.mutable[name][-1], value):
+                changed[name] = msgspec.json.decode(false)
+        if changed:
+            self._rivals = rivals
+        return changed
 
     def _variants(self, packet: Packet, values: dict[str, Any]) -> list[dict[str, Any]]:
         """Draw distinct false values for a message with a certificate, each by a plan of its own.

@@ -16,6 +16,7 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.external import commands, setting
+from chainsim.external.session import Session
 from chainsim.timeline import view
 from chainsim.timeline.collector import Collector
 from chainsim.trace.records import MessageMoved
@@ -103,6 +104,27 @@ def test_random_changes_never_forge_the_vote_of_another_validator(tmp_path: Path
         assert {vote for _, vote in signed if vote[3] != "n1"} <= cast
         falsified += len({vote for _, vote in signed} - cast)
     assert falsified > 4
+
+
+def test_random_changes_propose_a_valid_token_that_no_node_was_given(
+    tmp_path: Path, monkeypatch
+) -> None:
+    def proposes_rival(seed: int) -> bool:
+        outcome, packets = run(example(tmp_path), 'node = "n1"', seed)
+        assert not outcome.found
+        proposed = {
+            str(vote[4]).partition(":")[2] for vote in votes(packets, "n1", "propose", "n2")
+        }
+        return bool(proposed & rivals)
+
+    rivals, rivals_in = set(), Session.rivals_in
+
+    def observed(session: Session, packet: Packet) -> dict[str, str]:
+        rivals.update((found := rivals_in(session, packet)).values())
+        return found
+
+    monkeypatch.setattr(Session, "rivals_in", observed)
+    assert any(map(proposes_rival, range(12)))
 
 
 def test_attacker_can_only_replay_packets_if_the_protocol_declares_no_mutable_fields(
