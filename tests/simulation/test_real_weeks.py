@@ -23,7 +23,9 @@ from tests.simulation.test_settlements import AUCTION, MARKET
 HOUR_US = 3_600_000_000
 FRIDAY = date(2027, 3, 12)
 WEEK = ("schema=3", "duration=2027-03-16T23:00:00", "calendar={start=2027-03-12,day='24h'}")
-PATIENT = ("consensus.request_timeout=10m", "consensus.view_change_timeout=10m")
+PATIENT = [
+    f"consensus.{it}=10m" for it in ("request_timeout", "view_change_timeout", "status_interval")
+]
 FUNDED = "genesis.accounts[0].balance=['90.00 EUR']"
 HOURS = "calendar.hours='09:00-16:00'"
 COUPONS = """

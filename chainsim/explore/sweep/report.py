@@ -17,7 +17,7 @@ from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import PROPERTY_KINDS, property_kinds
 from chainsim.explore.sweep.runner import LATE_LISTED, Sweep
-from chainsim.explore.sweep.strategies import DEFAULT, STRATEGIES
+from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.explore.sweep.untried import (
     features_ruled_out,
     never_claimed,
@@ -275,7 +275,7 @@ def _sweep(one: SweepReport, program: str, flag: str) -> RenderableType:
 
 def _scope(one: SweepReport) -> Iterator[Text]:
     """The lines that say what a sweep tried, and what it left out."""
-    if one.strategy == DEFAULT and one.strategies:
+    if one.strategies and STRATEGIES[one.strategy].mixes:
         counts = ", ".join(f"{name} {seeds:,}" for name, seeds in one.strategies.items())
         yield Text(f"  seeds by strategy: {counts}", style="dim")
     yield from (Text(f"  {caveat}", style="yellow") for caveat in caveats(one))

@@ -59,6 +59,8 @@ class Strategy(msgspec.Struct, frozen=True):
     crashes: bool = True
     """Whether its runs are expected to crash and restart validators."""
     has_network: bool = True
+    mixes: bool = False
+    """Whether its seeds run other strategies."""
     is_long: bool = False
     """Whether seeds are handed out singly, so that an interruption loses little."""
     feedback: Callable[[Job], Feedback[Any]] | None = None
@@ -140,7 +142,7 @@ def _run_attack(job: Job, seed: int, scenario: Scenario) -> Outcome:
 
 STRATEGIES: Final[dict[str, Strategy]] = {
     "random": Strategy(timed.random, hits_all_nodes=True),
-    DEFAULT: Strategy(timed.swarm, _run_swarm, hits_all_nodes=True),
+    DEFAULT: Strategy(timed.swarm, _run_swarm, hits_all_nodes=True, mixes=True),
     TWINS: Strategy(twins, kinds=lambda _base, _model: ("mangle", BYZANTINE), crashes=False),
     BYZZFUZZ: Strategy(byzzfuzz, kinds=byzzfuzz_kinds, crashes=False),
     "pct": Strategy(pct, kinds=pct_kinds),

@@ -13,7 +13,7 @@ from chainsim.explore.sweep.coverage import WANTED, optional_fields
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.shares import suitable
-from chainsim.explore.sweep.strategies import DEFAULT, STRATEGIES
+from chainsim.explore.sweep.strategies import STRATEGIES
 from consensus.claims import RULES
 from consensus.protocol import PROTOCOLS
 from scenarios.genesis import make_genesis
@@ -26,7 +26,7 @@ from scenarios.workload.market import drawn_kinds, excluded_features
 
 def strategies_not_tried(job: Job, found: Sweep) -> tuple[str, ...]:
     """The strategies that suit the protocol, and that no seed of a default sweep ran."""
-    if job.strategy != DEFAULT or found.unrecorded:
+    if not STRATEGIES[job.strategy].mixes or found.unrecorded:
         return ()
     return tuple(name for name in suitable(job.base) if not found.strategies[name])
 

@@ -83,7 +83,7 @@ def test_requests_that_cannot_be_sent_are_refused(setting: str, message: str) ->
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("protocol", "sizes"), [("pbft", {4, 5, 7}), ("raft", {3, 4, 5, 7})])
+@pytest.mark.parametrize(("protocol", "sizes"), [("pbft", {4, 5, 6, 7}), ("raft", {3, 4, 5, 6, 7})])
 def test_generated_scenarios_have_numbered_nodes_and_no_assets(
     protocol: str, sizes: set[int]
 ) -> None:

@@ -17,7 +17,7 @@ from chainsim.explore.sweep.journal import Journal, as_begun, folder_of
 from chainsim.explore.sweep.report import caveats, render, report
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.shares import parts_of
-from chainsim.external import setting
+from chainsim.external import commands, setting
 from scenarios.loader import load
 
 OWN_SIZES = ("name=mine", "consensus.protocol=raft", "explore.sizes=[4, 4, 4, 5, 6, 7]")
@@ -60,6 +60,7 @@ def test_fault_in_the_base_turns_no_strategy_off():
     assert (result.exit_code, result.never_claimed) == (0, ())
 
 
+@commands.temporary_permissions()
 def test_byzantine_child_gets_all_strategies_early_and_its_missing_claims_are_named():
     own = job(setting(shlex.join([sys.executable, "-S", tendermint.__file__])), "explore.sizes=[4]")
     early = {name for seed in range(20) for name, _ in parts_of(own, seed)}

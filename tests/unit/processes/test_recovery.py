@@ -165,7 +165,7 @@ def inherited_findings(seed: int, every: int) -> list[str]:
     """Opens the books in the middle of a random market, and judges the rest of its chain."""
     simulation = build(load("explore-money", [f"seed={seed}"]), Recorder())
     blocks, old = list(simulation.run().chain), simulation.genesis
-    ledger, time_us, heirs = Ledger(old), 0, []
+    ledger, time_us, heirs = Ledger(old, verifier=simulation.verifier), 0, []
     for block in blocks:
         height = block.header.height
         time_us = ledger.execute_block(height, time_us, block.batch).time_us

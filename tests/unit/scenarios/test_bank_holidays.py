@@ -21,7 +21,8 @@ def loaded(calendar, start="2026-03-31", schema=3):
 def test_hong_kong_closes_on_good_friday_under_schema_3_and_warns_before(schema):
     days, read = loaded("country:HK", schema=schema)
     assert (date(2026, 4, 3) in days) == (schema == 3)
-    assert ("2026-04-03 (Good Friday)" in read) == ("market:XHKG" in read) == (schema == 2)
+    assert ("2026-04-03 (Good Friday)" in read) == (schema == 2)
+    assert "market:XHKG" in read
     assert "estimated" not in read
 
 
