@@ -32,6 +32,7 @@ from scenarios.files.number_formats import are_alike, format_text, format_unit, 
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, Column, Entry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
+from scenarios.files.title_units import title_currency, title_scale
 from scenarios.syntax.minor_units import from_minor
 from scenarios.units import (
     CURRENCIES,
@@ -177,7 +178,7 @@ def _asset_and_scale(
 ) -> tuple[str, int | None]:
     """Determine an amount's asset and scale (or None); ``beside`` is the unit in its cell."""
     cell, currencies = record.cells[key], options.currencies
-    places = [_parsed(beside, cell), _row_unit(found, record)]
+    places = [_cell_unit(found, cell, key, beside, options), _row_unit(found, record)]
     places += _column_units(found, key, options, is_divided=bool(DIVISION.search(cell.format)))
     if "cr" in words(beside).split():
         places[0] = _credit_or_crore(cell, key, places, options)
@@ -191,9 +192,9 @@ def _asset_and_scale(
         )
     is_declined = "units" in options.units.get(key, "").split()
     if not named and not is_declined:
-        named = _title_currency(found, key, own, usual, asks=key not in options.units)
+        named = title_currency(found, key, own, usual, asks=key not in options.units)
     scale = next((place.scale for place in places if place.scale is not None), None)
-    scale = _title_scale(found, key, options) if scale is None else scale
+    scale = title_scale(found, key, options) if scale is None else scale
     if cell.format and not is_declined:
         shown = _format_unit(found, cell, key, (own,) if own else named, options)
         named = named or shown.currency
@@ -203,6 +204,27 @@ def _asset_and_scale(
         asset = next((code for code in named if code in currencies), named[0] if named else usual)
     _note(options, scale, "" if named or own else asset)
     return asset, scale
+
+
+def _cell_unit(found: Table, cell: Entry, key: str, beside: str, options: Reading) -> MoneyUnit:
+    """The unit written ``beside`` a number. An unknown word, such as "Tk.", may be a sign unless
+    every cell has it; only then can ``units`` say what it means."""
+    try:
+        return unit_of(beside)
+    except ValueError as error:
+        if len(found.marks(key)) > 1:
+            raise FileError(str(error), cell.line, cell.column) from None
+        if _is_fully_stated(key, options):
+            return _NO_UNIT
+        text = f"{error}; if it is neither a sign nor a scale, and the amounts are in this currency"
+        remedy = {key: f"{options.currencies['']} ones"}
+        raise OptionNeeded(text, cell.line, cell.column, units=remedy) from None
+
+
+def _is_fully_stated(key: str, options: Reading) -> bool:
+    """Whether ``units`` gives both the currency and the scale of a column."""
+    text = options.units.get(key, "")
+    return is_unit(text) and bool(unit_of(text).currency) and unit_of(text).scale is not None
 
 
 def _stored_scale(
@@ -248,6 +270,8 @@ def _format_unit(
     except ValueError as error:
         cause, text = f"the number format has an {error}", format_text(cell.format, cell.value)
         if stated and f"[${text}" in cell.format:  # the format declares it to be a currency
+            return _NO_UNIT
+        if _is_fully_stated(key, options) and are_alike(codes) and not stray_symbol(text):
             return _NO_UNIT
         question = "if it is neither a sign nor a scale, and the amounts are in this currency"
         remedy = {key: f"{stated[0] if stated else options.currencies['']} units"}
@@ -355,47 +379,3 @@ def _header_unit(header: str) -> tuple[MoneyUnit, bool]:
         return unit_of(" ".join(word for word in named if word in MONEY)), not any(doubts)
     except ValueError:
         return _NO_UNIT, False
-
-
-def _title_scale(found: Table, key: str, options: Reading) -> int | None:
-    told = titles(found.remarks)
-    rows = list(told.scales.values())
-    if len(rows) > 1:
-        text = f'both "{rows[0].text}" and "{rows[1].text}" may give the unit'
-        remedy = {key: str(next(iter(told.scales)) or "minor")}
-        raise OptionNeeded(f"{text}; for the first", rows[1].line, units=remedy)
-    if told.unclear is not None:
-        text = f'"{told.unclear.text[:80]}" may give the unit'
-        text += '; if it is millions ("ones" for no scale)'
-        raise OptionNeeded(text, told.unclear.line, units={key: "million"})
-    if (row := told.unreadable) and not rows:
-        cause = f'"{row.text[:80]}" is not understood, and may give a scale for units.{key}'
-        question = 'name the scale, like "million"; if there is none'
-        options.doubt(cause, question, row.line, since=3, units={key: "ones"})
-    return next(iter(told.scales), None)
-
-
-def _title_currency(found: Table, key: str, own: str, usual: str, *, asks: bool) -> tuple[str, ...]:
-    """The currency that a table's titles state; ``own`` is that of the row's asset, if any."""
-    told = titles(found.remarks)
-    if not asks:
-        return next(iter(told.currencies)) if len(told.currencies) == 1 and not own else ()
-    if own:
-        if told.currencies and not any(
-            own in meant for meant in (*told.currencies, *told.mentioned)
-        ):
-            meant, title = next(iter(told.currencies.items()))
-            text = f"the title says {meant[0]}, and a row is in {own}; to read each row in its own"
-            raise OptionNeeded(f"{text} currency", title.line, units={key: "units"})
-        return ()
-    named = next(iter(told.currencies), ())
-    if not named and told.unknown is not None:
-        text = f'"{told.unknown.text[:80]}" names an unknown unit; give its currency code'
-        raise FileError(
-            f'{text}: units = {{ {key} = "CODE" }}', told.unknown.line, remedy=Remedy.STATED
-        )
-    for meant, row in (told.currencies | told.mentioned).items():
-        if not {*meant} & {*(named or (usual,))}:
-            text = f'"{row.text[:80]}" may give the currency; if the amounts are in {meant[0]}'
-            raise OptionNeeded(text, row.line, units={key: meant[0]})
-    return named

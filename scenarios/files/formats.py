@@ -49,6 +49,8 @@ _NEGATIVE: Final = re.compile(r"\((.*)\)(?![\d.,])")
 """Matches a negative number in accounting notation, such as (100)."""
 _GROUPED: Final = re.compile(r"\d{1,3}(,\d{2,3})*,\d{3}|\d{1,3}(\.\d{2,3})*\.\d{3}")
 """Matches digits grouped in thousands, or in lakhs and crores."""
+_ARABIC_MARKS: Final = str.maketrans("\u066b\u066c", ".,")
+"""The Arabic separators of decimals and of thousands."""
 _QUOTED: Final = re.compile(r"""^=?(["'])(.*)\1$""")
 _DASH: Final = re.compile(r"[\u2010-\u2013\u2212]")
 _LAYOUT: Final = re.compile(
@@ -57,7 +59,8 @@ _LAYOUT: Final = re.compile(
 )
 """Matches invisible marks, a spreadsheet's prefix for text, and the end of "5/-" and "5.-"."""
 _SIGNED: Final = re.compile(
-    r"([^\d()+-]*)(?:(?P<sign>[+-]) ?(.*\d.*)|\( ?(.*\d.*)\)(\D*)|([\d.,]*\d[.,]\d\d) ?-"
+    r"([^\d()+-]*)(?:(?P<sign>[+-]) ?(.*\d.*)|\( ?(.*\d.*)\)(\D*)"
+    r"|([\d.,]*\d[.,]\d\d) ?-( [^\d()+-]+)?"
     r"|(\d.*?) ?(?<![a-z])dr\.?)",
     re.IGNORECASE,
 )
@@ -99,6 +102,7 @@ def written(text: str) -> Written | None:
         return None
     if text.isascii() and text.replace(".", "", 1).isdigit() and "." not in (text[0], text[-1]):
         return Written("", text, "", "")  # the usual cell of a large file
+    text = text.translate(_ARABIC_MARKS)
     found = _NUMBER.fullmatch(_NEGATIVE.sub(r"-\1", _SPACED.sub("", text.removesuffix("/-"))))
     if found is None:
         return None

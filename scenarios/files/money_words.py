@@ -119,8 +119,10 @@ _DATE: Final = re.compile(
 )
 _THOUSANDS: Final = re.compile(r"(?i)(\b(?:in|x) ?(?:\S{1,3} )?)1((?:[ ,.']?000)+)(?!\d)")
 _OTHER_UNIT: Final = re.compile(r"[Ss]ow|ai[ow]")
-_UNKNOWN_SCALE: Final = re.compile(r"^\(w\)$|\((?=[Cio]*w)[wCio]{2,}\)|iwo?C|iCw$|^w{1,2}o?C$|^Cw$")
-"""Matches unknown words in brackets or next to a currency, as in "(dalam jutaan)" or "EUR tys."."""
+_UNKNOWN_SCALE: Final = re.compile(
+    r"^\(w\)$|\((?=[Cio]*w)[wCio]{2,}\)|iwo?C|iC?w$|^w{1,2}o?C$|^Cw$"
+)
+"""Matches unknown words where a unit stands, as in "(dalam jutaan)", "in tkr" or "EUR tys."."""
 _AMOUNTS: Final = ("amounts", "figures", "values", "beträge", "montants")
 _FILLERS: Final = ("are", "stated", "expressed", "shown", "us", "pak", "pakistani")
 _NO_UNITS: Final = ("face", "nominal", "par", "brackets", "parentheses", "bold", "the", "this")

@@ -18,6 +18,7 @@ from scenarios.files.formats import (
     Unclear,
     plain_sign,
     stray_symbol,
+    written,
 )
 from scenarios.files.number_formats import shown_number
 from scenarios.files.options import OptionNeeded
@@ -115,6 +116,7 @@ class Table(msgspec.Struct, frozen=True):
     """The headers of the other columns that have cells, by index."""
     formats: dict[int, frozenset[str]] = {}
     """In a workbook, the number formats of each column that is read, by its number from 1."""
+    _marks: dict[str, frozenset[str]] = {}
 
     def column(self, key: str) -> list[Entry]:
         """The filled cells of a field."""
@@ -132,6 +134,13 @@ class Table(msgspec.Struct, frozen=True):
             raise OptionNeeded(text, cell.line, cell.column, decimal=numbers.likely_mark) from None
         except Unclear as error:
             raise _at(cell, error) from None
+
+    def marks(self, key: str) -> frozenset[str]:
+        """The distinct texts that stand beside the numbers of a column; "" for a bare number."""
+        if key not in self._marks:
+            numbers = (written(plain_sign(str(it.value))) for it in self.column(key))
+            self._marks[key] = frozenset(it.unit for it in numbers if it)
+        return self._marks[key]
 
     def figure(self, cell: Entry) -> tuple[Decimal, str]:
         """An amount or price with the sign that its cell shows, and the unit beside it. Raises

@@ -125,7 +125,7 @@ def _records(
     defaults = {key: Entry(value, 0, 0) for key, value in options.defaults.items()}
     summed = {n for n, (key, _) in header.places.items() if key in ("amount", "quantity")}
     needs_several = sum(column.required for column in columns) > 1
-    records, skipped = [], []
+    records, skipped, titles = [], [], len(remarks)
     for row in rows:
         if row.unclosed:
             text = "a quotation mark is never closed; add or remove one"
@@ -150,6 +150,8 @@ def _records(
         raise OptionNeeded(text, long[0], skip=long)
     if skipped:
         options.summary.note(f"skipped as notes: line {listed(skipped)}")
+    if notes := [quoted(row.text) for row in remarks[titles:]]:
+        options.summary.note(f"the notes say: {listed(notes)}")
     return records
 
 

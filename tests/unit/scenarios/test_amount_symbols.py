@@ -13,6 +13,7 @@ from scenarios.files.number_formats import format_unit
 from scenarios.files.records import Entry, Table
 from scenarios.files.sheets import FileError, trimmed
 from scenarios.loader import ScenarioErrors, load_text
+from tests.simulation.test_settlements import MARKET as EURO_MARKET
 from tests.unit.scenarios.registers import MARKET, bid_book, imported
 from tests.unit.scenarios.test_log import SCENARIO, rows_of
 from tests.unit.scenarios.test_statements import OUT_THEN_IN, OWN, SIGNED, payments
@@ -153,3 +154,45 @@ def test_unreadable_title_raises_the_question_about_units(tmp_path, title):
 @pytest.mark.parametrize("title", ["Crédit Nord (Pvt) Ltd", "Cash (as at 1.3.2021)", "Cash in PKR"])
 def test_ordinary_title_is_only_quoted(tmp_path, title):
     assert f'skipped as titles: "{title}"' in register(tmp_path, title, 3).notes
+
+
+def cash(folder, cells, options="", note=""):
+    rows = "".join(f'bank-{bank}/cash,"{cell}"\n' for bank, cell in zip("ab", cells, strict=True))
+    (folder / "t.csv").write_text(f"Account,Amount\n{rows}{note}", encoding="utf-8")
+    read, settings = [], ["schema=3", f'genesis.balances={{ file = "t.csv"{options} }}']
+    load_text(MARKET, overrides=settings, folder=folder, report=read.append)
+    return read[0]
+
+
+def test_unknown_word_can_be_explained_only_if_every_amount_has_it(tmp_path):
+    answer = ', units.amount = "PKR ones"'
+    with pytest.raises(ScenarioErrors, match="neither a sign nor a scale"):
+        cash(tmp_path, ["Rp. 5", "Rp. 7"])
+    assert cash(tmp_path, ["Rp. 5", "Rp. 7"], answer).totals == {"PKR": 1200}
+    with pytest.raises(ScenarioErrors, match="unknown unit"):
+        cash(tmp_path, ["Soll 5", "7"], answer)
+
+
+def test_note_below_the_rows_is_quoted_and_may_raise_the_question(tmp_path):
+    assert (
+        'the notes say: "Source: treasury"'
+        in cash(tmp_path, [5, 7], "", "\nSource: treasury").notes
+    )
+    with pytest.raises(ScenarioErrors, match="may give a scale"):
+        cash(tmp_path, [5, 7], "", "\nImporti in migliaia")
+
+
+def test_arabic_separators_and_a_minus_before_the_currency_are_read(tmp_path):
+    assert cash(tmp_path, ["1\u066c250\u066b50", 1]).totals == {"PKR": 125150}
+    assert TABLE.figure(Entry("1,250.50- €", 1, 1)) == (Decimal("-1250.50"), "€")
+
+
+def test_title_that_names_the_quantity_does_not_scale_the_cash_in_silence(tmp_path):
+    rows = "Time,Seller,Buyer,Series,Nominal,Amount\n10:00,alder/a,birch/a,BOND,2,1990.00\n"
+    (tmp_path / "t.csv").write_text(f"Nominal in EUR thousands\n{rows}", encoding="utf-8")
+    text = f'{EURO_MARKET}[[workload]]\nkind = "log"\n[workload.rows]\nfile = "t.csv"\n'
+    text += 'units.quantity = "thousand"\n'
+    with pytest.raises(ScenarioErrors, match='also applied to "Amount"'):
+        load_text(text, overrides=["schema=3"], folder=tmp_path)
+    scenario = load_text(text + 'units.amount = "ones"', overrides=["schema=3"], folder=tmp_path)
+    assert scenario.workload[1].rows[0].amount == "1990.00 EUR"

@@ -1,0 +1,70 @@
+"""Applies the scale and the currency in a table's titles and notes to a column of amounts."""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from typing import Final
+
+from scenarios.files.money_words import MONEY, titles
+from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.records import Table
+from scenarios.files.sheets import FileError, Remedy, words
+
+_OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}
+
+
+def title_scale(found: Table, key: str, options: Reading) -> int | None:
+    """The scale that a table's titles state for the column ``key``; None if they state none."""
+    told = titles(found.remarks)
+    rows = list(told.scales.values())
+    if len(rows) > 1:
+        text = f'both "{rows[0].text}" and "{rows[1].text}" may give the unit'
+        remedy = {key: str(next(iter(told.scales)) or "minor")}
+        raise OptionNeeded(f"{text}; for the first", rows[1].line, units=remedy)
+    if told.unclear is not None:
+        text = f'"{told.unclear.text[:80]}" may give the unit'
+        text += '; if it is millions ("ones" for no scale)'
+        raise OptionNeeded(text, told.unclear.line, units={key: "million"})
+    if (row := told.unreadable) and not rows:
+        cause = f'"{row.text[:80]}" is not understood, and may give a scale for units.{key}'
+        question = 'name the scale, like "million"; if there is none'
+        options.doubt(cause, question, row.line, since=3, units={key: "ones"})
+    own, other = (found.headers.get(it, "") for it in (key, _OTHER_COLUMN.get(key, "")))
+    if rows and other and _names_only(rows[0].text, other, own):
+        cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{own}"'
+        question = 'name that column\'s scale, like "million"; if it has none'
+        options.doubt(cause, question, rows[0].line, since=3, units={key: "ones"})
+    return next(iter(told.scales), None)
+
+
+@lru_cache(maxsize=8)
+def _names_only(title: str, header: str, other_header: str) -> bool:
+    """Whether a title has a word of ``header`` that is neither a unit nor in ``other_header``."""
+    said, named, other = (set(words(it).split()) for it in (title, header, other_header))
+    return bool(said & (named - other - MONEY))
+
+
+def title_currency(found: Table, key: str, own: str, usual: str, *, asks: bool) -> tuple[str, ...]:
+    """The currency that a table's titles state; ``own`` is that of the row's asset, if any."""
+    told = titles(found.remarks)
+    if not asks:
+        return next(iter(told.currencies)) if len(told.currencies) == 1 and not own else ()
+    if own:
+        if told.currencies and not any(
+            own in meant for meant in (*told.currencies, *told.mentioned)
+        ):
+            meant, title = next(iter(told.currencies.items()))
+            text = f"the title says {meant[0]}, and a row is in {own}; to read each row in its own"
+            raise OptionNeeded(f"{text} currency", title.line, units={key: "units"})
+        return ()
+    named = next(iter(told.currencies), ())
+    if not named and told.unknown is not None:
+        text = f'"{told.unknown.text[:80]}" names an unknown unit; give its currency code'
+        raise FileError(
+            f'{text}: units = {{ {key} = "CODE" }}', told.unknown.line, remedy=Remedy.STATED
+        )
+    for meant, row in (told.currencies | told.mentioned).items():
+        if not {*meant} & {*(named or (usual,))}:
+            text = f'"{row.text[:80]}" may give the currency; if the amounts are in {meant[0]}'
+            raise OptionNeeded(text, row.line, units={key: meant[0]})
+    return named
