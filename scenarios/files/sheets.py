@@ -287,7 +287,9 @@ def _has_content(row: Row) -> bool:
 
 def trimmed(text: str) -> str:
     """Normalise text to NFKC and strip surrounding whitespace and invisible characters."""
-    plain = text if text.isascii() or _has_footnote(text) else unicodedata.normalize("NFKC", text)
+    if text.isascii():
+        return text.replace("\0", "").strip()
+    plain = text if _has_footnote(text) else unicodedata.normalize("NFKC", text)
     plain = plain.replace("\0", "")
     return plain.strip().strip("\ufeff\u200b\u200e\u200f").strip()
 
