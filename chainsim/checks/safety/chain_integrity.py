@@ -4,8 +4,8 @@ Each validator's chain is followed from its first block (again after a restart),
 whose state it took over. Heights have no gap, each header names the hash of the one before, roots
 are computed again from batch and receipts, and the time follows rule 8: it never falls, and it is
 no further ahead than honest clocks allow. Each commit certificate holds Q valid COMMITs of distinct
-committee members. An opaque protocol has no certificates, and the fault model ``crash`` no bound on
-clocks.
+committee members. An opaque protocol has no certificates, and orders batches without judging their
+times. The fault model ``crash`` has no bound on clocks either.
 """
 
 from __future__ import annotations
@@ -105,7 +105,8 @@ class ChainIntegrity(Check):
         """Describe a block time that is further ahead than any honest clock allows (rule 8)."""
         drift_us = self.context.parameters.clock_drift_us
         latest_us = record.at_us + drift_us + (self.context.conduct.max_lead_us or drift_us)
-        if header.time_us <= latest_us or self.context.protocol.fault_model == "crash":
+        protocol = self.context.protocol
+        if header.time_us <= latest_us or protocol.opaque or protocol.fault_model == "crash":
             return ""
         found, now = (moment(self.context.clock, it) for it in (header.time_us, record.at_us))
         return f"block time {found} at time {now} exceeds the drift bound"

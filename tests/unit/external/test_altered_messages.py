@@ -127,6 +127,11 @@ def test_random_changes_propose_a_valid_token_that_no_node_was_given(
     assert any(map(proposes_rival, range(12)))
 
 
+def test_a_protocol_that_sees_only_tokens_is_not_blamed_for_a_fast_clock(tmp_path: Path) -> None:
+    fault = 'faults=[{kind="skew",node="n1",by="1m",at="0s",for="1s"}]'
+    assert not run_scenario(load_text(SCENARIO, overrides=[example(tmp_path), fault])).found
+
+
 def test_attacker_can_only_replay_packets_if_the_protocol_declares_no_mutable_fields(
     tmp_path: Path,
 ) -> None:
