@@ -162,13 +162,8 @@ def headlines() -> str:
     speed = "[performance](docs/internals/performance.md)"
     rows = (
         (
-            "unseen bugs in other consensus protocols that `explore` finds in 90 CPU seconds",
+            "unseen bugs in two Byzantine protocols that `explore` finds in 90 CPU seconds",
             unseen.score(*unseen.PROTOCOLS),
-            planted,
-        ),
-        (
-            "unseen bugs in the ledger and the nodes, likewise",
-            unseen.score(*unseen.OWN_CODE),
             planted,
         ),
         (

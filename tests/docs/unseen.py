@@ -7,8 +7,7 @@ from pathlib import Path
 from typing import Any
 
 SAVED = Path(__file__).parents[1] / "measured/unseen.json"
-PROTOCOLS = ("Raft over datagrams", "Viewstamped Replication", "IBFT")
-OWN_CODE = ("the ledger", "the nodes")
+PROTOCOLS = ("Jolteon", "PBFT with one slot")
 
 
 def _bugs(*places: str) -> list[dict[str, Any]]:
@@ -23,9 +22,9 @@ def score(*places: str) -> str:
 
 
 def totals() -> list[tuple[str, str]]:
-    return [(place, score(place)) for place in (*PROTOCOLS, *OWN_CODE)]
+    return [(place, score(place)) for place in PROTOCOLS]
 
 
 def survivors() -> list[tuple[str, str]]:
-    bugs = _bugs(*PROTOCOLS, *OWN_CODE)
+    bugs = _bugs(*PROTOCOLS)
     return [(bug["in"], bug["bug"]) for bug in bugs if "found_by" not in bug]
