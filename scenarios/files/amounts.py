@@ -144,6 +144,8 @@ def _converted(
     decimals = places_of(currency or asset, tokens, 0 if currency else FACE_PLACES)
     if not options.first_rules:
         decimals = options.series_places.get(asset, decimals)
+    if scale in (None, 1) and decimals < 3:
+        _doubt_point(found, cell, options)
     if scale == MINOR:
         number = number.scaleb(-decimals)
     number *= scale or 1
@@ -171,6 +173,15 @@ def _converted(
             message += "; give the amounts' scale in units or, to round each of them"
             raise OptionNeeded(message, cell.line, cell.column, rounding="half-even") from None
         raise FileError(message, cell.line, cell.column) from None
+
+
+def _doubt_point(found: Table, cell: Entry, options: Reading) -> None:
+    """Question the point of "500.000" in a currency that doesn't have three decimals."""
+    if isinstance(cell.value, str) and cell.column and not options.implied_decimals:
+        numbers = found.numbers(cell.column)
+        if numbers.ambiguous and not numbers.mark:
+            cause = f'the point in "{numbers.ambiguous}" may mark thousands'
+            options.doubt(cause, 'for decimals write "."; if so', cell.line, since=3, decimal=",")
 
 
 def _asset_and_scale(

@@ -65,6 +65,7 @@ _SIGNED: Final = re.compile(
     re.IGNORECASE,
 )
 """Matches amounts like +$5, -$5, ($5), 5.00- and 5 Dr."""
+_LAST_PLUS: Final = re.compile(r"(?<=\d[.,]\d\d) ?\+$")
 _UNIT_TEXT: Final = re.compile(rf"[^\W_][.:]?|[\s%{CURRENCY_SIGNS}]|[,'\u2019](?=000)")
 
 
@@ -73,6 +74,7 @@ def plain_sign(text: str) -> str:
     if len(text) > MAX_TEXT or text.replace(".", "").isdecimal():
         return text
     bare = _LAYOUT.sub("", _DASH.sub("-", _QUOTED.sub(r"\2", text)))
+    bare = _LAST_PLUS.sub("", bare)
     found = _SIGNED.fullmatch(bare)
     if found is None:
         return bare
@@ -131,7 +133,7 @@ class Numbers:
         """Infer the mark from ``texts`` and the column ``separator``, or use ``setting``."""
         found: dict[str, str] = {}
         for text in texts if setting is None else ():
-            number = written(text)
+            number = written(text) or written(plain_sign(text))
             if number is not None and (mark := decimal_mark(number.digits)):
                 found.setdefault(mark, text)
         self.ambiguous: Final = found.pop("?", "")

@@ -11,7 +11,7 @@ from scenarios.files.follow_ups import SIGNS
 from scenarios.files.money_words import is_unit, unit_of
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
 from scenarios.files.records import NIL, Entry, Record, Table
-from scenarios.files.sheets import FileError
+from scenarios.files.sheets import FileError, Remedy
 
 WAYS: Final = {"paid": ("debit", "buy"), "received": ("credit", "sell")}
 """The side that each column of amounts stands for: in a payment, and in a trade."""
@@ -25,6 +25,8 @@ def by_way(found: Table, options: Reading) -> Table:
     units = {unit_of(it) if is_unit(it := found.units.get(key, "")) else None for key in keys}
     if len(units) > 1 and "amount" not in options.units:
         raise OptionNeeded("the columns of amounts differ in their units", units={"amount": OPEN})
+    for key in keys if options.negative else ():
+        _refuse_reversal(found, key)
     records = []
     for record in found.records:
         ways = [key for key in keys if key in record.cells and _sign(found, record.cells[key]) != 0]
@@ -43,6 +45,15 @@ def by_way(found: Table, options: Reading) -> Table:
         headers=found.headers | {"amount": found.headers[keys[0]]},
         units=found.units | ({"amount": unit} if unit else {}),
     )
+
+
+def _refuse_reversal(found: Table, key: str) -> None:
+    """Raises ``FileError`` if a column of amounts paid or received has both signs."""
+    by_sign = {_sign(found, cell): cell for cell in reversed(found.column(key))}
+    if 1 in by_sign and (cell := by_sign.get(-1)):
+        text = f'"{found.headers[key]}" has both positive and negative amounts; '
+        text += "move each reversal to the other column, or give all one sign"
+        raise FileError(text, cell.line, cell.column, Remedy.STATED)
 
 
 def _sign(found: Table, cell: Entry) -> int | None:

@@ -20,7 +20,7 @@ from scenarios.errors import quoted
 from scenarios.files.formats import written
 from scenarios.files.header import Column
 from scenarios.files.headerless import kind_of
-from scenarios.files.money_words import unit_of
+from scenarios.files.money_words import is_unit, unit_of
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, SECTION, Record, Table
 from scenarios.files.sheets import FileError, folded, words
@@ -223,6 +223,8 @@ def _value(found: Table, key: str, record: Record) -> Decimal | None:
         if cell is None or cell.value in NIL:
             return Decimal(0)
         number, unit = found.number(cell)
+        if unit and not is_unit(unit) and len(found.marks(key)) == 1:
+            return found.figure(cell)[0]  # a word that all amounts share doesn't affect their sum
         return number * (unit_of(unit).scale or 1)
     except (FileError, ValueError):
         return None

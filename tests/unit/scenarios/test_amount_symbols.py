@@ -196,3 +196,23 @@ def test_title_that_names_the_quantity_does_not_scale_the_cash_in_silence(tmp_pa
         load_text(text, overrides=["schema=3"], folder=tmp_path)
     scenario = load_text(text + 'units.amount = "ones"', overrides=["schema=3"], folder=tmp_path)
     assert scenario.workload[1].rows[0].amount == "1990.00 EUR"
+
+
+def test_total_row_is_noticed_although_all_amounts_have_an_unknown_word(tmp_path):
+    with pytest.raises(ScenarioErrors, match="sum of"):
+        cash(tmp_path, ["Rp 5", "Rp 7"], ', units.amount = "PKR ones"', "Jumlah,Rp 12\n")
+
+
+def test_three_digits_after_the_only_point_are_a_question_in_a_currency_with_two(tmp_path):
+    with pytest.raises(ScenarioErrors, match="may mark thousands"):
+        cash(tmp_path, ["500.000", "1.500"])
+    assert cash(tmp_path, ["500.000", "1.500"], ', decimal = ","').totals == {"PKR": 50_150_000}
+    assert cash(tmp_path, ["500.000", "1.50+"]).totals == {"PKR": 50_150}
+
+
+def test_reversal_in_a_column_of_debits_is_not_paid_a_second_time(tmp_path):
+    rows = "Time,From,To,Out\n10:00,alder/a,birch/a,15.00\n11:00,alder/a,birch/a,-15.00\n"
+    (tmp_path / "t.csv").write_text(rows, encoding="utf-8")
+    options = '{ file = "t.csv", negative = "ignore", columns.paid = "Out" }'
+    with pytest.raises(ScenarioErrors, match="both positive and negative"):
+        load_text(f'{EURO_MARKET}[[workload]]\nkind = "log"\nrows = {options}', folder=tmp_path)
