@@ -68,7 +68,7 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
     """How long the auction stayed open after its planned close, if it was extended."""
     late_bids: tuple[LateBid, ...] | msgspec.UnsetType = msgspec.UNSET
     close_delay_us: int | msgspec.UnsetType = msgspec.UNSET
-    """How late the close was, if ``closes_at`` had ended the bidding before it."""
+    """The delay of the close, if ``closes_at`` had ended the bidding before it."""
 
     @property
     def standing(self) -> str:

@@ -84,7 +84,7 @@ class Plan:
         return operation if operation in suitable else ""
 
     def build(self, name: str, key: Key) -> str:
-        """How to rebuild the certificate under ``key`` in the field ``name``; empty to keep it."""
+        """The build for the certificate under ``key`` in the field ``name``; empty to keep it."""
         if self._is_given:
             return self._operations[name] if self._operations.get(name) in BUILDS else ""
         if key not in self._builds:

@@ -25,16 +25,17 @@ def closed_day_warnings(scenario: Scenario, days: Timetable) -> Iterator[str]:
     if isinstance(days, RealWeeks):
         yield from islice(_steps_on_closed_days(scenario, days), 1)
     elif days.is_real:
-        yield from islice(_skipped_days(scenario, days), 1)
+        yield from _skipped_days(scenario, days)
 
 
 def _skipped_days(scenario: Scenario, days: Timetable) -> Iterator[str]:
-    for number in range(1, days.count_before(scenario.duration)):
-        if (skipped := days.date_of(number - 1) + ONE_DAY) < days.date_of(number):
-            yield (
-                f"time stands still on weekends and holidays, first on {skipped}, so timers and "
-                "repairs pause there; with schema = 3 the clock runs through them"
-            )
+    week = (days.first + number * ONE_DAY for number in range(7))
+    closed = (it for it in (*week, *days.closed.holidays) if it > days.first and it in days.closed)
+    if (skipped := min(closed, default=None)) and days.time_on(skipped) < scenario.duration:
+        yield (
+            f"time stands still on weekends and holidays, first on {skipped}, so timers and "
+            "repairs pause there; with schema = 3 the clock runs through them"
+        )
 
 
 def _steps_on_closed_days(scenario: Scenario, days: RealWeeks) -> Iterator[str]:

@@ -7,6 +7,7 @@ from typing import Final, Literal
 
 from msgspec.structs import replace
 
+from nodes.ledger.instruments.registry import LATEST_YEAR
 from scenarios.errors import ScenarioError
 from scenarios.opening_hours import OpeningHours, placed, total_us
 from scenarios.real_weeks import RealWeeks
@@ -90,6 +91,9 @@ class Steady(Workload, frozen=True, kw_only=True):
     def period_problems(self, context: Context) -> Iterator[ScenarioError]:
         """Report a period that is empty, outlasts the run or plans too many submissions."""
         hours, clipped = context.hours, replace(self, stop=min(self.stop, context.duration_us))
+        if context.real_weeks and context.real_weeks.date_at(clipped.stop).year > LATEST_YEAR:
+            yield ScenarioError("stop", f"expected a time up to the year {LATEST_YEAR}")
+            return
         if hours and self.within_hours and not clipped.periods(hours):
             room = " for all steps of a trade; lower step, or" if self.lasts_us else ";"
             message = f"calendar.hours leave no time from start to stop{room} change the times"

@@ -182,3 +182,8 @@ def test_schema_2_names_schema_3_only_if_the_run_meets_a_closed_day():
 @pytest.mark.parametrize(("stated", "schema"), [("", 2), ("schema = 3", 3)])
 def test_a_variant_of_a_released_scenario_gets_schema_3_only_if_it_says_so(stated, schema):
     assert load_text(f'extends = "coupon-day-partition"\n{stated}').schema == schema
+
+
+def test_a_load_until_a_mistyped_year_is_refused_without_visiting_its_days():
+    with pytest.raises(ScenarioErrors, match="expected a time up to the year"):
+        week(TRANSFERS, "duration=3027-03-15T00:00:00", "workload[1].stop=3027-03-15T00:00:00")

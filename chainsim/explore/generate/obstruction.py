@@ -132,7 +132,7 @@ class Obstructor:
                 yield change
 
     def _effect_after(self, change: Change, step: Submission | None) -> Effect | None:
-        """What a step would do after a change; None if the change can't be made."""
+        """The effect that a step would have after a change; None if the change can't be made."""
         block = fork(self._preview.block)
         for draft in change.steps:
             if not (trial := self._accepted(block, draft)):

@@ -74,7 +74,7 @@ class Trial(TxContext):
 
 
 class Effect(NamedTuple):
-    """What a transaction, or the settlement of the queues, would do."""
+    """The effect that a transaction, or the settlement of the queues, would have."""
 
     code: str
     postings: list[Posting]

@@ -1,4 +1,4 @@
-"""What a sweep did not test: events, faults, transactions, strategies and kinds of claim."""
+"""Lists the events, faults, transactions, strategies and claims that a sweep did not test."""
 
 from __future__ import annotations
 

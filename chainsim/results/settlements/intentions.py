@@ -18,7 +18,7 @@ from scenarios.workload.market import Market
 NOT_DUE: Final = "not due before the run ended"
 
 Reference = tuple[str, str, bytes]
-"""What makes two steps the same transaction: their sender, reference and content."""
+"""The identity of a step's transaction: its sender, reference and content."""
 
 
 def refusal_of(step: RequestRow) -> str:

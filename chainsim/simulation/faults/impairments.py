@@ -27,7 +27,7 @@ CERTAIN: Final = 1 << CHANCE_BITS
 MAX_LOSS: Final = CERTAIN // 2
 """A link with a higher loss rate counts as impaired."""
 _CLIENT_MESSAGES: Final[tuple[type[Message], ...]] = (Request, Reply)
-"""What a link carries if a client is its sender, and if a client is its receiver."""
+"""The message types on a link if a client is its sender, and if a client is its receiver."""
 
 
 def hindered(

@@ -1,4 +1,4 @@
-"""What a default sweep tries, and what its report says about that."""
+"""A default sweep runs every strategy, and its report names what was left out."""
 
 from __future__ import annotations
 
