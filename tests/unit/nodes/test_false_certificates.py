@@ -47,7 +47,7 @@ def packet(sender, data, keys):
 
 
 def sent(heard, own, *changes, seed=0, keys=("signer", "by", 2)):
-    """What v3 sends in place of ``own``, after it has received ``heard``."""
+    """The data that v3 sends in place of ``own``, after it has received ``heard``."""
     attacker = Attacker(
         id="v3",
         chain=b"",
