@@ -15,7 +15,6 @@ def test_every_counterexample_file_has_an_entry_in_the_table_of_counterexamples(
     assert sorted(path.stem for path in FOLDER.glob("*.toml")) == sorted(ROWS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ROWS)
 def test_a_counterexample_fails_only_with_its_bug(name: str) -> None:
     row = ROWS[name]

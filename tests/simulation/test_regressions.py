@@ -20,7 +20,6 @@ def test_the_regressions_folder_is_not_empty() -> None:
     assert KEPT
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", KEPT, ids=lambda path: path.stem)
 def test_each_regression_scenario_passes_all_checks(path: Path) -> None:
     scenario = load(path.as_posix())
@@ -29,7 +28,6 @@ def test_each_regression_scenario_passes_all_checks(path: Path) -> None:
     assert outcome.height, "a run in which nothing happens shows nothing"
 
 
-@pytest.mark.slow
 def test_a_saved_regression_fails_only_while_its_mutant_is_applied(tmp_path: Path) -> None:
     fork = Planted("tests.mutants", 2)
     with planted(fork):
