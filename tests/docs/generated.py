@@ -12,7 +12,6 @@ import msgspec
 
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.dashboard.app import KEYS
-from chainsim.explore.mutants import load as load_mutants
 from chainsim.selftest.bench import runner
 from chainsim.selftest.bench.measure import Row
 from consensus.declaration import Declaration
@@ -38,7 +37,6 @@ from tests.docs import (
 )
 from tests.docs.pages import library
 from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
-from tools.campaigns import report as bug_report
 from tools.campaigns.table import BugTable
 
 ROOT = Path(__file__).parents[2]
@@ -124,20 +122,9 @@ def mutant_totals() -> str:
         for name, r in zip(MUTANT_SETS.values(), results, strict=True)
     ]
     heading = ("set", "`--module`", "found", "strategies", "sweeps x seeds, at most")
-    return table(heading, [*rows, ("**total**", "", f"**{score(*results)}**", "", "")])
-
-
-def mutants() -> str:
-    """Tabulates each mutant with the checks that found it and the seeds that ``swarm`` needed."""
-    rows = []
-    for result in mutation_results():
-        sources = load_mutants(result.module)
-        for row in result.mutants:
-            mutant = sources[row.number]
-            swarm = next(cell for cell in row.cells if cell.strategy == "swarm")
-            by = bug_report.found_by(row) if row.found else f"**not found**: {mutant.unseen}"
-            rows.append((str(row.number), mutant.name, row.breaks, by, bug_report.seeds_of(swarm)))
-    return table(("#", "bug", "breaks", "found by", "seeds"), rows)
+    total = ("**total**", "", f"**{score(*results)}**", "", "")
+    versions = " and ".join(sorted({result.version for result in results}))
+    return f"{table(heading, [*rows, total])}\nThese are the results of version {versions}.\n"
 
 
 def bench_rows() -> str:
@@ -317,17 +304,8 @@ GENERATED: dict[str, Callable[[], str]] = {
     "disk-files": disk_files,
     "disk-example": disk_example,
     "mutant-totals": mutant_totals,
-    "mutants": mutants,
-    "unseen-totals": lambda: table(("bugs in", "found"), unseen.totals()),
-    "unseen-survivors": lambda: table(("in", "bug"), unseen.survivors()),
-    "sampled-totals": lambda: table(
-        ("code", "mutants", "harmful survivors", "harmless", "equivalent", "score"),
-        sampled.totals(),
-    ),
-    "sampled-ledger": lambda: table(("commit", "score", "data"), sampled.ledger_scores()),
-    "sampled-survivors": lambda: table(
-        ("place", "mutation", "seeds changed", "class", "reason"), sampled.survivors()
-    ),
+    "unseen-totals": lambda: f"{table(('bugs in', 'found'), unseen.totals())}\n{unseen.source()}\n",
+    "sampled-totals": lambda: f"{table(sampled.HEADING, sampled.totals())}\n{sampled.source()}\n",
     "bench-rows": bench_rows,
     "properties": properties,
     "proofs": proofs,

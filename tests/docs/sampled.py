@@ -1,4 +1,4 @@
-"""The tables of the sampled mutants, from the file that ``python -m tools.mutation`` saved."""
+"""The score on the sampled mutants, from the file that ``python -m tools.mutation`` saved."""
 
 from __future__ import annotations
 
@@ -6,26 +6,35 @@ import json
 from pathlib import Path
 from typing import Any
 
+from chainsim.explore.statistics import wilson
 from tools.mutation.sites import AREAS, area_of
 
 SAVED = Path(__file__).parents[1] / "measured/sampled.json"
-LEDGER_AGAIN = SAVED.with_name("sampled-ledger.json")
 HARMS = ("harmful", "harmless", "equivalent")
+HEADING = ("code", "mutants", "harmful survivors", "harmless", "equivalent", "score")
 
 
-def _mutants(package: str = "", saved: Path = SAVED) -> list[dict[str, Any]]:
-    mutants = json.loads(saved.read_text(encoding="utf-8"))["mutants"]
-    return [mutant for mutant in mutants if package in ("", area_of(mutant["file"]))]
+def _saved() -> dict[str, Any]:
+    return json.loads(SAVED.read_text(encoding="utf-8"))
 
 
-def _fate(mutant: dict[str, Any]) -> str:
-    return "found" if "found_by" in mutant else mutant.get("harm", "harmful")
+def _fates(package: str = "") -> list[str]:
+    """For each mutant of a package, or of all: "found", or one of ``HARMS``."""
+    return [
+        "found" if "found_by" in mutant else mutant.get("harm", "harmful")
+        for mutant in _saved()["mutants"]
+        if package in ("", area_of(mutant["file"]))
+    ]
 
 
-def score(package: str = "", saved: Path = SAVED) -> str:
+def _found_and_harmful(package: str = "") -> tuple[int, int]:
+    fates = _fates(package)
+    return fates.count("found"), fates.count("found") + fates.count("harmful")
+
+
+def score(package: str = "") -> str:
     """The found mutants, of those that are found or harmful."""
-    fates = list(map(_fate, _mutants(package, saved)))
-    found, harmful = fates.count("found"), fates.count("found") + fates.count("harmful")
+    found, harmful = _found_and_harmful(package)
     return f"{found} of {harmful} ({100 * found // harmful} %)" if harmful else "none harmful"
 
 
@@ -33,32 +42,18 @@ def totals() -> list[tuple[str, ...]]:
     """For each package and in all: the mutants, the survivors of each class, and the score."""
     rows = []
     for package in (*AREAS, ""):
-        fates = list(map(_fate, _mutants(package)))
+        fates = _fates(package)
         counts = (str(fates.count(harm)) for harm in HARMS)
         name = f"`{package}`" if package else "**total**"
         rows.append((name, str(len(fates)), *counts, score(package)))
     return rows
 
 
-def ledger_scores() -> list[tuple[str, ...]]:
-    """The commit and the score of each measurement of the ledger's mutants."""
-    return [
-        (f"`{json.loads(it.read_bytes())['commit']}`", score("nodes/ledger/", it), f"`{it.name}`")
-        for it in (SAVED, LEDGER_AGAIN)
-    ]
-
-
-def survivors() -> list[tuple[str, ...]]:
-    """Place, operator, changed seeds, class and reason of each survivor, harmful ones first."""
-    left = [mutant for mutant in _mutants() if _fate(mutant) != "found"]
-    left.sort(key=lambda it: (HARMS.index(_fate(it)), it["file"], it["line"]))
-    return [
-        (
-            f"{Path(area_of(it['file'])).name}: `{Path(it['file']).stem}.{it['function']}`",
-            it["operator"],
-            str(it["seeds_changed"]),
-            _fate(it),
-            it.get("reason", ""),
-        )
-        for it in left
-    ]
+def source() -> str:
+    """The commit, the population, the confidence interval and the alarms of the measurement."""
+    saved, (low, high) = _saved(), wilson(*_found_and_harmful())
+    return (
+        f"These are the results of commit `{saved['commit']}`, which had {saved['population']:,} "
+        f"possible mutants. The total's 95 % interval is\n{100 * low:.0f} to {100 * high:.0f} %. "
+        f"Alarms on unmodified code: {len(saved['alarms']) or 'none'}."
+    )

@@ -1,4 +1,4 @@
-"""The tables of the bugs that were planted after the default search was frozen."""
+"""The score on the bugs that were planted after the default search was frozen."""
 
 from __future__ import annotations
 
@@ -25,6 +25,5 @@ def totals() -> list[tuple[str, str]]:
     return [(place, score(place)) for place in PROTOCOLS]
 
 
-def survivors() -> list[tuple[str, str]]:
-    bugs = _bugs(*PROTOCOLS)
-    return [(bug["in"], bug["bug"]) for bug in bugs if "found_by" not in bug]
+def source() -> str:
+    return f"These are the results of commit `{json.loads(SAVED.read_bytes())['commit']}`."
