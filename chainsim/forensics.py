@@ -43,7 +43,7 @@ def investigate_scenario(
     scenario: Scenario, progress: Callable[[Progress], None] | None = None
 ) -> tuple[Investigation, str]:
     """Runs and investigates ``scenario``; also returns the run's digest."""
-    simulation = build(scenario, Recorder())
+    simulation = build(scenario, Recorder(), baseline="unread")
     archive = Archive(simulation)
     result, _ = play(simulation, progress)
     return _judged(archive, result), result.digest
@@ -63,7 +63,7 @@ def investigate_run(
     if stored := stored_forks(folder, scenario):
         return stored
     recorded = recorded_of(folder)
-    simulation = build(scenario, Recorder(), legacy=legacy_of(recorded))
+    simulation = build(scenario, Recorder(), legacy=legacy_of(recorded), baseline="unread")
     if recorded is not None and recorded.real:
         if not (folder / run_folder.TRACE).exists():
             raise NotReproducible(REAL)

@@ -109,7 +109,8 @@ def _obtain(folder: Path, until_us: int | None) -> tuple[Timeline, RunSummary | 
     collector = Collector()
     collector.has_enough = lambda at_us: at_us > enough_us
     try:
-        replayed = replay(load_recorded(folder, to_run=True), folder, listen=collector.listen)
+        scenario = load_recorded(folder, to_run=True)
+        replayed = replay(scenario, folder, listen=collector.listen, baseline="unread")
     except ChildFailure as failure:
         if not collector.timeline.steps:
             raise

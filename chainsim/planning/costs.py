@@ -27,6 +27,7 @@ from chainsim.planning.utilisation import Utilisation
 from chainsim.results.request_log import refusals_in
 from chainsim.results.requests import Requests
 from chainsim.results.window import has_real_days
+from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
 from chainsim.runs.forecast import Watch
 from chainsim.trace.records import Executed
@@ -107,7 +108,9 @@ class _Sample:
             consensus=replace(scenario.consensus, signatures="ed25519"),
             disk=replace(scenario.disk, rewrite_after=NEVER_COMPACT),
         )
-        self.simulation: Final = build(priced, self.meter.recorder)
+        self.simulation: Final = build(
+            priced, self.meter.recorder, baseline=for_expectations(priced)
+        )
         period = (0, scenario.duration) if load is None else load.second_half
         self._utilisation: Final = Utilisation(self.simulation, *period)
         self._blocks: Final[dict[int, Block]] = {}

@@ -171,6 +171,7 @@ def observe(
         listen=lambda recorder: _listen(recorder, observed),
         until_us=summary.virtual_time_us if cut_short else None,
         trusting=True,
+        baseline="unread",  # the stored summary has the comparison
     )
     if replayed.equal:
         return msgspec.structs.replace(observed, plan=replayed.plan)

@@ -17,6 +17,7 @@ from chainsim.results.measurement import Measurement, Reading
 from chainsim.results.run_result import RunResult
 from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import Ending
+from chainsim.runs.baseline import SHARED, BaselineUse, undisturbed
 from chainsim.runs.check_context import check_context
 from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.hostility import hostile_validators
@@ -34,7 +35,6 @@ from consensus.cycles import break_cycles
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import ExecutionMemo, Memo
-from scenarios.expect_spec import Expect
 from scenarios.faults.byzantine import ALTER
 from scenarios.genesis import has_assets
 from scenarios.plan.attackers import hostile_parties
@@ -70,6 +70,7 @@ class Simulation(Setup):
         super().__init__(scenario, recorder, world, genesis, legacy)
         self.recorder: Final = recorder
         self.memo: Final = memo
+        self.baseline_use: BaselineUse = "own"
         self.world.add_faults(scenario.faults)
         if hostile is None:
             hostile = hostile_validators(self.world, scenario, self._dry_run)
@@ -215,11 +216,18 @@ class Simulation(Setup):
         return result
 
     def _baseline(self) -> RunResult | None:
-        if self.scenario.expect.beside is None:
+        if self.scenario.expect.beside is None or self.baseline_use == "unread":
             return None
+        if self.baseline_use == "shared":
+            return SHARED.result_of(undisturbed(self.scenario), self._run_baseline)
+        return self._run_baseline(undisturbed(self.scenario))
+
+    def _run_baseline(self, scenario: Scenario) -> RunResult:
         memo = None if self.memo is None else ExecutionMemo()
-        other = Simulation(undisturbed(self.scenario), Recorder(), frozenset(), memo)
-        return other.run(self._progress)
+        other = Simulation(scenario, Recorder(), frozenset(), memo)
+        result = other.run(self._progress)
+        other.discard()
+        return result
 
     def discard(self) -> None:
         """Frees the memory of a finished run; only its result stays usable."""
@@ -248,11 +256,6 @@ def _bounded_downtime(scenario: Scenario) -> Downtime | None:
     return yearly_downtime(scenario, seats(scenario), scenario.reliability)
 
 
-def undisturbed(scenario: Scenario) -> Scenario:
-    """A copy of the scenario without faults or expectations; its seed is the same."""
-    return replace(scenario, faults=(), expect=Expect(liveness="ignore"))
-
-
 def build(
     scenario: Scenario,
     recorder: Recorder | None = None,
@@ -261,19 +264,22 @@ def build(
     plain: bool = False,
     further: Sequence[str] = (),
     legacy: Legacy = CURRENT,
+    baseline: BaselineUse = "own",
 ) -> Simulation:
     """Builds a simulation of a loaded scenario; ``recorder`` receives its trace.
 
     ``memoise`` executes each block once for all validators that never rebooted, as runs and sweeps
     do; ``replay-from-genesis`` is then the second execution. ``plain`` disables the fast path for
     messages, as mutants do. ``further`` names optional checks, such as ``("specification",)``.
-    ``legacy`` is for the replay of an earlier release's run.
+    ``legacy`` is for the replay of an earlier release's run. ``baseline`` matters only under
+    ``expect.beside``.
     """
     memo = ExecutionMemo() if memoise else None
     with gc_disabled():
         simulation = Simulation(
             scenario, recorder or Recorder(), memo=memo, further=further, legacy=legacy
         )
+    simulation.baseline_use = baseline
     simulation.world.plain = (
         plain or simulation.nodes.observe is not None or not code_is_unpatched()
     )

@@ -19,6 +19,7 @@ from chainsim.exit_codes import ExitCode
 from chainsim.export.chain import Unreadable, opened
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary
+from chainsim.runs.baseline import BaselineUse
 from chainsim.runs.build import build
 from chainsim.runs.legacy import CURRENT, RELEASES, Legacy
 from chainsim.runs.recorded import play, summarise
@@ -205,11 +206,13 @@ def replay(
     listen: Callable[[Recorder], None] | None = None,
     until_us: int | None = None,
     trusting: bool = False,
+    baseline: BaselineUse = "own",
 ) -> Replayed:
     """Runs ``scenario`` and compares it with the recording in ``folder``; writes nothing.
 
     ``listen`` may subscribe before the run starts. ``until_us`` interrupts the run at that time.
     ``trusting`` skips the verification of genuine signatures, which the recorded run has done.
+    ``baseline`` goes to ``build``.
     """
     scenario, recorded = as_recorded(scenario, folder), recorded_of(folder)
     recorder = Recorder()
@@ -217,7 +220,12 @@ def replay(
         listen(recorder)
     further = recorded.further if recorded else ()
     simulation = build(
-        scenario, recorder, memoise=True, further=further, legacy=legacy_of(recorded)
+        scenario,
+        recorder,
+        memoise=True,
+        further=further,
+        legacy=legacy_of(recorded),
+        baseline=baseline,
     )
     if trusting and isinstance(simulation.keys.scheme, Ed25519Scheme):
         simulation.keys.scheme.vouch_to(simulation.verifier)

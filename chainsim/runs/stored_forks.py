@@ -45,7 +45,7 @@ def store_forks(folder: Path, scenario: Scenario, result: RunResult) -> None:
     agrees = all(check.ok for check in result.checks if check.name == Agreement.name)
     if agrees or result.world != "simulated" or declared(scenario).forensics is None:
         return
-    simulation = build(scenario, memoise=True)
+    simulation = build(scenario, memoise=True, baseline="unread")
     archive = Archive(simulation)
     if result.ended == "interrupted":
         simulation.world.run(min(result.virtual_time_us, scenario.duration))

@@ -23,7 +23,8 @@ from chainsim.processes.local.world import RealWorld
 from chainsim.results.measurement import Reading
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import Ending
-from chainsim.runs.build import Simulation, undisturbed
+from chainsim.runs.baseline import undisturbed
+from chainsim.runs.build import Simulation
 from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario

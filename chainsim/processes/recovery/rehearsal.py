@@ -36,7 +36,7 @@ def rehearse(
         )
     if out.exists() and any(out.iterdir()):
         raise Unusable(f"{out} isn't empty, and keys are never overwritten: name another --out")
-    simulation = build(scenario, Recorder(), further=recorded.further)
+    simulation = build(scenario, Recorder(), further=recorded.further, baseline="unread")
     if simulation.run().digest != recorded.digest:
         raise Unusable(f"{run} can't be repeated exactly: run its scenario again")
     disks = {host.id: host.disk.image() for host in simulation.world.validators if host.up}

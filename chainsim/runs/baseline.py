@@ -1,0 +1,49 @@
+"""The run without faults, with which ``expect.beside`` compares a run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final, Literal
+
+from msgspec.structs import replace
+
+from chainsim.results.run_result import RunResult
+from scenarios.expect_spec import Expect
+from scenarios.metrics import COMPARISON
+from scenarios.schema import Scenario
+
+BaselineUse = Literal["own", "shared", "unread"]
+"""How a simulation gets its baseline: it runs its own, takes it from ``SHARED``, or does without,
+because the caller reads no comparison."""
+
+
+def undisturbed(scenario: Scenario) -> Scenario:
+    """A copy of the scenario without faults or expectations; its seed is the same."""
+    return replace(scenario, faults=(), expect=Expect(liveness="ignore"), warnings=None)
+
+
+def for_expectations(scenario: Scenario) -> BaselineUse:
+    """The use of the baseline by a caller that shows no comparison, but judges expectations."""
+    is_read = any(it.name.startswith(COMPARISON) for it in scenario.expect.metric)
+    return "own" if is_read else "unread"
+
+
+class SharedBaseline:
+    """Keeps the latest baseline, for consecutive runs that differ only in their faults."""
+
+    def __init__(self) -> None:
+        self._latest: tuple[Scenario, RunResult] | None = None
+
+    def result_of(self, scenario: Scenario, run: Callable[[Scenario], RunResult]) -> RunResult:
+        """The result of an undisturbed scenario; calls ``run`` unless it is the latest one."""
+        if self._latest is None or self._latest[0] != scenario:
+            self._latest = scenario, run(scenario)
+        return self._latest[1]
+
+    def forget(self) -> None:
+        """Free the baseline. Call it after a series of runs, since a protocol's code may change."""
+        self._latest = None
+
+
+SHARED: Final = SharedBaseline()
+"""The baseline that the runs of this process share; each worker process has its own."""
