@@ -8,12 +8,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, Literal, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 from xml.etree import ElementTree
 
-from chainsim.explore.sweep.failures import Group
-from chainsim.explore.sweep.report import SweepReport, caveats, headline
-from chainsim.planning.variation import Row
 from chainsim.results.expectations import tolerated
 from chainsim.results.settlements import wording
 from chainsim.results.settlements.values import Settlements
@@ -21,6 +18,11 @@ from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
 from chainsim.results.verdict import full_verdict
 from chainsim.text.foreign import harmless
 from scenarios.expect_spec import Expect
+
+if TYPE_CHECKING:
+    from chainsim.explore.sweep.failures import Group
+    from chainsim.explore.sweep.report import SweepReport
+    from chainsim.planning.variation import Row
 
 Status = Literal["passed", "failure", "error", "skipped"]
 _COUNTS: Final[dict[Status, str]] = {"failure": "failures", "error": "errors", "skipped": "skipped"}
@@ -115,6 +117,8 @@ def _row(row: Row) -> Case:
 
 def of_sweep(name: str, report: SweepReport) -> Suite:
     """A JUnit suite with a case for each kind of property, and one for the sweep's completion."""
+    from chainsim.explore.sweep.report import caveats, headline  # a single run needs no sweeps
+
     cases = [_kind(report, kind) for kind in report.property_kinds]
     if report.failures_by_kind.get("error"):
         cases.append(Case("run", "error", _findings(report, "error")))

@@ -8,7 +8,6 @@ from pathlib import Path
 from rich.text import Text
 
 from chainsim.api import junit
-from chainsim.api.varying import seeded
 from chainsim.cli import entry, options, output, own_protocol
 from chainsim.cli.run_output import next_steps, show
 from chainsim.exit_codes import ExitCode, Refused, decisive
@@ -53,6 +52,8 @@ def command(
     as_json: bool,
 ) -> ExitCode:
     """Validates all scenarios, then runs each with every seed; a failure doesn't stop the rest."""
+    from chainsim.api.varying import seeded  # a single run needs no worker processes
+
     planned = [
         (source, it) for source, first in _loaded(sources, load) for it in seeded(first, seeds)
     ]

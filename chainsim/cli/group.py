@@ -60,6 +60,16 @@ COMMANDS: Final = {name: f"chainsim.cli.{name}" for name in (*_SUMMARIES, "goals
 class LazyGroup(click.RichGroup):
     """Click group that imports commands lazily, to keep start-up fast."""
 
+    _is_listing = False
+    """Whether the group is writing its help, which needs only the commands' summaries."""
+
+    def format_help(self, ctx: Any, formatter: Any) -> None:
+        self._is_listing = True
+        try:
+            super().format_help(ctx, formatter)
+        finally:
+            self._is_listing = False
+
     def list_commands(self, ctx: click.Context) -> list[str]:
         return list(COMMANDS)
 
@@ -67,9 +77,12 @@ class LazyGroup(click.RichGroup):
         module = COMMANDS.get(cmd_name)
         if module is None:
             return None
+        summary = _SUMMARIES.get(cmd_name)
+        if self._is_listing:
+            return click.RichCommand(cmd_name, short_help=summary, hidden=summary is None)
         command = import_module(module).command
         assert isinstance(command, click.Command)
-        command.short_help = _SUMMARIES.get(cmd_name)
+        command.short_help = summary
         return command
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> Any:

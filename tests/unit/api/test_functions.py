@@ -145,16 +145,7 @@ def test_script_without_a_main_guard_runs_once_with_workers(small):
     assert (done.stdout, done.stderr) == (b"start\n0 of 2 runs fail\n", b"")
 
 
-@pytest.mark.slow
-def test_importing_the_package_and_help_load_neither_the_api_nor_pandas():
-    program = (
-        "import sys, chainsim.cli\ntry: chainsim.cli.main(['--help'])\n"
-        "finally: print(*sys.modules, file=sys.stderr)"
-    )
-    done = subprocess.run(
-        [sys.executable, "-c", program], env=environment(), capture_output=True, check=True
-    )
-    assert not {b"chainsim.api", b"pandas"} & set(done.stderr.split())
+def test_every_public_name_can_be_imported_from_the_package():
     assert all(hasattr(chainsim, name) for name in chainsim.__all__)
 
 

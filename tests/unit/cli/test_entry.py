@@ -186,3 +186,27 @@ def test_help_groups_commands_by_task_with_run_first(chainsim: Chainsim) -> None
     places = [text.index(words) for words in order]
     assert places == sorted(places)
     assert "─ Commands ─" not in text
+
+
+def imported_by(folder: Path, *arguments: str) -> set[str]:
+    """The names of the modules that a command imports in a new process."""
+    program = (
+        "import sys, chainsim.cli\ntry: chainsim.cli.main()\n"
+        "finally: print(*sys.modules, file=sys.stderr)"
+    )
+    command = [sys.executable, "-c", program, *arguments]
+    done = subprocess.run(
+        command, cwd=folder, env=environment(), capture_output=True, text=True, check=True
+    )
+    return set(done.stderr.split())
+
+
+def test_help_imports_no_command_and_no_simulator(tmp_path: Path) -> None:
+    heavy = {"scenarios", "nodes", "consensus.protocol", "chainsim.simulation", "chainsim.api"}
+    assert not imported_by(tmp_path, "--help") & {*heavy, *COMMANDS.values(), "pandas"}
+
+
+@pytest.mark.slow
+def test_single_run_imports_neither_sweeps_nor_planning(tmp_path: Path, small: str) -> None:
+    unused = {"chainsim.explore", "chainsim.planning", "chainsim.report", "multiprocessing"}
+    assert not imported_by(tmp_path, "run", small) & unused
