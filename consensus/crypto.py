@@ -95,9 +95,14 @@ class _Ed25519Signer:
         self._trusting: Final = trusting
         self._private = Ed25519PrivateKey.from_private_bytes(seed)
         self.public_key: Final = self._private.public_key().public_bytes_raw()
+        self._latest: tuple[bytes | None, bytes] = None, b""
+        """The latest payload and its signature: an idle validator repeats the same STATUS."""
 
     def sign(self, payload: bytes) -> bytes:
-        signature = self._private.sign(payload)
+        signed, signature = self._latest
+        if payload != signed:
+            signature = self._private.sign(payload)
+            self._latest = payload, signature
         for verifier in self._trusting:
             verifier.remember((self.public_key, payload, signature), True)
         return signature

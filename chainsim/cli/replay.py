@@ -72,7 +72,9 @@ def command(
         return exit_code
 
     with watching(scenario) as progress:
-        replayed = replay(scenario, folder, progress, baseline="unread" if verify else "own")
+        replayed = replay(
+            scenario, folder, progress, verify_own=verify, baseline="unread" if verify else "own"
+        )
     if replayed.interrupted:
         output.note("Interrupted before the end of the run: there is no result.")
         return ExitCode.INTERRUPTED

@@ -170,7 +170,6 @@ def observe(
         None if progress is None else partial(_forward_progress, progress),
         listen=lambda recorder: _listen(recorder, observed),
         until_us=summary.virtual_time_us if cut_short else None,
-        trusting=True,
         baseline="unread",  # the stored summary has the comparison
     )
     if replayed.equal:

@@ -31,6 +31,7 @@ from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Offered
+from consensus.crypto import Ed25519Scheme
 from consensus.cycles import break_cycles
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
@@ -64,10 +65,15 @@ class Simulation(Setup):
         world: MakeWorld = World,
         genesis: Genesis | None = None,
         legacy: Legacy = CURRENT,
+        verify_own: bool = False,
     ) -> None:
-        """``hostile`` names the Byzantine validators (None: derive them). ``further`` names checks
-        from ``ON_REQUEST``. If ``world`` runs real processes, use only ``measurement``."""
+        """``hostile`` names the Byzantine validators (None: derive them). ``further`` and
+        ``verify_own`` are as in ``build``. If ``world`` runs real processes, use only
+        ``measurement``."""
         super().__init__(scenario, recorder, world, genesis, legacy)
+        scheme, is_simulated = self.keys.scheme, self.world.KIND == "simulated"
+        if isinstance(scheme, Ed25519Scheme) and is_simulated and not verify_own:
+            scheme.vouch_to(self.verifier)
         self.recorder: Final = recorder
         self.memo: Final = memo
         self.baseline_use: BaselineUse = "own"
@@ -265,6 +271,7 @@ def build(
     further: Sequence[str] = (),
     legacy: Legacy = CURRENT,
     baseline: BaselineUse = "own",
+    verify_own: bool = False,
 ) -> Simulation:
     """Builds a simulation of a loaded scenario; ``recorder`` receives its trace.
 
@@ -272,12 +279,18 @@ def build(
     do; ``replay-from-genesis`` is then the second execution. ``plain`` disables the fast path for
     messages, as mutants do. ``further`` names optional checks, such as ``("specification",)``.
     ``legacy`` is for the replay of an earlier release's run. ``baseline`` matters only under
-    ``expect.beside``.
+    ``expect.beside``. ``verify_own`` also verifies the Ed25519 signatures that this simulation has
+    made, which are valid by construction; all others are always verified.
     """
     memo = ExecutionMemo() if memoise else None
     with gc_disabled():
         simulation = Simulation(
-            scenario, recorder or Recorder(), memo=memo, further=further, legacy=legacy
+            scenario,
+            recorder or Recorder(),
+            memo=memo,
+            further=further,
+            legacy=legacy,
+            verify_own=verify_own,
         )
     simulation.baseline_use = baseline
     simulation.world.plain = (

@@ -27,7 +27,6 @@ from chainsim.simulation.status import Progress, WorldKind
 from chainsim.text.json_input import decode_json
 from chainsim.trace.recorder import Recorder, read_trace, without_shared
 from chainsim.trace.records import MILESTONES, NOTES, MessageMoved, Reached, Record
-from consensus.crypto import Ed25519Scheme
 from consensus.external import NOTE, command_of
 from consensus.types import NodeId
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
@@ -205,14 +204,13 @@ def replay(
     *,
     listen: Callable[[Recorder], None] | None = None,
     until_us: int | None = None,
-    trusting: bool = False,
+    verify_own: bool = False,
     baseline: BaselineUse = "own",
 ) -> Replayed:
     """Runs ``scenario`` and compares it with the recording in ``folder``; writes nothing.
 
     ``listen`` may subscribe before the run starts. ``until_us`` interrupts the run at that time.
-    ``trusting`` skips the verification of genuine signatures, which the recorded run has done.
-    ``baseline`` goes to ``build``.
+    ``verify_own`` and ``baseline`` go to ``build``.
     """
     scenario, recorded = as_recorded(scenario, folder), recorded_of(folder)
     recorder = Recorder()
@@ -226,9 +224,8 @@ def replay(
         further=further,
         legacy=legacy_of(recorded),
         baseline=baseline,
+        verify_own=verify_own,
     )
-    if trusting and isinstance(simulation.keys.scheme, Ed25519Scheme):
-        simulation.keys.scheme.vouch_to(simulation.verifier)
     comparison = comparison_with(folder, recorded, recorder)
     result, wall_s = play(simulation, progress, until_us)
     difference = None

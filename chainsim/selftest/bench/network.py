@@ -75,12 +75,16 @@ def steady(n: int, blocks: int, *, size: int = 1, signatures: str = "fast") -> S
 
 
 def _timed_run(
-    scenario: Scenario, *, level: Level = "milestones", memoise: bool = False
+    scenario: Scenario,
+    *,
+    level: Level = "milestones",
+    memoise: bool = False,
+    verify_own: bool = False,
 ) -> tuple[RunResult, Work]:
     """Runs and times a scenario. Raises ``BenchmarkFailed`` unless its exit code is 0."""
     with tempfile.TemporaryDirectory(prefix="chainsim-") as folder:
         recorder = Recorder(level, Path(folder) / TRACE)
-        simulation = build(scenario, recorder, memoise=memoise)
+        simulation = build(scenario, recorder, memoise=memoise, verify_own=verify_own)
         stopwatch = Stopwatch()
         result = simulation.run()
         recorder.close()
@@ -106,8 +110,10 @@ def decisions(
     level: Level = "milestones",
     memoise: bool = False,
 ) -> Work:
-    """Times decisions on one-transaction blocks; with ``memoise``, validators share execution."""
-    return _timed_run(steady(n, blocks, signatures=signatures), level=level, memoise=memoise)[1]
+    """Times decisions on one-transaction blocks; with ``memoise``, validators share execution.
+    Each Ed25519 signature is really verified, since its cost is what those rows measure."""
+    scenario = steady(n, blocks, signatures=signatures)
+    return _timed_run(scenario, level=level, memoise=memoise, verify_own=True)[1]
 
 
 def decisions_over_tcp(n: int, blocks: int) -> Work:

@@ -177,3 +177,10 @@ def test_a_reply_signed_in_place_equals_a_signed_copy() -> None:
     assert reply == copy
     for name in ("signing_bytes", "digest_bytes", "wire_size"):
         assert getattr(reply, name) == getattr(copy, name)
+
+
+def test_signer_reuses_its_latest_signature_only_for_the_same_payload() -> None:
+    signer, verifier = Ed25519Scheme().signer(bytes(32)), Ed25519Scheme().verifier()
+    assert signer.sign(b"status") is signer.sign(b"status")
+    for payload in (b"", b"vote", b"status"):
+        assert verifier.verify(signer.public_key, payload, signer.sign(payload))
