@@ -69,9 +69,9 @@ class BidSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """A bid at a price or rate, or a non-competitive bid for a client."""
 
     amount: Money
-    """Face value."""
+    """The face value that is bid for."""
     price: Decimal | None = None
-    """Clean price per 100."""
+    """The clean price per 100 of face value."""
     number: Annotated[int, msgspec.Meta(ge=0, lt=2**31)] | None = None
     """The bid's reference number. Left out: its position in the list."""
     dealer: PartyId | None = None
@@ -129,7 +129,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     pays from ``DEALER/cash`` and receives securities in ``DEALER/bonds``."""
 
     id: Annotated[str, msgspec.Meta(max_length=MAX_ID)]
-    """The auction's name."""
+    """The auction's id on the ledger."""
     series: str
     """The security on offer."""
     target: Money
@@ -139,14 +139,15 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     dealers: tuple[PartyId, ...] = ()
     """The dealers that bid in turn. Left out: all dealers in genesis."""
     cash: str = "cash"
-    """The account from which a dealer pays, after ``DEALER/``."""
+    """The name of the account from which a dealer pays, after ``DEALER/``."""
     securities: str = "bonds"
-    """The account that receives the securities, after ``DEALER/``."""
+    """The name of the account that receives the securities, after ``DEALER/``."""
     cut_off: Percent | None = None
     """The lowest clean price per 100, or highest rate, that is accepted. Left out: the best bids
     are taken up to the target."""
     accept: Money | None = None
-    """The most face value accepted. Left out: all bids down to the cut-off, up to the target."""
+    """The maximum face value that is accepted. Left out: all bids down to the cut-off, up to the
+    target."""
     opens: Time
     """When the auction opens."""
     first_bid: Time
@@ -156,7 +157,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     closes: Time
     """When the central bank closes the auction."""
     allots: Time
-    """When the allotment is sent."""
+    """When the central bank allots the securities to the winning bids."""
     settles: Time
     """When the auction is settled; its settlement day must have opened by then."""
     settlement_days: Annotated[int, msgspec.Meta(ge=0, le=30)] | None = None

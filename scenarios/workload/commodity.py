@@ -26,7 +26,7 @@ _ATTEST_US = 1_000_000
 class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     """Daily minting and redemption of metal. The first business day begins at ``start``.
 
-    Each day the State Bank fixes the price and, except on ``silent`` days, the vault attests its
+    Each day the central bank fixes the price and, except on ``silent`` days, the vault attests its
     bars. Metal is minted a quarter into the day or its opening hours, and redeemed at the middle.
     """
 

@@ -37,11 +37,11 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     """The securities to service. Left out: all in genesis and, from rules version 3 on, those that
     a script defines and doesn't service itself."""
     declare_after: Duration = 2_000_000
-    """From the beginning of a payment day to COUPON_DECLARE."""
+    """The time from the beginning of a payment day to COUPON_DECLARE."""
     pay_after: Duration = 4_000_000
-    """From the beginning of a payment day to the first COUPON_PAY."""
+    """The time from the beginning of a payment day to the first COUPON_PAY."""
     redeem_after: Duration = 8_000_000
-    """From the beginning of a payment day to REDEEM, if the series matures."""
+    """The time from the beginning of a payment day to REDEEM, if the series matures."""
     page: Annotated[int, msgspec.Meta(ge=1, le=10**6)] | None = None
     """The number of accounts paid by one COUPON_PAY. Left out: all."""
     pages: Annotated[int, msgspec.Meta(ge=1, le=10**5)] | None = None

@@ -53,7 +53,7 @@ class LogRow(Table, frozen=True, kw_only=True, rename={"from_": "from"}, gc=Fals
     date: datetime.date | None = None
     """The business date. Left out: the first day of the run."""
     time: ClockTime
-    """The market's local time."""
+    """The market's local time, like ``"09:30"`` or ``"09:30:15.25"``."""
     reference: str = ""
     """The log's own name for the row, under which the results list it."""
     from_: str

@@ -63,7 +63,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     close: Time
     """When the offer closes."""
     settle_after: Duration = 2_000_000
-    """From the beginning of the settlement day to the first OFFER_SETTLE."""
+    """The time from the beginning of the settlement day to the first OFFER_SETTLE."""
     page: Annotated[int, msgspec.Meta(ge=1, le=10**6)] = 500
     """The number of orders that one OFFER_SETTLE takes. As many are sent as the orders need."""
     page_interval: Duration = 200_000

@@ -48,11 +48,11 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     from_: PartyId
     """The sending party."""
     tx: str
-    """The transaction type, for instance TRANSFER: docs/reference/ledger.md lists all."""
+    """The transaction type, such as TRANSFER; docs/reference/transactions.md lists all."""
     body: dict[str, Any] = {}  # noqa: RUF012 - msgspec copies it
     """The fields of the transaction."""
     cosigners: tuple[PartyId, ...] = ()
-    """Parties that countersign."""
+    """The parties that co-sign the transaction."""
     expiry_height: Annotated[int, msgspec.Meta(ge=0, lt=2**62)] = 0
     """The last height at which the transaction may execute; 0: no limit."""
     expect_code: str | None = None

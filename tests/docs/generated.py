@@ -34,6 +34,7 @@ from tests.docs import (
     settings,
     transaction_reference,
     unseen,
+    workload_reference,
 )
 from tests.docs.pages import library
 from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
@@ -295,6 +296,10 @@ GENERATED: dict[str, Callable[[], str]] = {
         for name, summary, rows in transaction_reference.sections()
     ),
     "workloads": lambda: registry_table(WORKLOADS, "workload"),
+    "workload-reference": lambda: "".join(
+        f"\n## {name}\n\n{summary}\n\n{table(('field', 'type', 'default', 'meaning'), rows)}"
+        for name, summary, rows in workload_reference.sections()
+    ),
     "market-features": market_features,
     "behaviours": lambda: registry_table({**BEHAVIOURS, "twins": Twins}, "behaviour"),
     "fault-examples": faults.examples,

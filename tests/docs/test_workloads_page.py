@@ -1,0 +1,32 @@
+"""Compares the page of workload fields with the JSON Schema, which is derived separately."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from scenarios.files.options import FileTable
+from scenarios.json_schema import json_schema
+from scenarios.workload import WORKLOADS
+from tests.docs.test_pages import rows
+
+
+def paths(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> Iterator[str]:
+    """The paths of all fields below ``schema``, except the options of data files."""
+    if (name := schema.get("$ref", "").rpartition("/")[2]) not in ("", FileTable.__name__):
+        yield from paths(definitions[name], path, definitions)
+    for option in schema.get("anyOf", ()):
+        yield from paths(option, path, definitions)
+    for key, suffix in (("items", "[]"), ("additionalProperties", ".*")):
+        if isinstance(schema.get(key), dict):
+            yield from paths(schema[key], path + suffix, definitions)
+    for name, field in schema.get("properties", {}).items():
+        yield (inner := f"{path}.{name}".lstrip("."))
+        yield from paths(field, inner, definitions)
+
+
+def test_workloads_page_lists_every_field_of_every_workload_including_nested_ones() -> None:
+    definitions = json_schema()["$defs"]
+    for kind, workload in WORKLOADS.items():
+        shown = rows("docs/reference/workloads.md", f"## {kind}")
+        assert ["kind", *shown] == list(paths(definitions[workload.__name__], "", definitions))
