@@ -19,7 +19,7 @@ unexport PYTHONOPTIMIZE
 # Without cached bytecode, each process that a test or a sweep starts compiles the packages again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help run live report test test-slow lint check floors wheel bench explore etcd pysyncobj mutants counterexamples scenarios fuzz acceptance golden-update pictures lock clean
+.PHONY: help run live report test test-slow coverage docs lint check floors wheel bench explore etcd pysyncobj mutants counterexamples scenarios fuzz acceptance golden-update pictures lock clean
 
 help:
 	@echo 'make run            the flagship scenario: a real auction settled by PBFT, with faults'
@@ -27,6 +27,8 @@ help:
 	@echo 'make report         the last run (or ARGS=RUN) as one HTML file with pictures'
 	@echo 'make test           the test suite, without tests marked slow'
 	@echo 'make test-slow      only the tests marked slow'
+	@echo 'make coverage       branch coverage of all tests (or of ARGS=tests/unit/pbft), also as HTML'
+	@echo 'make docs           the manual as a site with search and an API reference, in build/docs/'
 	@echo 'make lint           check formatting, lint rules, types and import layers'
 	@echo 'make check          make lint, then all tests, including the slow ones'
 	@echo 'make floors         run a scenario with the oldest dependencies that setup.cfg allows'
@@ -43,7 +45,7 @@ help:
 	@echo 'make golden-update  regenerate transcripts and the tables in the docs (then review the diff)'
 	@echo 'make pictures       regenerate the pictures in the docs, with a real browser and terminal'
 	@echo 'make lock           regenerate requirements/*.lock (needs uv)'
-	@echo 'make clean          remove .venv and caches (runs/ stays)'
+	@echo 'make clean          remove .venv, caches, the built manual and coverage reports (runs/ stays)'
 	@echo ''
 	@echo 'Anything else:      .venv/bin/python -m chainsim --help'
 
@@ -66,6 +68,20 @@ test:
 test-slow:
 	@$(INSTALL) test
 	@$(PY) -m pytest $(WORKERS) -m slow $(ARGS)
+
+# Settings are in setup.cfg. Measuring slows the tests down, so their time limit is off.
+coverage:
+	@$(INSTALL) dev
+	@mkdir -p build
+	@$(PY) -m pytest $(WORKERS) --timeout 0 --cov --cov-report term --cov-report html $(ARGS)
+
+# Always a whole build: an incremental one would not repeat the warnings of unchanged pages.
+docs:
+	@$(INSTALL) dev
+	@rm -rf build/docs
+	@$(PY) -m sphinx --quiet --fail-on-warning --conf-dir docs/site . build/docs $(ARGS)
+	@cp build/docs/README.html build/docs/index.html
+	@echo 'The manual is in build/docs/index.html'
 
 lint:
 	@$(INSTALL) dev
@@ -151,7 +167,7 @@ LOCK := $(UV) pip compile --universal --generate-hashes --python-version 3.11 --
 	--no-header --no-annotate --no-emit-index-url --no-emit-find-links setup.cfg
 
 lock:
-	$(LOCK) --upgrade --extra report --extra test --extra browser-test --extra dev -o requirements/dev.lock
+	$(LOCK) --upgrade --extra report --extra test --extra browser-test --extra docs --extra dev -o requirements/dev.lock
 	$(LOCK) --extra report --extra test -c requirements/dev.lock -o requirements/test.lock
 	$(LOCK) --extra report -c requirements/dev.lock -o requirements/report.lock
 	$(LOCK) -c requirements/dev.lock -o requirements/run.lock
@@ -159,4 +175,4 @@ lock:
 clean:
 	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .import_linter_cache .hypothesis build dist
 	rm -rf chainsim.egg-info
-	find consensus nodes scenarios chainsim tests tools -name __pycache__ -type d -prune -exec rm -rf {} +
+	find consensus nodes scenarios chainsim docs tests tools -name __pycache__ -type d -prune -exec rm -rf {} +

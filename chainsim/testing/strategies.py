@@ -1,5 +1,7 @@
 """Hypothesis strategies for scenarios, fault schedules and transactions; needs the extra ``test``.
 
+For example::
+
     @given(schedules(n=4), orders(most=5))
     def test_survives(schedule, orders):
         c = cluster(n=4)

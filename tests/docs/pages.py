@@ -28,9 +28,8 @@ from scenarios import loader
 from scenarios.schema import Scenario
 
 ROOT = Path(__file__).parents[2]
-PAGES = tuple(
-    sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("consensus/*/README.md")])
-)
+PATTERNS = ("*.md", "docs/**/*.md", "consensus/*/README.md", "tests/**/*.md", "tools/*.md")
+PAGES = tuple(sorted(page for pattern in PATTERNS for page in ROOT.glob(pattern)))
 
 FENCE = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SECTION = re.compile(r"(<!-- generated: ([\w-]+) -->\n)(.*?)(<!-- end -->)", re.DOTALL)

@@ -1,0 +1,86 @@
+"""Sphinx's settings for ``make docs``, which builds the Markdown pages into a site.
+
+The source folder is the repository's root, so a relative link means the same as on a git host.
+The tables of ``docs/README.md`` are the navigation, and the table of modules in
+``docs/reference/public-api.md`` selects what the API reference covers.
+"""
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+from sphinx.application import Sphinx
+
+import chainsim
+
+DOCS = Path(__file__).parents[1]
+API = "docs/site/api"
+
+project = "chainsim"
+release = chainsim.__version__
+extensions = ["myst_parser", "sphinx.ext.autodoc"]
+root_doc = "README"
+include_patterns = ["*.md", "docs/**", "consensus/*/README.md", "tests/**.md", "tools/*.md"]
+exclude_patterns = [".*", "build", "runs"]
+smartquotes = False
+highlight_language = "none"
+# A block that Pygments can't parse, such as a command with a line break in quotes, is still shown.
+suppress_warnings = ["misc.highlighting_failure"]
+
+myst_heading_anchors = 6
+myst_enable_extensions = ["html_image"]
+
+autodoc_default_options = {
+    "members": True,
+    "undoc-members": True,
+    "member-order": "bysource",
+    "no-value": True,
+    # Lists the bases whose members are left out.
+    "inherited-members": "BaseException, Enum, Struct, dict, int, str, tuple",
+}
+autodoc_preserve_defaults = True
+add_module_names = False
+python_maximum_signature_line_length = 100
+toc_object_entries_show_parents = "hide"
+
+html_theme = "furo"
+html_title = f"chainsim {release}"
+html_show_copyright = False
+html_copy_source = False
+
+
+def navigation() -> Iterator[str]:
+    """Yields a hidden table of contents for the introduction and each table of the index."""
+    introduction, *tables = re.split(r"\n\n(?=\|)", (DOCS / "README.md").read_text("utf-8"))
+    for part in (introduction, *tables):
+        caption = (
+            "" if part is introduction else f":caption: {part.split('|')[1].strip().title()}\n"
+        )
+        yield f"\n```{{toctree}}\n:hidden:\n{caption}\n"
+        if part is introduction:
+            yield "All pages <docs/README>\n"
+        for title, target in re.findall(r"\[([^]]+)\]\(([^)]+)\.md\)", part):
+            page = (DOCS / target).resolve().relative_to(DOCS.parent.resolve()).as_posix()
+            if page != root_doc:
+                yield f"{title[0].upper()}{title[1:]} <{page}>\n"
+            if target == "reference/public-api":
+                yield f"{API}\n"
+        yield "```\n"
+
+
+def api_reference() -> Iterator[str]:
+    """Yields a section for each public module."""
+    page = (DOCS / "reference/public-api.md").read_text("utf-8")
+    for module in re.findall(r"^\| `([\w.]+)` \|", page, re.MULTILINE):
+        yield f"\n{module}\n{'-' * len(module)}\n\n.. automodule:: {module}\n"
+
+
+def append_generated(app: Sphinx, page: str, source: list[str]) -> None:
+    """Completes the front page and the API reference as Sphinx reads them."""
+    if generate := {root_doc: navigation, API: api_reference}.get(page):
+        source[0] += "".join(generate())
+
+
+def setup(app: Sphinx) -> None:
+    """Registers the hook with Sphinx."""
+    app.connect("source-read", append_generated)
