@@ -201,6 +201,11 @@ class CheckSuite:
         """Whether no verdict can change any more, however long the run goes on."""
         return all(check.is_decided(now_us) for check in self.checks)
 
+    def has_failed_for_good(self, name: str) -> bool:
+        """Whether the rest of the run can't change the way in which the check ``name`` fails."""
+        self.catch_up()
+        return any(check.name == name and check.has_failed_for_good() for check in self.checks)
+
     def on_message_cap(self, until_us: int) -> bool:
         """Whether some check can reach a verdict by ``until_us`` in a run at its message limit."""
         return any(check.on_message_cap(until_us) for check in self.checks)

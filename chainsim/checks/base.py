@@ -177,6 +177,11 @@ class Check:
         """Whether the verdict is final, even if the check is still waiting."""
         return True
 
+    def has_failed_for_good(self) -> bool:
+        """Whether the check has a first finding whose category the rest of the run can't change.
+        Liveness checks reorder and reclassify their findings at the end."""
+        return bool(self.findings) and self.kind != "liveness"
+
     def on_message_cap(self, until_us: int) -> bool:
         """Called when the extra time after a run reaches its message limit with no new result.
         Returns whether the check will have a verdict if the run continues to ``until_us``."""

@@ -134,11 +134,21 @@ class Simulation(Setup):
         if record.step is not UNSET and (item := self.plan[record.step]).fault is not None:
             self.world.faults.order(item.fault, item.party, record.ticket)
 
-    def run(self, progress: Callable[[Progress], None] | None = None) -> RunResult:
+    def run(
+        self, progress: Callable[[Progress], None] | None = None, *, until_failed: str = ""
+    ) -> RunResult:
         """Runs until no work is left or the duration ends, then settles open requests.
 
         Exceptions from ``progress`` propagate; ``finish("interrupted")`` gives a partial result.
+        So does the violation of the check ``until_failed``, which ends the run.
         """
+
+        def has_failed() -> bool:
+            return bool(until_failed) and self.suite.has_failed_for_good(until_failed)
+
+        def is_over() -> bool:
+            return self.settled() or has_failed()
+
         self._progress = progress
         self.world.faults.expect_no_more()
         if self.session is None:  # its instances share the child, so events must keep their order
@@ -146,8 +156,8 @@ class Simulation(Setup):
         else:
             self.world.scheduler.chunk = EXTERNAL_CHUNK
         with gc_disabled():
-            self.world.run(self.scenario.duration, stop=self.settled, progress=progress)
-            result = self.conclude()
+            self.world.run(self.scenario.duration, stop=is_over, progress=progress)
+            result = self.finish("interrupted") if has_failed() else self.conclude()
         self.release_child()
         return result
 

@@ -77,6 +77,9 @@ class Claims(Check):
         elif type(record) is NodeChanged and record.state == "down" and not self.context.lossless:
             self._observed.discard(record.node)  # a killed process may lose its last records
 
+    def has_failed_for_good(self) -> bool:
+        return bool(self.findings) and not self._postponed  # these may give an earlier finding
+
     def at_end(self, end: RunEnd) -> None:
         for record in self._postponed:
             self._count_votes(record, is_final=True)

@@ -176,7 +176,7 @@ def measure(task: Task, at_us: int) -> Point:
 def reseeded(scenario: Scenario, at_us: int, number: int, check: str = "") -> Outcome:
     """Run the scenario, switching to random streams ``number`` at ``at_us``; keys stay unchanged.
 
-    If ``check`` is given, other optional checks are skipped.
+    If ``check`` is given, the run ends at its violation, and other optional checks are skipped.
     """
 
     def begin(simulation: Simulation) -> None:
@@ -185,7 +185,8 @@ def reseeded(scenario: Scenario, at_us: int, number: int, check: str = "") -> Ou
             world.run(at_us, stop=simulation.settled)
         world.reseed(f"{at_us}/{number}")
 
-    return run_scenario(scenario, begin=begin, further=judges_of(scenario, check))
+    further = judges_of(scenario, check)
+    return run_scenario(scenario, memoise=True, begin=begin, further=further, until_failed=check)
 
 
 class _OriginalRun:
@@ -197,7 +198,7 @@ class _OriginalRun:
         self._first_us: dict[str, int] = {}
         self._last_us = 0
         further = judges_of(scenario, check)
-        outcome = run_scenario(scenario, listen=self._listen, further=further)
+        outcome = run_scenario(scenario, memoise=True, listen=self._listen, further=further)
         self.failure = outcome.failure(check)
         self.failed_us = max(1, self._first_us.get(self.failure.check, self._last_us))
 

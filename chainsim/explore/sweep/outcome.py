@@ -159,13 +159,15 @@ def run_scenario(
     further: tuple[str, ...] = (),
     begin: Callable[[Simulation], None] | None = None,
     metric: str = "",
+    until_failed: str = "",
     progress: Callable[[Progress], None] = checkpoint,
 ) -> Outcome:
     """Run a scenario with all checks and return its outcome.
 
     An exception becomes the first violation, followed by those found before it. ``memoise`` and
     ``further`` go to ``build``. ``listen`` gets the recorder before the run; ``begin`` may advance
-    the simulation. ``metric`` names a figure to measure. Raises ``Abandoned``; see ``stopping``.
+    the simulation. ``metric`` names a figure to measure, and ``until_failed`` a check whose
+    violation ends the run. Raises ``Abandoned``; see ``stopping``.
     """
     kinds, validators = fault_kinds(scenario), len(scenario.validators)
     outcome = partial(Outcome, seed=scenario.seed, kinds=kinds, validators=validators)
@@ -182,7 +184,7 @@ def run_scenario(
             coverage = Coverage(scenario, recorder)
             if begin is not None:
                 begin(simulation)
-            result = simulation.run(progress)
+            result = simulation.run(progress, until_failed=until_failed)
     except (Exception, Abandoned) as error:
         if simulation is not None:
             simulation.release_child()

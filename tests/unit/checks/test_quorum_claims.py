@@ -5,12 +5,13 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
+from chainsim.checks import CheckSuite
 from chainsim.checks.safety import claims
 from chainsim.trace.records import Claimed, NodeChanged, VotesLost
 from consensus.effects import Claim
 from consensus.errors import IncomparableClaims, InvalidClaim
 from nodes.ledger.receipts import EPOCH_END
-from tests.unit.checks.story import Act, Story, executed
+from tests.unit.checks.story import Act, Story, executed, hear
 from tests.unit.checks.test_claims import claimed, verdict
 
 
@@ -94,3 +95,12 @@ def test_covers_refuses_votes_of_another_type():
 def test_malformed_signers_are_refused(rule, by):
     with pytest.raises(InvalidClaim, match="`by`"):
         Claim("k", 1, rule, by=by)
+
+
+def test_violation_is_not_final_while_a_postponed_claim_may_give_an_earlier_one():
+    contradiction = [claimed(3, "v0", "k", 1), claimed(4, "v0", "k", 2)]
+    for records, is_final in ((contradiction, True), ([relies("a"), *contradiction], False)):
+        suite = CheckSuite(Story().context(lossless=False), ["claims"])
+        hear(suite, records)
+        assert suite.has_failed_for_good("claims") == is_final
+        assert suite.so_far()

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.cli import output, when
 from chainsim.exit_codes import Interrupted
@@ -29,11 +30,13 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MILESTONES, Record
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
+from scenarios.workload.transfers import Transfers
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import quick_base
 
 FORK = Planted("tests.mutants", 2)
 SMALL = {"points": 4, "tries": 4}
+LATE_TRAFFIC = Transfers(rate=20 * 3600, start=20_000_000, stop=25_000_000)
 
 
 @cache
@@ -115,6 +118,24 @@ def test_measuring_a_point_again_gives_the_same_failure_count() -> None:
     assert measure(task, point.at_us) == point
     low, high = point.interval
     assert 0 <= low <= point.share <= high <= 1
+
+
+@pytest.mark.slow
+def test_reseeded_run_ends_at_the_violation_and_fails_like_the_complete_run() -> None:
+    busier = replace(failing(), duration=30_000_000, workload=(*failing().workload, LATE_TRAFFIC))
+    with planted(FORK):
+        complete = reseeded(busier, curve().failed_us, 0)
+        stopped = reseeded(busier, curve().failed_us, 0, "agreement")
+    assert stopped.fails_like(complete.failure("agreement"))
+    assert stopped.deliveries < complete.deliveries / 2
+
+
+@pytest.mark.parametrize(("name", "is_final"), [("agreement", True), ("liveness", False)])
+def test_finding_ends_a_reseeded_run_unless_it_is_about_liveness(name: str, is_final: bool) -> None:
+    suite = build(quick_base()).suite
+    next(check for check in suite.checks if check.name == name).fail(1, "v0", 1, "violated")
+    assert suite.has_failed_for_good(name) == is_final
+    assert not suite.has_failed_for_good("validity")
 
 
 @pytest.mark.slow
