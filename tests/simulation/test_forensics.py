@@ -16,8 +16,6 @@ from scenarios.loader import load, load_text
 from tests.cases import sized
 from tests.simulation.runs import BASE, Run
 
-pytestmark = pytest.mark.slow
-
 EXPECT = '\n[expect]\nsafety = "violated"\nliveness = "ignore"\n'
 SIZES = (4, 5, 6, 7)
 SEEDS = (1, 2, 3, 4)
@@ -108,6 +106,17 @@ def investigated(n: int, seed: int, faults: str, protocol: str = "pbft") -> Inve
     return investigate_scenario(scenario)[0]
 
 
+def test_two_colluders_among_four_are_convicted_by_evidence_that_verifies() -> None:
+    culprits, faults = colluders(4)
+    found = investigated(4, 1, faults)
+    assert list(found.findings.culprits) == culprits
+    assert found.honest == ("v2", "v3")
+    files = [evidence_file(proof, found.origin) for proof in found.findings.proofs]
+    assert files
+    assert all(it is not None and judge(it, found.origin.scheme).holds for it in files)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(("n", "seed"), sized(RUNS[:1], RUNS))
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(
@@ -139,6 +148,7 @@ def test_rule_34_a_fork_convicts_more_than_f_validators_and_no_honest_one(
         assert judge(content, found.origin.scheme).holds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("n", sized([5], SIZES))
 def test_one_colluder_fewer_than_the_quorum_overlap_causes_no_fork(n: int) -> None:
     culprits, faults = colluders(n)
@@ -150,6 +160,7 @@ def test_one_colluder_fewer_than_the_quorum_overlap_causes_no_fork(n: int) -> No
     assert found.findings.culprits == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("n", sized([7], [7, 8, 10]))
 def test_a_coalition_of_f_validators_causes_no_fork(n: int) -> None:
     members = names(ids(range(max_faulty(n))))
@@ -160,6 +171,7 @@ def test_a_coalition_of_f_validators_causes_no_fork(n: int) -> None:
     assert set(run.proven()) <= set(ids(range(max_faulty(n))))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", sized([1], [1, 2]))
 def test_single_byzantine_accomplice_violates_no_property(seed: int) -> None:
     fault = '\n[[faults]]\nkind = "byzantine"\nnode = "v2"\nbehaviour = "accomplice"\n'
@@ -168,6 +180,7 @@ def test_single_byzantine_accomplice_violates_no_property(seed: int) -> None:
     assert run.proven() == {}
 
 
+@pytest.mark.slow
 def test_forensics_of_a_recorded_fork_names_the_colluders(tmp_path: Path) -> None:
     scenario = load("colluders-fork")
     summary = run_recorded(scenario, tmp_path, "off")

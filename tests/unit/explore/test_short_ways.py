@@ -55,6 +55,18 @@ def _few_validators_go_ahead_too(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(world, "MIN_LOOK_AHEAD_NODES", 1)
 
 
+def test_cpu_lookahead_changes_nothing_in_a_short_busy_run_with_crashes() -> None:
+    """The crashes are staggered, so that some fall into a CPU's work on a queue of votes."""
+    text = BUSY.format(seed=1, n=7, verify="5ms")
+    text = text.replace('"1s"', '"50ms"').replace('"2s"', '"300ms"')
+    for i in range(1, 7):
+        text += f'[[faults]]\nkind = "crash"\nnode = "v{i}"\nat = "{170 + 17 * i}ms"\nfor = "5ms"\n'
+    scenario = load_text(text, "busy")
+    short, ahead = came_to(scenario, plain=False)
+    assert ahead
+    assert short == came_to(scenario, plain=True)[0]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["random", "swarm"])
 def test_fast_and_plain_paths_agree_under_random_faults(strategy: str) -> None:

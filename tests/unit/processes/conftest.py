@@ -31,8 +31,8 @@ def logged(monkeypatch) -> io.StringIO:
 
 
 @pytest.fixture
-def submit(monkeypatch, capsys):
-    """Runs the command in a thread, and its client in the test's loop, beside the validators."""
+def blocking(monkeypatch):
+    """Runs a call in a thread, and its client in the test's loop, beside the validators."""
 
     async def hosted(work):
         clock = trio.lowlevel.current_clock()
@@ -42,16 +42,26 @@ def submit(monkeypatch, capsys):
         finally:
             clock.autojump_threshold = math.inf
 
-    async def run(folder: Path, *arguments: str) -> tuple[int, str]:
+    async def run(call):
         clock = trio.lowlevel.current_clock()
         clock.autojump_threshold = math.inf  # time stands still while only the thread works
         try:
-            code = await run_sync(
-                lambda: command.main([str(folder), *arguments], standalone_mode=False)
-            )
+            return await run_sync(call)
         finally:
             clock.autojump_threshold = 0
-        return code, "".join(capsys.readouterr())
 
     monkeypatch.setattr(event_loop, "run", lambda work: trio.from_thread.run(hosted, work))
+    return run
+
+
+@pytest.fixture
+def submit(blocking, capsys):
+    """Runs the command ``submit``, and returns its exit code and output."""
+
+    async def run(folder: Path, *arguments: str) -> tuple[int, str]:
+        code = await blocking(
+            lambda: command.main([str(folder), *arguments], standalone_mode=False)
+        )
+        return code, "".join(capsys.readouterr())
+
     return run
