@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import E_CAP
-from nodes.ledger.currencies import USD
+from nodes.ledger.currencies import USD, amount
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.metals import value_cents
 from nodes.ledger.instruments.pricing import UNIT_E4, locked_value_cents
@@ -77,7 +77,7 @@ def _cap(context: Context, neutral: Genesis) -> Iterator[str]:
             entry = workload_name(context.workloads, issue.workload)
             yield (
                 f"{entry} issues {series.id} on {issue.day}, which leaves up to "
-                f"{total // 100:,} {USD} outstanding. Above Pakistan's cap of {cap // 100:,} {USD} "
+                f"{amount(total, USD)} outstanding. Above Pakistan's cap of {amount(cap, USD)} "
                 f"the ledger answers {E_CAP}; state genesis.policies.programme_cap"
             )
 

@@ -8,7 +8,7 @@ from decimal import Decimal
 from functools import cache
 from typing import Any, Final
 
-from nodes.ledger.currencies import CURRENCIES, PKR
+from nodes.ledger.currencies import CURRENCIES, OUNCES, PKR
 from scenarios.data_files import data_names, data_text
 from scenarios.genesis_spec import GenesisSpec
 from scenarios.syntax.minor_units import token_decimals
@@ -16,8 +16,6 @@ from scenarios.units import places_of
 
 Raw = dict[str, Any]
 """An unvalidated table of a scenario."""
-
-_OUNCE_PLACES: Final = 3
 
 
 def tables(parent: Raw, field: str) -> Iterator[Raw]:
@@ -78,7 +76,7 @@ class RawGenesis:
         """The decimal places of each series: those of its currency, or of a fine ounce."""
         tokens = token_decimals(self._own)
         return {
-            id_: places_of(currency, tokens) if currency else _OUNCE_PLACES
+            id_: places_of(currency or OUNCES, tokens)
             for id_, currency in self.series_currencies().items()
             if id_ not in self.currencies
         }

@@ -30,26 +30,24 @@ from __future__ import annotations
 
 import datetime
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from decimal import Context, Decimal, Inexact, InvalidOperation, Overflow
 from itertools import pairwise
-from types import MappingProxyType
 from typing import Annotated, Any, Final
 
 import msgspec
 
 from nodes.ledger.currencies import CURRENCIES as CURRENCIES  # noqa: PLC0414
 from nodes.ledger.currencies import MAX_DECIMALS
+from nodes.ledger.currencies import NO_DECIMALS as NO_DECIMALS  # noqa: PLC0414
+from nodes.ledger.currencies import Decimals as Decimals  # noqa: PLC0414
+from nodes.ledger.currencies import places_of as places_of  # noqa: PLC0414
 
 PPM: Final = 1_000_000
 """Parts per million in one."""
 
 FACE_PLACES: Final = 2
 """The decimal places of a security's face value, if its currency is not known."""
-
-Decimals = Mapping[str, int]
-"""Token -> its decimal places. A token is a currency of the ledger that ISO 4217 doesn't list."""
-NO_DECIMALS: Final[Decimals] = MappingProxyType({})
 
 _LARGEST: Final = 10**18
 """Larger quantities are rejected, because they would overflow 64 bits downstream."""
@@ -333,11 +331,6 @@ def show_ppm(ppm: int) -> Decimal:
 _MONEY_WANTED: Final = 'an amount with its currency or series, like "1000000.00 PKR"'
 
 
-def places_of(asset: str, decimals: Decimals, default: int = 0) -> int:
-    """The decimal places of a currency or token; ``default`` for any other asset."""
-    return CURRENCIES.get(asset, decimals.get(asset, default))
-
-
 def decimals_advice(token: str) -> str:
     """The remedy for an amount that is finer than its token's minor unit."""
     return f"a token has the decimals of genesis.decimals, like {{ {token} = {MAX_DECIMALS} }}"
@@ -388,7 +381,8 @@ def parse_major(text: str, series_places: Decimals) -> Amount | None:
 
 
 def show_amount(amount: Amount, decimals: Decimals = NO_DECIMALS) -> str:
-    """Format an amount as in ``"1000000.00 PKR"``."""
+    """Write an amount as a scenario file does: ``"1000000.00 PKR"``. Text for people uses
+    ``nodes.ledger.currencies``."""
     places = places_of(amount.asset, decimals)
     if not places:
         return f"{amount.minor} {amount.asset}"

@@ -86,7 +86,7 @@ def _check(check: CheckLine, expect: Expect) -> Case:
 
 
 def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
-    name, message = f"expect {line.name}", f"wanted {line.wanted}, got {line.got}"
+    name, message = f"expect {line.name}", f"wanted {line.shown.wanted}, got {line.shown.got}"
     if not line.applicable:
         return Case(name, "skipped", f"not applicable: {message}")
     if not line.ok:

@@ -87,7 +87,7 @@ class Ledger:
                 cash = (*self._amount(amount, currency), currency)
                 day = due and datetime.date.fromisoformat(due)
                 split = (*self._amount(tax, currency), *self._amount(net, currency))
-                places = 3 if unit == OUNCES else self._places.get(unit)
+                places = places_of(unit, {}) if unit == OUNCES else self._places.get(unit)
                 major = None if places is None else Decimal(f"{quantity}E-{places}")
                 yield (*row[: len(head)], *cash, quantity, day, *rest, *split, major, unit)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from decimal import Decimal
 from html import escape
 from importlib import import_module
 from itertools import islice
@@ -55,7 +56,8 @@ class Table(dict[str, list[Any]]):
         return zip(*self.values(), strict=True)
 
     def _shown(self) -> list[list[str]]:
-        return [list(map(_cell, row)) for row in (tuple(self), *islice(self._rows(), SHOWN_ROWS))]
+        rows = (tuple(self), *islice(self._rows(), SHOWN_ROWS))
+        return [list(map(_cell, self, row)) for row in rows]
 
     def _footer(self) -> str:
         count = f"{len(self):,} row{'s' * (len(self) != 1)}"
@@ -87,7 +89,9 @@ def without_math(html: str) -> str:
     return f'<div class="tex2jax_ignore mathjax_ignore">{html}</div>'
 
 
-def _cell(value: object) -> str:
+def _cell(column: str, value: object) -> str:
+    if type(value) in (int, Decimal) and str(column).endswith(("_minor", "_major")):
+        return f"{value:,}"
     text = "" if value is None else " ".join(harmless(str(value)).split())
     return text if len(text) <= SHOWN_CHARACTERS else text[: SHOWN_CHARACTERS - 1] + "…"
 

@@ -237,7 +237,7 @@ class Check:
             return CheckResult(self.name, self.kind, True, say(self.held()))
         detail = str(self.findings[0])
         if self._breaches > 1:
-            detail += f" (and {self._breaches - 1} more)"
+            detail += f" (and {self._breaches - 1:,} more)"
         kept, omitted = tuple(self.findings), self._breaches - len(self.findings)
         return CheckResult(self.name, self.kind, False, detail, kept, omitted=omitted)
 

@@ -7,7 +7,6 @@ from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-import msgspec
 import rich_click as click
 
 from chainsim.cli import options, output
@@ -102,8 +101,8 @@ def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
 
 
 def _fields(compared: Comparison) -> dict[str, object]:
-
-    rows = [{**msgspec.to_builtins(row), "equal": row.equal} for row in compared.rows]
+    fields = ("section", "name", "values", "change", "equal")
+    rows = [{name: getattr(row, name) for name in fields} for row in compared.rows]
     return {
         "equal": compared.equal,
         "runs": compared.runs,
@@ -126,7 +125,7 @@ def _sections(rows: Sequence[Row], runs: Sequence[str], width: int) -> Iterator[
     from rich.text import Text
 
     def cells(row: Row, room: int = DIGITS) -> list[str]:
-        values = [it[: min(room, DIGITS)] if row.name in HASH_ROWS else it for it in row.values]
+        values = [it[: min(room, DIGITS)] if row.name in HASH_ROWS else it for it in row.shown]
         return [f"{' ' if row.equal else '≠'} {_place(row)[1]}", *values, row.change]
 
     def table(lines: Sequence[Sequence[str]], style: str = "") -> Table:

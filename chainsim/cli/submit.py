@@ -13,12 +13,12 @@ import rich_click as click
 from chainsim.cli import due, options, output, request_file
 from chainsim.cli.options import FOLDER, duration, refusing
 from chainsim.exit_codes import DISK_FULL, ExitCode, Refused
-from chainsim.text.amounts import unit_of
+from chainsim.text.amounts import OUNCES, genesis_units
 from chainsim.text.quantities import seconds
 from chainsim.text.receipts import readable
+from nodes.ledger.currencies import PKR
 from nodes.ledger.later_rules import advice
 from nodes.ledger.transactions import decode
-from scenarios.units import Amount, show_amount
 
 if TYPE_CHECKING:
     from chainsim.processes.deployed.folder import Folder
@@ -341,37 +341,46 @@ def _final_text(folder: Folder, result: Result) -> str:
         text += " (sent by an earlier call)"
     elif result.latency_us is not None:
         text += f", after {seconds(result.latency_us)}"
-    units = {it.id: unit_of(it) for it in folder.spec.genesis.series}
-    detail = readable(result.detail, units, decimals=dict(folder.spec.genesis.decimals))
+    detail = readable(result.detail, genesis_units(folder.spec.genesis), _subject(result.body))
     return text + f": {detail}".rstrip(": ")
 
 
 def _name(folder: Folder, result: Result) -> str:
     """Describes, on one line, the transaction that a result belongs to."""
     reference = f" (reference {result.reference})" if result.reference else ""
-    fields = _fields_text(result.body, folder)
+    fields = _fields_text(result.body, folder, _subject(result.body))
     return f"{result.type} {fields}".strip() + reference
 
 
-def _fields_text(fields: dict[str, Any], folder: Folder) -> str:
-    from chainsim.processes.deployed.cosigning.request_text import block_time
-
-    return ", ".join(
-        f"{key.removesuffix('_us')} = {block_time(folder, value)}"
-        if key.endswith("_us") and isinstance(value, int)
-        else f"{key} = {_value_text(value, folder)}"
-        for key, value in fields.items()
-    )
+def _subject(body: dict[str, Any]) -> str:
+    """The asset of those amounts in a transaction and its receipt that state none; else empty."""
+    if "denomination" in body:
+        return OUNCES if body.get("metal") else str(body.get("currency", PKR))
+    money = body.get("amount")
+    asset = money.get("asset") if isinstance(money, dict) else ""
+    return str(asset or body.get("series") or body.get("scope") or "")
 
 
-def _value_text(value: Any, folder: Folder) -> str:
+def _fields_text(fields: dict[str, Any], folder: Folder, subject: str) -> str:
+    from chainsim.processes.deployed.cosigning.request_text import AMOUNTS, block_time
+
+    def field(key: str, value: Any) -> str:
+        if key.endswith("_us") and isinstance(value, int):
+            return f"{key.removesuffix('_us')} = {block_time(folder, value)}"
+        if key in AMOUNTS and isinstance(value, int):
+            value = {"asset": subject, "amount": value}
+        return f"{key} = {_value_text(value, folder, subject)}"
+
+    return ", ".join(field(*it) for it in fields.items())
+
+
+def _value_text(value: Any, folder: Folder, subject: str) -> str:
     if isinstance(value, dict):
         if value.keys() == {"asset", "amount"}:
-            decimals = dict(folder.spec.genesis.decimals)
-            return show_amount(Amount(value["amount"], value["asset"]), decimals)
-        return f"{{{_fields_text(value, folder)}}}"
+            return genesis_units(folder.spec.genesis).text(value["amount"], value["asset"])
+        return f"{{{_fields_text(value, folder, subject)}}}"
     if isinstance(value, list):
-        return f"[{', '.join(_value_text(it, folder) for it in value)}]"
+        return f"[{', '.join(_value_text(it, folder, subject) for it in value)}]"
     return str(value) if str(value).isprintable() and value != "" else repr(value)
 
 
@@ -386,12 +395,10 @@ def _show_balance(folder: Path, account: str, timeout_us: int, as_json: bool) ->
         output.write_json({**msgspec.to_builtins(found), "exit_code": 0})
         return ExitCode.OK
     output.write(f"{account} at height {found.height}:{'' if found.holdings else ' empty'}\n")
-    decimals = dict(party.spec.genesis.decimals)
+    units = genesis_units(party.spec.genesis)
     for it in found.holdings:
         parts = {"free": it.free, "reserved": it.reserved, "frozen": it.frozen}
-        shown = (
-            f"{show_amount(Amount(n, it.asset), decimals)} {name}" for name, n in parts.items() if n
-        )
+        shown = (f"{units.text(n, it.asset)} {name}" for name, n in parts.items() if n)
         output.write(f"  {', '.join(shown)}\n")
     return ExitCode.OK
 

@@ -16,7 +16,7 @@ import msgspec
 from chainsim.checks.results import all_receipts
 from chainsim.results.request_log import Position, refusals_in
 from chainsim.results.settlement import DVP_STEPS, cancelled_by
-from chainsim.text.amounts import OUNCES, unit_of
+from chainsim.text.amounts import amount, unit_of
 from nodes.block import Block
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.execution import Ledger
@@ -24,7 +24,6 @@ from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.kinds import DAY, PARTY, PROGRAMME, SERIES, UPCOMING
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Series
-from scenarios.units import places_of
 
 
 class Money:
@@ -43,9 +42,9 @@ class Money:
         self.overdrawn = 0
         """Balances below zero: must stay 0."""
         self.refused = 0
-        for (account, asset, _), amount in opening.items():
-            self._move(account, asset, amount)
-            self.issued[asset] = self.issued.get(asset, 0) + amount
+        for (account, asset, _), minor in opening.items():
+            self._move(account, asset, minor)
+            self.issued[asset] = self.issued.get(asset, 0) + minor
 
     @property
     def open_dvps(self) -> int:
@@ -82,12 +81,12 @@ class Money:
         for posting in receipt.postings:
             if self.balances[posting.account, posting.asset] < 0:
                 self.overdrawn += 1
-        for asset, amount in receipt.minted:
-            self.issued[asset] = self.issued.get(asset, 0) + amount
+        for asset, minor in receipt.minted:
+            self.issued[asset] = self.issued.get(asset, 0) + minor
 
-    def _move(self, account: str, asset: str, amount: int) -> None:
-        self.balances[account, asset] = self.balances.get((account, asset), 0) + amount
-        self.total[asset] = self.total.get(asset, 0) + amount
+    def _move(self, account: str, asset: str, delta: int) -> None:
+        self.balances[account, asset] = self.balances.get((account, asset), 0) + delta
+        self.total[asset] = self.total.get(asset, 0) + delta
 
 
 class SeriesStatus(msgspec.Struct, frozen=True):
@@ -115,10 +114,10 @@ class LedgerStatus(msgspec.Struct, frozen=True):
     series: tuple[SeriesStatus, ...] = ()
     decimals: tuple[tuple[str, int], ...] = ()
 
-    def places(self, asset: str) -> int:
-        """The decimal places of a currency, or of a series' face value or weight."""
+    def brief(self, minor: int, asset: str) -> str:
+        """An abbreviated amount with its unit, but without the name of its series."""
         unit = next((each.unit for each in self.series if each.id == asset), asset)
-        return 3 if unit == OUNCES else places_of(unit, dict(self.decimals))
+        return amount(minor, unit, decimals=dict(self.decimals), is_brief=True)
 
     @property
     def coupons_due(self) -> int:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from decimal import Decimal
 from typing import Any, Final
 
 from chainsim.dashboard.facts import RunInfo
@@ -99,16 +98,6 @@ def with_names(text: str) -> str:
 def stamp(clock: Clock, at_us: int, digits: int = 3) -> str:
     """A time for a column, truncated to ``digits`` decimals: ``12.345`` or ``10:15:04.345``."""
     return clock.time(at_us, exact=True).removesuffix(" s")[: digits - 6 or None]
-
-
-def amount(minor: int, places: int = 2) -> str:
-    """Formats minor currency units compactly as major units: ``521.15 m``, ``30.00 bn``."""
-    units, sign = abs(minor) // 10**places, "-" if minor < 0 else ""
-    for size, name in ((10**9, " bn"), (10**6, " m")):
-        if units >= size:
-            hundredths = units * 100 // size
-            return f"{sign}{hundredths // 100:,}.{hundredths % 100:02d}{name}"
-    return f"{Decimal(minor).scaleb(-places):,f}"
 
 
 def sparkline(values: Sequence[int | None]) -> str:

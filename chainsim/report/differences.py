@@ -10,12 +10,14 @@ from __future__ import annotations
 import tomllib
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from itertools import product, zip_longest
 from pathlib import Path
 from typing import Any, Final
 
 import msgspec
 
+from chainsim.report import compared_amounts
 from chainsim.report.comparison_words import has_like_money, in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
@@ -24,6 +26,7 @@ from chainsim.results.settlements import wording
 from chainsim.results.settlements.values import Line
 from chainsim.results.summary import RunSummary
 from chainsim.runs.replay import Difference, milestones, record_text
+from chainsim.text.amounts import Units
 from chainsim.text.quantities import seconds
 from scenarios.metrics import METRICS
 
@@ -43,6 +46,13 @@ class Row(msgspec.Struct, frozen=True):
     values: tuple[str, ...]
     change: str = ""
     """The difference from the first run to the second, if exactly two numbers are compared."""
+    readable: tuple[str, ...] = ()
+    """The values with separators and units, if ``values`` are raw fields for ``--json``."""
+
+    @property
+    def shown(self) -> tuple[str, ...]:
+        """The values for people."""
+        return self.readable or self.values
 
     @property
     def equal(self) -> bool:
@@ -87,17 +97,20 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     """Compares run folders in the given order, named by ``labels``. Raises ``NoSummary``."""
     summaries = [read_summary(folder) for folder in folders]
     names = tuple(labels) or names_of(folders)
-    settings = _rows("scenario", [_scenario(folder) for folder in folders])
+    documents = [_scenario(folder) for folder in folders]
+    stated = [dict(_flat(it)) for it in documents]
+    settings = _rows("scenario", stated, list(map(compared_amounts.settings, documents, stated)))
     rows = [*_money(summaries), *_figures(summaries)]
     for section, values_of in SECTIONS.items():
-        rows += _rows(section, [values_of(summary) for summary in summaries])
+        readable = [READABLE[section](it) for it in summaries] if section in READABLE else []
+        rows += _rows(section, [values_of(summary) for summary in summaries], readable)
     if len({summary.version for summary in summaries}) > 1:
         rows = [row for row in rows if not _is_added_check(row)]
     partings = tuple(_divergences(folders, summaries, names))
     compared = Comparison(names, (*settings, *rows), partings)
     if compared.equal:
         return compared
-    changed = [(row.name, *row.values) for row in settings if not row.equal]
+    changed = [(row.name, *row.shown) for row in settings if not row.equal]
     return msgspec.structs.replace(compared, words=in_words(names, summaries, changed))
 
 
@@ -130,9 +143,15 @@ def _change(values: Sequence[Any], show: Callable[[Any], str]) -> str:
     return text
 
 
-def _rows(section: str, found: Sequence[dict[str, str]]) -> list[Row]:
+def _rows(
+    section: str, found: Sequence[dict[str, str]], readable: Sequence[dict[str, str]]
+) -> list[Row]:
     """Builds a comparison row for each quantity that any run has."""
-    return [_row(section, name, [values.get(name) for values in found]) for name in _keys(found)]
+
+    def values(runs: Sequence[dict[str, str]], name: str) -> tuple[str, ...]:
+        return tuple(it.get(name, ABSENT) for it in runs)
+
+    return [Row(section, it, values(found, it), "", values(readable, it)) for it in _keys(found)]
 
 
 def _identity(summary: RunSummary) -> dict[str, str]:
@@ -160,9 +179,12 @@ def _money(summaries: Sequence[RunSummary]) -> Iterator[Row]:
             yield Row(MONEY, f"{asset} {heading}", texts)
 
 
-def _settlement(summary: RunSummary) -> dict[str, str]:
+def _settlement(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
     """The fields of the settlement, except those that describe the run without faults."""
-    fields = _flat(msgspec.to_builtins(summary.settlement), keys=ITEM_KEYS)
+    found = msgspec.to_builtins(summary.settlement)
+    if is_readable:
+        found = compared_amounts.settlement(found, Units(decimals=summary.obligations.decimals))
+    fields = _flat(found, keys=ITEM_KEYS)
     return {path: value for path, value in fields if "].baseline." not in path}
 
 
@@ -197,9 +219,9 @@ def _checks(summary: RunSummary) -> dict[str, str]:
     }
 
 
-def _expectations(summary: RunSummary) -> dict[str, str]:
-    lines = (line for line in summary.expectations if line.applicable)
-    return {line.name: _verdict(line.ok, f"{line.wanted}, got {line.got}") for line in lines}
+def _expectations(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
+    lines = ((it, it.shown if is_readable else it) for it in summary.expectations if it.applicable)
+    return {it.name: _verdict(it.ok, f"{side.wanted}, got {side.got}") for it, side in lines}
 
 
 def _verdict(ok: bool, detail: str) -> str:
@@ -226,12 +248,17 @@ SECTIONS: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
 }
 """Extracts each section's values from a summary; shown in order after scenario and figures."""
 
+READABLE: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
+    "expectations": partial(_expectations, is_readable=True),
+    "settlement": partial(_settlement, is_readable=True),
+}
+"""Extracts the same values for people, in the sections that have raw amounts."""
 
-def _scenario(folder: Path) -> dict[str, str]:
-    """Every value of the resolved scenario, by its path."""
+
+def _scenario(folder: Path) -> dict[str, Any]:
+    """The document of the resolved scenario; empty if it can't be read."""
     try:
-        text = (folder / run_folder.SCENARIO).read_text(encoding="utf-8")
-        return dict(_flat(tomllib.loads(text)))
+        return tomllib.loads((folder / run_folder.SCENARIO).read_text(encoding="utf-8"))
     except (OSError, ValueError):
         return {}
 

@@ -9,12 +9,9 @@ import msgspec
 
 from chainsim.export.chain import Unreadable, opened
 from chainsim.results import run_folder
-from chainsim.text.amounts import OUNCES, amount
-from nodes.ledger.currencies import CURRENCIES
-from scenarios.genesis import decimals_of, home_currency, merged, series_currency
+from chainsim.text.amounts import OUNCES, Units, scenario_units
 from scenarios.plan.probe import PROBE_EXPIRY
 from scenarios.schema import Scenario
-from scenarios.units import Decimals
 
 MAX_ROWS = 300
 """Limit on the balances that the report lists."""
@@ -51,7 +48,6 @@ EMPTY = LedgerMeasures((), (), (), 0)
 
 def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     """Summarises the chain in a run folder; None if it is missing or unreadable."""
-    decimals = decimals_of(scenario)
     try:
         with opened(folder / run_folder.CHAIN) as chain:
             receipts = chain.execute(RECEIPTS, (str(PROBE_EXPIRY),)).fetchall()
@@ -69,27 +65,19 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     return LedgerMeasures(
         receipts=tuple((type_ or "(not executed)", code, count) for type_, code, count in receipts),
         totals=tuple(
-            (asset, readable(total, asset, units, decimals), len(accounts))
+            (asset, units.text(total, asset), len(accounts))
             for asset, (total, accounts) in sorted(totals.items())
         ),
         balances=tuple(
-            (account, asset, partition, readable(minor, asset, units, decimals))
+            (account, asset, partition, units.text(minor, asset))
             for account, asset, partition, minor in rows[:MAX_ROWS]
         ),
         holdings=len(rows),
     )
 
 
-def _units(scenario: Scenario, chain: Connection) -> dict[str, str]:
-    """The unit of each series: the currency of its face value, or ``OUNCES``."""
-    spec = merged(scenario)
-    home = home_currency(spec)
-    listed = ((it.id, it.metal, series_currency(it, home)) for it in spec.series)
-    return {id_: OUNCES if metal else it for id_, metal, it in (*listed, *chain.execute(DEFINED))}
-
-
-def readable(minor: int, asset: str, units: dict[str, str], decimals: Decimals) -> str:
-    """Formats cash or face value in major units; ``units`` has the unit of each series."""
-    text = amount(minor, asset, units.get(asset) or "", decimals)
-    is_known = asset in CURRENCIES or asset in decimals or units.get(asset)
-    return text if is_known else f"{text} (in minor units)"
+def _units(scenario: Scenario, chain: Connection) -> Units:
+    """The units of the scenario's assets, and of the series that the chain has defined."""
+    known = scenario_units(scenario)
+    defined = {id_: OUNCES if metal else it for id_, metal, it in chain.execute(DEFINED)}
+    return Units({**known.series, **{id_: it for id_, it in defined.items() if it}}, known.decimals)

@@ -213,7 +213,9 @@ def _expected(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
             else "the scenario is designed to show this failure"
         )
     words = first_few(
-        MISSED.get(it.subject, MISSED[None]).format(name=it.name, got=it.got, wanted=it.wanted)
+        MISSED.get(it.subject, MISSED[None]).format(
+            name=it.name, got=it.shown.got, wanted=it.shown.wanted
+        )
         for it in summary.expectations
         if not it.ok and it.subject not in outcome.violated
     )

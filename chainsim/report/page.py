@@ -44,7 +44,7 @@ from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, notes, verdict
 from chainsim.text.foreign import harmless, harmless_json
 from chainsim.text.names import shown_node
-from chainsim.text.quantities import seconds
+from chainsim.text.quantities import grouped, seconds
 from scenarios import loader
 
 COMPONENTS: Final = ("bokeh", "bokeh-gl")
@@ -155,6 +155,7 @@ def page(observed: Observed) -> str:
         changed=changes_wording,
         breaches=BREACHES,
         auction_overview=auction_overview,
+        grouped=grouped,
         figure_names=tables.figure_names,
         ledger=ledger.measures(observed.folder, observed.scenario) or ledger.EMPTY,
         evidence=_evidence(observed),

@@ -22,7 +22,7 @@ def complaints(
         return [_line(check) for check in checks if check.name in names and not check.ok]
     lines = [_line(c) for c in checks if not c.ok and not tolerated(c, expect)]
     lines += [
-        f"expected {row.name}: wanted {row.wanted}, got {row.got}"
+        f"expected {row.name}: wanted {row.shown.wanted}, got {row.shown.got}"
         for row in result.expectations
         if not row.ok and row.subject not in ("safety", "liveness", "sometimes")
     ]

@@ -18,14 +18,14 @@ from chainsim.results.obligations.values import Obligations
 from chainsim.results.outcome import SAFETY_KINDS
 from chainsim.results.refusals import refused_steps
 from chainsim.results.requests import Requests
-from chainsim.results.summary import IGNORED, CheckLine, ExpectationLine, Subject
+from chainsim.results.summary import IGNORED, CheckLine, ExpectationLine, Shown, Subject
+from chainsim.text.amounts import scenario_units
 from chainsim.text.receipts import Refusals
 from consensus.external import command_of
 from consensus.types import Committee
 from nodes.ledger.codes import E_CALENDAR
 from nodes.ledger.receipts import Receipt
-from scenarios.expect_spec import Expect, ExpectReceipts
-from scenarios.genesis import decimals_of
+from scenarios.expect_spec import Expect, ExpectMetric, ExpectReceipts
 from scenarios.metrics import METRICS, NUMBER, comparable, shown
 from scenarios.schema import Scenario, declared
 from scenarios.units import parse_amount, show_amount, show_duration
@@ -102,8 +102,12 @@ def exit_code(
     return decisive(codes)
 
 
-def _row(name: str, ok: bool, wanted: object, got: object) -> ExpectationLine:
-    return ExpectationLine(name=name, ok=ok, wanted=str(wanted), got=str(got))
+def _row(
+    name: str, ok: bool, wanted: object, got: object, readable: Shown | None = None
+) -> ExpectationLine:
+    line = ExpectationLine(name=name, ok=ok, wanted=str(wanted), got=str(got))
+    is_plain = readable is None or readable == line.shown
+    return line if is_plain else msgspec.structs.replace(line, readable=readable)
 
 
 def _safety(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -135,7 +139,8 @@ def _height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     if expect.min_height is not None:
         height = facts.figures["height"].value
         ok = height >= expect.min_height
-        yield _row("min_height", ok, f"at least {expect.min_height}", height)
+        readable = Shown(f"at least {expect.min_height:,}", f"{height:,}")
+        yield _row("min_height", ok, f"at least {expect.min_height}", height, readable)
 
 
 def _view_changes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -153,24 +158,31 @@ def _finality(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def _compared(
-    facts: Facts, name: str, sign: str, bound: int, missing: str = "nothing measured"
+    facts: Facts,
+    name: str,
+    sign: str,
+    bound: int,
+    missing: str = "nothing measured",
+    separator: str = "",
 ) -> tuple[bool, str]:
     """Whether a metric certainly satisfies a bound, and its formatted value."""
     figure = facts.figures.get(name)
     if figure is None:
         return False, missing
-    got = _measured(name, figure.value, bound)
+    got = _measured(name, figure.value, bound, separator)
     if figure.at_most is not None and figure.meets(sign, bound):
-        got += f" to {_measured(name, figure.at_most, bound)}"
+        got += f" to {_measured(name, figure.at_most, bound, separator)}"
     elif figure.at_least:
         got = f"at least {got}"
     return figure.meets(sign, bound), got
 
 
-def _measured(name: str, value: int, bound: int) -> str:
+def _measured(name: str, value: int, bound: int, separator: str) -> str:
     """Format a metric's value, unrounded if rounding would make it look equal to ``bound``."""
     rounded = FORMATS[METRICS[name].unit]
-    if METRICS[name].value == NUMBER or (value != bound and rounded(value) == rounded(bound)):
+    if METRICS[name].value == NUMBER:
+        return f"{value:{separator}}"
+    if value != bound and rounded(value) == rounded(bound):
         return shown(name, value)
     return rounded(value)
 
@@ -240,11 +252,12 @@ def _receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         )
         name = f"receipts {wanted.tx} {wanted.code}"
         name += f" of {wanted.sender}" if wanted.sender is not None else ""
-        ok, got = _counts(wanted, count), str(count)
+        ok, why = _counts(wanted, count), ""
         held = () if ok else _held_steps(scenario, facts)
         if any(it.type == wanted.tx and wanted.sender in (None, it.party) for it in held):
-            got += f" (such a step {_HELD})"
-        yield _row(name, ok, receipts_wanted(wanted), got)
+            why = f" (such a step {_HELD})"
+        readable = Shown(receipts_wanted(wanted), f"{count:,}{why}")
+        yield _row(name, ok, receipts_wanted(wanted, separator=""), f"{count}{why}", readable)
 
 
 _HELD: Final = "was held for earlier steps; wait = false sends it at its time"
@@ -264,23 +277,26 @@ def _counts(wanted: ExpectReceipts, count: int) -> bool:
     return (wanted.min or 0) <= count and (wanted.max is None or count <= wanted.max)
 
 
-def receipts_wanted(wanted: ExpectReceipts) -> str:
-    """The expected number of receipts, as text."""
+def receipts_wanted(wanted: ExpectReceipts, separator: str = ",") -> str:
+    """The expected number of receipts, as text with a ``separator`` of thousands."""
     if wanted.count is not None:
-        return str(wanted.count)
+        return f"{wanted.count:{separator}}"
     bounds = [("at least", wanted.min), ("at most", wanted.max)]
-    return ", ".join(f"{words} {bound}" for words, bound in bounds if bound is not None)
+    return ", ".join(f"{words} {bound:{separator}}" for words, bound in bounds if bound is not None)
 
 
 def _balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    decimals = decimals_of(scenario)
+    if not scenario.expect.balance:
+        return
+    units = scenario_units(scenario)
     for row in scenario.expect.balance:
         wanted = parse_amount(row.amount)
         held = facts.balance(row.account, wanted.asset, row.partition)
-        got = show_amount(msgspec.structs.replace(wanted, minor=held), decimals)
+        got = show_amount(msgspec.structs.replace(wanted, minor=held), units.decimals)
         where = "" if row.partition == "free" else f" ({row.partition})"
-        text = show_amount(wanted, decimals)
-        yield _row(f"balance {row.account}{where}", held == wanted.minor, text, got)
+        text = show_amount(wanted, units.decimals)
+        readable = Shown(*(units.text(it, wanted.asset) for it in (wanted.minor, held)))
+        yield _row(f"balance {row.account}{where}", held == wanted.minor, text, got, readable)
 
 
 def _metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -288,7 +304,15 @@ def _metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         bound = comparable(metric.name, metric.value)
         assert bound is not None, "the loader has validated the bound"
         ok, got = _compared(facts, metric.name, metric.op, bound)
-        yield _row(f"metric {metric.name}", ok, f"{metric.op} {metric.value}", got)
+        readable = Shown(
+            metric_wanted(metric), _compared(facts, metric.name, metric.op, bound, separator=",")[1]
+        )
+        yield _row(f"metric {metric.name}", ok, f"{metric.op} {metric.value}", got, readable)
+
+
+def metric_wanted(metric: ExpectMetric) -> str:
+    """The bound on a metric, for people: ``>= 10,000`` or ``< 2s``."""
+    return f"{metric.op} {metric.value:{',' if isinstance(metric.value, int) else ''}}"
 
 
 def _codes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:

@@ -97,7 +97,7 @@ def _is_partial(receipt: Receipt) -> bool:
 
 def _senders(refusals: Sequence[Receipt]) -> str:
     others = len({receipt.client for receipt in refusals}) - 1
-    return refusals[0].client + (f" and {others} more" if others else "")
+    return refusals[0].client + (f" and {others:,} more" if others else "")
 
 
 def _reason(refusals: Sequence[Receipt], reference: str, detail: str) -> str:

@@ -9,7 +9,7 @@ import msgspec
 
 from chainsim.results.obligations.values import Obligations, ValueDate
 from chainsim.text.names import names
-from chainsim.text.quantities import long_duration, plural
+from chainsim.text.quantities import grouped, long_duration, plural
 
 MAX_DETAILED_AUCTIONS: Final = 3
 """With more auctions than this, outputs give an overview before any table of bids."""
@@ -119,7 +119,12 @@ def auction_overview(auctions: Sequence[Auction]) -> list[list[str]]:
         return []
     totals = dict.fromkeys(name for it in auctions for name in it.totals if name != "target")
     rows = (
-        [it.series, it.standing, it.currency, *(it.totals.get(name, "") for name in totals)]
+        [
+            it.series,
+            it.standing,
+            it.currency,
+            *(grouped(it.totals.get(name, "")) for name in totals),
+        ]
         for it in auctions
     )
     return [["series", "state", "millions of", *totals], *rows]

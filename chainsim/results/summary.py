@@ -164,6 +164,13 @@ class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
         return "not judged" if self.applicable else "not applicable"
 
 
+class Shown(msgspec.Struct, frozen=True):
+    """The two sides of an expectation as people read them, with separators and units."""
+
+    wanted: str
+    got: str
+
+
 class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     """One expectation of the scenario and whether it was met."""
 
@@ -174,6 +181,13 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     applicable: bool = True
     """False if the protocol doesn't show what is expected; ``ok`` is then vacuously true."""
     subject: Subject | None = None
+    readable: Shown | msgspec.UnsetType = msgspec.UNSET
+    """Set where it differs from ``wanted`` and ``got``, which are in a scenario's notation."""
+
+    @property
+    def shown(self) -> Shown:
+        """What was wanted and what the run gave, for people."""
+        return self.readable or Shown(self.wanted, self.got)
 
     @property
     def asked(self) -> bool:

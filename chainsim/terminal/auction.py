@@ -1,6 +1,6 @@
 """Renders an auction's computed figures next to the published ones.
 
-Amounts are in millions, as published. At 80 columns, bidder, price and amount are omitted.
+Amounts are in millions, as published. A narrow terminal omits columns, so that no number is cut.
 """
 
 from __future__ import annotations
@@ -21,9 +21,7 @@ from chainsim.results.settlement_values import (
     auction_overview,
 )
 from chainsim.terminal.layout import grid, section
-
-WIDE: Final = 120
-"""The terminal width from which bidder, price and amount are shown."""
+from chainsim.text.quantities import grouped
 
 SHOWN: Final[dict[str, str]] = {
     "bid_yield_pct": "yield %",
@@ -32,6 +30,9 @@ SHOWN: Final[dict[str, str]] = {
     "accrued_pkr_m": "accrued",
 }
 """The headings of the figures that get a column; the others are compared too."""
+PUBLISHED: Final = "bank's"
+
+_NO_FIGURE: Final = Figure(ours="")
 
 
 def auction_sections(auctions: Sequence[Auction], good: str, bad: str) -> Iterator[RenderableType]:
@@ -65,53 +66,56 @@ class AuctionView(msgspec.Struct, frozen=True):
         if auction.totals:
             yield Text(
                 f"in {auction.unit}: "
-                + ", ".join(f"{name} {value}" for name, value in auction.totals.items())
+                + ", ".join(f"{name} {grouped(value)}" for name, value in auction.totals.items())
             )
         for remark in auction.remarks():
             yield Text(remark, style="yellow")
         if auction.rows:
-            yield self._table(wide=options.max_width >= WIDE)
+            yield self._table(options.max_width)
         if auction.source and auction.compared:
             yield self._comparison()
 
-    def _table(self, *, wide: bool) -> Table:
-        names = [name for name in SHOWN if any(name in r.figures for r in self.auction.rows)]
-        compared = self.auction.compared > 0
-        facts = self._facts(wide=wide)
-        table = grid(*(name if name == "bidder" else f">{name}" for name in facts))
-        table.padding = (0, 2 if wide else 1, 0, 0)
-        for name in names:
-            table.add_column(SHOWN[name], justify="right")
-            if compared:
-                table.add_column("bank's", justify="right", style="dim")
-        if compared:
-            table.add_column("")
-        for row in self.auction.rows:
-            table.add_row(*self._cells(row, facts, names, compared=compared))
+    def _table(self, width: int) -> Table:
+        bids = self.auction.rows
+        names = [name for name in SHOWN if any(name in it.figures for it in bids)]
+        has_lapsed, compared = any(it.outcome == "lapsed" for it in bids), self.auction.compared > 0
+        rows = [self._cells(it, names, has_lapsed=has_lapsed, compared=compared) for it in bids]
+        sizes = {key: max(len(key[0]), *(len(it[key]) for it in rows)) for key in rows[0]}
+        # The mark of a row also says that its figures equal the published ones.
+        spare = [(it, "") for it in ("amount", "price", "bidder")]
+        spare += [(PUBLISHED, it) for it in reversed(SHOWN) if not self._differs(it)]
+        while spare and sum(sizes.values()) + len(sizes) - 1 > width:
+            sizes.pop(spare.pop(0), None)
+        table = grid(*(name if name == "bidder" else f">{name}" for name, _ in sizes))
+        table.padding = (0, 2 if sum(sizes.values()) + 2 * len(sizes) <= width else 1, 0, 0)
+        for column in table.columns:
+            column.overflow = "fold"
+            column.style = "dim" if column.header == PUBLISHED else ""
+        for cells in rows:
+            table.add_row(*(cells[key] for key in sizes))
         return table
 
-    def _facts(self, *, wide: bool) -> tuple[str, ...]:
-        """The names of the bid table's columns that describe each bid; fewer if space is short."""
-        everything = ("bid", "bidder", "price", "amount", "allotted")
-        facts = everything if wide or not self.auction.compared else ("bid", "allotted")
-        lapsed = any(row.outcome == "lapsed" for row in self.auction.rows)
-        return (*facts, "outcome") if lapsed else facts
+    def _differs(self, name: str) -> bool:
+        return any(it.figures.get(name, _NO_FIGURE).equal is False for it in self.auction.rows)
 
     def _cells(
-        self, row: AuctionRow, facts: tuple[str, ...], names: list[str], *, compared: bool
-    ) -> list[Text]:
-        cells = [
-            Text(f"{row.outcome} {row.reason}".strip() if fact == "outcome" else getattr(row, fact))
-            for fact in facts
-        ]
-        figures = [row.figures.get(name, Figure(ours="")) for name in names]
-        for figure in figures:
+        self, row: AuctionRow, names: list[str], *, has_lapsed: bool, compared: bool
+    ) -> dict[tuple[str, str], Text]:
+        """A bid's cells, by the heading of their column and the name of their figure."""
+        facts = {"bid": row.bid, "bidder": row.bidder, "price": row.price}
+        facts |= {"amount": grouped(row.amount), "allotted": grouped(row.allotted)}
+        if has_lapsed:
+            facts["outcome"] = f"{row.outcome} {row.reason}".strip()
+        cells = {(heading, ""): Text(text) for heading, text in facts.items()}
+        figures = {name: row.figures.get(name, _NO_FIGURE) for name in names}
+        for name, figure in figures.items():
             differs = figure.equal is False
-            cells.append(Text(figure.ours, style="bold red" if differs else ""))
+            cells[SHOWN[name], name] = Text(grouped(figure.ours), "bold red" if differs else "")
             if compared:
-                cells.append(Text(f"{'not ' if differs else ''}{figure.published or ''}"))
-        if compared and any(figure.equal is not None for figure in figures):
-            cells.append(self._mark(all(figure.equal is not False for figure in figures)))
+                cells[PUBLISHED, name] = Text("not " * differs + grouped(figure.published or ""))
+        if compared:
+            judged = [is_equal for it in figures.values() if (is_equal := it.equal) is not None]
+            cells["", ""] = self._mark(all(judged)) if judged else Text()
         return cells
 
     def _mark(self, equal: bool) -> Text:

@@ -15,7 +15,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.text.amounts import amount, tokens_of, unit_of
+from chainsim.text.amounts import scenario_units
 from chainsim.text.moments import clock_of
 from chainsim.text.parties import labelled
 from chainsim.text.quantities import seconds
@@ -46,9 +46,7 @@ class Preview:
         self._context: Final = context_of(scenario, self._genesis, keys)
         self._owners: Final = {it.id: it.owner for it in self._genesis.accounts}
         self._names: Final = obscured_names(merged(scenario).parties)
-        self._units: Final = {
-            k: unit_of(it.series) for k, it in self._context.definitions().items()
-        }
+        self._units: Final = scenario_units(scenario)
 
     def of(self, field: str) -> Iterator[str]:
         """The lines for a field such as ``workload[0].rows``, indented and wrapped."""
@@ -89,7 +87,7 @@ class Preview:
         shown = (it for account in first for it in held if it.account == account)
         yield from _first(
             f"{labelled(self._owners[it.account], self._names)} holds "
-            f"{self._amount(it.amount, it.asset)} in {it.account}"
+            f"{self._units.text(it.amount, it.asset)} in {it.account}"
             + (f", frozen by {it.frozen_by}" if it.frozen_by else "")
             for it in shown
         )
@@ -97,7 +95,7 @@ class Preview:
         for it in held:
             totals[it.asset, it.partition] += it.amount
         for (asset, partition), total in totals.items():
-            yield f"in all, {self._amount(total, asset)} is {partition}"
+            yield f"in all, {self._units.text(total, asset)} is {partition}"
 
     def _holidays(self) -> Iterator[str]:
         first, calendar = self._genesis.first_business_day, self._genesis.closed
@@ -109,7 +107,7 @@ class Preview:
         bids = list(auction.placed_bids(self._context))
         yield from _first(
             f"{labelled(dealer, self._names)} bids for "
-            f"{self._amount(bid.amount, auction.series)} {_quote(bid)}"
+            f"{self._units.text(bid.amount, auction.series)} {_quote(bid)}"
             for dealer, bid in bids
         )
         totals = Counter[str]()
@@ -117,7 +115,7 @@ class Preview:
             is_quoted = (bid.price_e4, bid.rate_e4) != (None, None)
             totals["competitive" if is_quoted else "non-competitive"] += bid.amount
         for how, total in totals.items():
-            yield f"in all, the {how} bids are for {self._amount(total, auction.series)}"
+            yield f"in all, the {how} bids are for {self._units.text(total, auction.series)}"
 
     def _log(self, log: Log, index: int) -> Iterator[str]:
         planned = list(log.transactions(replace(self._context, index=index)))
@@ -143,9 +141,9 @@ class Preview:
         """A payment, delivery or trade, like "bank-a pays bank-b 100.00 PKR"."""
         leg, *payment = _legs(body)
         giver, taker = self._holder(leg.source), self._holder(leg.target)
-        moved = self._amount(leg.amount.amount, leg.amount.asset)
+        moved = self._units.text(leg.amount.amount, leg.amount.asset)
         if payment:
-            cost = self._amount(payment[0].amount.amount, payment[0].amount.asset)
+            cost = self._units.text(payment[0].amount.amount, payment[0].amount.asset)
             return f"{giver} sells {taker} {moved} for {cost}"
         return f"{giver} {self._verb(leg.amount.asset)} {taker} {moved}"
 
@@ -159,13 +157,13 @@ class Preview:
             turnover = givers + received[asset]
             count = len(turnover)
             busiest = f"; the busiest of {count:,} parties" if count > MAX_SHOWN else ""
-            yield f"in all, {self._amount(givers.total(), asset)} moves{busiest}:"
+            yield f"in all, {self._units.text(givers.total(), asset)} moves{busiest}:"
             for party, _ in turnover.most_common(MAX_SHOWN):
                 out, in_ = (self._figure(it[party], asset) for it in (givers, received[asset]))
                 yield f"  {party} {self._verb(asset).split()[0]} {out} and receives {in_}"
 
     def _verb(self, asset: str) -> str:
-        return "delivers to" if asset in self._units else "pays"
+        return "delivers to" if asset in self._units.series else "pays"
 
     def _holder(self, account: str) -> str:
         """The owner of a party's usual account for cash or securities; else the account itself."""
@@ -173,12 +171,9 @@ class Preview:
         is_usual = account in (f"{owner}/cash", f"{owner}/bonds")
         return labelled(owner if is_usual else account, self._names)
 
-    def _amount(self, minor: int, asset: str) -> str:
-        return amount(minor, asset, self._units.get(asset, ""), tokens_of(self._genesis))
-
     def _figure(self, minor: int, asset: str) -> str:
         """An amount without the name of its series."""
-        return self._amount(minor, asset).removesuffix(f" of {asset}")
+        return self._units.text(minor, asset).removesuffix(f" of {asset}")
 
 
 def _first(sentences: Iterable[str], heading: str = "first rows, as understood:") -> Iterator[str]:

@@ -11,20 +11,21 @@ from rich.padding import Padding
 from rich.text import Text
 
 from chainsim.results.coalitions import sittings
-from chainsim.results.expectations import receipts_wanted
+from chainsim.results.expectations import metric_wanted, receipts_wanted
 from chainsim.results.summary import IGNORED
 from chainsim.terminal.layout import grid, section
 from chainsim.terminal.seats import committee_view
 from chainsim.terminal.timeline_chart import timeline
+from chainsim.text.amounts import scenario_units
 from chainsim.text.foreign import harmless
 from chainsim.text.parties import labelled
 from consensus.external import command_of
 from scenarios.files.summary import listed
-from scenarios.genesis import decimals_of, has_assets, merged
+from scenarios.genesis import has_assets, merged
 from scenarios.party_names import obscured_names
 from scenarios.schema import Scenario, Validator, declared
 from scenarios.table import ROLES
-from scenarios.units import as_written, show_duration
+from scenarios.units import parse_amount, show_duration
 
 MAX_LISTED_VALIDATORS: Final = 30
 """The maximum number of validators listed individually; more are grouped by role and city."""
@@ -135,7 +136,7 @@ def _expected(scenario: Scenario) -> Iterable[str]:
     if expect.beside is not None:
         yield "shown beside the same run without its faults"
     if expect.min_height is not None:
-        yield f"at least height {expect.min_height}"
+        yield f"at least height {expect.min_height:,}"
     if expect.max_view_changes is not None:
         most = expect.max_view_changes
         yield f"at most {most} view change{'s' if most > 1 else ''}" if most else "no view change"
@@ -148,9 +149,10 @@ def _expected(scenario: Scenario) -> Iterable[str]:
     for row in expect.receipts:
         sender = f" of {row.sender}" if row.sender is not None else ""
         yield f"receipts {row.tx} {row.code}{sender}: {receipts_wanted(row)}"
+    units = scenario_units(scenario)
     for balance in expect.balance:
         where = "" if balance.partition == "free" else f" ({balance.partition})"
-        amount = as_written(balance.amount, decimals_of(scenario))
-        yield f"balance {balance.account}{where}: {amount}"
+        amount = parse_amount(balance.amount)
+        yield f"balance {balance.account}{where}: {units.text(amount.minor, amount.asset)}"
     for metric in expect.metric:
-        yield f"{metric.name} {metric.op} {metric.value}"
+        yield f"{metric.name} {metric_wanted(metric)}"

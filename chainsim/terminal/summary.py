@@ -119,7 +119,7 @@ def _failures(summary: RunSummary, marks: Marks, width: int) -> Iterable[Rendera
     unmet.sort(key=lambda it: it.subject not in OF_WORKLOAD)  # refusals often cause the others
     failures = {
         "check": [(it.name, "see below" if it.name == first else it.detail) for it in checks],
-        "expectation": [(it.name, f"wanted {it.wanted}, got {it.got}") for it in unmet],
+        "expectation": [(it.name, f"wanted {it.shown.wanted}, got {it.shown.got}") for it in unmet],
     }
     table = grid("", "", header=False)
     for kind, found in failures.items():
@@ -335,12 +335,12 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
             table.add_row(Text(marks.dot, style="dim"), found)
             continue
         words = Text(line.name)
-        words.append(f": {line.wanted}", style="dim")
+        words.append(f": {line.shown.wanted}", style="dim")
         if not line.ok or not (line.got == line.wanted or line.subject == "liveness"):
-            words.append(f", got {line.got}")
+            words.append(f", got {line.shown.got}")
         table.add_row(_mark(line.ok, marks), words)
     if smooth:
-        steps = "1 scripted step" if smooth == 1 else f"{smooth} scripted steps"
+        steps = "1 scripted step" if smooth == 1 else f"{smooth:,} scripted steps"
         table.add_row(_mark(True, marks), f"{steps} got the code that the script expects")
     return table
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from chainsim.text.amounts import Units
 from chainsim.trace.records import (
     Accused,
     Executed,
@@ -65,7 +66,8 @@ def line_of(record: Record) -> str:
         case Proven(what="receipt", sequence=sequence, account=account):
             return f"believes a receipt of {account} in block {sequence}"
         case Proven(sequence=sequence, account=account, asset=asset, amounts=amounts):
-            return f"believes that {account} has {sum(amounts)} {asset} after block {sequence}"
+            held = Units().text(sum(amounts), asset)
+            return f"believes that {account} has {held} after block {sequence}"
         case Submitted(number=number):
             return f"request {number} signed"
         case TimerExpired(key=key):

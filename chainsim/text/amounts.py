@@ -1,17 +1,19 @@
-"""Formats amounts, which the ledger counts in minor units, in the major units that people use."""
+"""Finds the units of a chain's assets, with which ``nodes.ledger.currencies`` formats them."""
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Iterable
 
-from nodes.ledger.currencies import CURRENCIES
+from nodes.ledger.currencies import CURRENCIES, OUNCES, Units, amount
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Series
 from nodes.ledger.transactions import SeriesDefine
-from scenarios.units import NO_DECIMALS, Decimals, places_of
+from scenarios.genesis import decimals_of, home_currency, merged, series_currency
+from scenarios.keys import Keys
+from scenarios.schema import Scenario
+from scenarios.units import Decimals
 
-OUNCES: Final = "fine ounces"
-"""The unit of a commodity, which the ledger counts in thousandths."""
+__all__ = ["OUNCES", "Units", "amount", "genesis_units", "scenario_units", "tokens_of", "unit_of"]
 
 
 def unit_of(series: Series | SeriesDefine) -> str:
@@ -21,14 +23,25 @@ def unit_of(series: Series | SeriesDefine) -> str:
 
 def tokens_of(genesis: Genesis) -> Decimals:
     """The decimal places of every token of a chain, including those in whole units."""
-    stated = dict(genesis.decimals)
-    return {code: stated.get(code, 0) for code in genesis.currencies if code not in CURRENCIES}
+    return _tokens(genesis.currencies, dict(genesis.decimals))
 
 
-def amount(minor: int, asset: str, unit: str = "", decimals: Decimals = NO_DECIMALS) -> str:
-    """Formats cash as ``1,000.00 PHP``. A series needs its ``unit``, a currency or ``OUNCES``:
-    ``1,000,000.00 PHP of RTB-31``. A token needs the chain's ``decimals``."""
-    places = 3 if unit == OUNCES else places_of(unit or asset, decimals)
-    whole, part = divmod(abs(minor), 10**places)
-    number = f"{'-' if minor < 0 else ''}{whole:,}" + (f".{part:0{places}d}" if places else "")
-    return f"{number} {unit} of {asset}" if unit and asset else f"{number} {unit or asset}"
+def _tokens(currencies: Iterable[str], stated: Decimals) -> Decimals:
+    return {code: stated.get(code, 0) for code in currencies if code not in CURRENCIES}
+
+
+def genesis_units(genesis: Genesis) -> Units:
+    """The units of the assets that exist when a chain begins."""
+    return Units({it.id: unit_of(it) for it in genesis.series}, tokens_of(genesis))
+
+
+def scenario_units(scenario: Scenario) -> Units:
+    """The units of the assets of a scenario's genesis, and of the series that its workloads
+    define. As on the ledger, the first definition of a series counts."""
+    spec, keys = merged(scenario), Keys(scenario.seed, "fast")
+    home = home_currency(spec)
+    series = {it.id: OUNCES if it.metal else series_currency(it, home) for it in spec.series}
+    defined = (it for workload in scenario.workload for it in workload.definitions(keys))
+    for it in sorted(defined, key=lambda it: it.at_us):
+        series.setdefault(it.series.id, unit_of(it.series))
+    return Units(series, _tokens(spec.currencies or (), decimals_of(scenario)))

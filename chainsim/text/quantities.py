@@ -73,6 +73,12 @@ def ppm_percent(ppm: int) -> str:
     return f"{ppm // 10_000}.{ppm % 10_000 // 100:02d} %"
 
 
+def grouped(number: str) -> str:
+    """Adds separators to a stored decimal number: ``1913.148`` gives ``1,913.148``."""
+    whole, point, part = number.partition(".")
+    return f"{int(whole):,}{point}{part}" if whole.isdecimal() else number
+
+
 def plural(count: int, noun: str) -> str:
     """Formats a count with its noun: ``1 request``, ``2,000 requests``."""
     return f"{count:,} {noun}{'' if count == 1 else 's'}"

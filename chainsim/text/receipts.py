@@ -2,50 +2,38 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from functools import cached_property
 from typing import Final
 
 from msgspec.structs import asdict
 
-from chainsim.text.amounts import OUNCES, amount, unit_of
+from chainsim.text.amounts import Units, scenario_units, unit_of
 from nodes.ledger import details
-from nodes.ledger.currencies import CURRENCIES
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.later_rules import advice
 from nodes.ledger.transactions import AuctionOpen, Body, DvpPropose, Money, SeriesDefine, decode
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.genesis import (
-    decimals_of,
-    home_currency,
     make_genesis,
-    merged,
     rules_version,
-    series_currency,
 )
 from scenarios.keys import Keys
 from scenarios.schema import Scenario
-from scenarios.units import NO_DECIMALS, Decimals
 from scenarios.workload import Submission
 
 
-def readable(
-    detail: str,
-    units: Mapping[str, str] | None = None,
-    subject: str = "",
-    decimals: Decimals = NO_DECIMALS,
-) -> str:
-    """A receipt's detail with amounts in major units, or marked if their unit is unknown. ``units``
-    gives the unit of each series, and ``subject`` is the asset that the transaction is about."""
+def readable(detail: str, units: Units, subject: str = "") -> str:
+    """A receipt's detail with amounts in major units, or marked if their unit is unknown.
+    ``subject`` is the asset that the transaction is about."""
     parsed = details.parse(detail)
     if parsed is None:
         return detail
     template, fields = parsed
     asset = fields.asset or subject
-    unit = (units or {}).get(asset, "")
-    if not unit and asset not in CURRENCIES and asset not in decimals:
+    if not units.knows(asset):
         return f"{detail} (in minor units)"
-    first, other = (amount(it, asset, unit, decimals) for it in (fields.amount, fields.other))
+    first, other = (units.text(it, asset) for it in (fields.amount, fields.other))
     wording = template.wording
     if template.unit:  # A formatted amount names its own unit.
         wording = wording.replace(f" {template.unit}", "")
@@ -57,12 +45,9 @@ class Refusals:
 
     def __init__(self, scenario: Scenario, plan: Iterable[Submission]) -> None:
         self._scenario: Final = scenario
-        spec = merged(scenario)
-        home = home_currency(spec)
-        self._units: Final = {
-            it.id: OUNCES if it.metal else series_currency(it, home) for it in spec.series
-        }
-        self._decimals: Final = decimals_of(scenario)
+        known = scenario_units(scenario)
+        self._series: Final = dict(known.series)
+        self._units: Final = Units(self._series, known.decimals)
         self._auctioned: Final[dict[str, str]] = {}
         self._traded: Final[dict[str, str]] = {}
         for submission in plan:
@@ -71,7 +56,7 @@ class Refusals:
 
     def _learn(self, body: Body | None) -> None:
         if isinstance(body, SeriesDefine):
-            self._units.setdefault(body.id, unit_of(body))
+            self._series.setdefault(body.id, unit_of(body))
         elif isinstance(body, AuctionOpen):
             self._auctioned.setdefault(body.id, body.series)
         elif isinstance(body, DvpPropose):
@@ -87,7 +72,7 @@ class Refusals:
             or self._auctioned.get(getattr(body, "auction", ""))
             or self._traded.get(getattr(body, "id", ""), "")
         )
-        text = readable(detail, self._units, subject, self._decimals)
+        text = readable(detail, self._units, subject)
         return "; ".join(filter(None, (text, self.upgrade(detail, submission))))
 
     def upgrade(self, detail: str, submission: Submission) -> str:

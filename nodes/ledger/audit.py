@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from nodes.ledger import kinds
+from nodes.ledger.currencies import OUNCES, USD, Units
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.indexes import LIVE
 from nodes.ledger.kinds import Key, Kind, Parts, Value
@@ -20,10 +21,12 @@ from nodes.ledger.state import State
 class _ByKind:
     """The state's keys and values, grouped by kind of entry and sorted by key."""
 
-    def __init__(self, values: Mapping[Key, Any]) -> None:
+    def __init__(self, genesis: Genesis, values: Mapping[Key, Any]) -> None:
         self._lists: defaultdict[str, list[tuple[Key, Any]]] = defaultdict(list)
         for key in sorted(values):
             self._lists[key[0]].append((key, values[key]))
+        series = {it.id: OUNCES if it.metal else it.currency for _, it in self[kinds.SERIES]}
+        self.units = Units(series, dict(genesis.decimals))
 
     def __getitem__(self, kind: Kind[Value, *Parts]) -> list[tuple[Key, Value]]:
         return self._lists[kind]
@@ -31,7 +34,7 @@ class _ByKind:
 
 def audit(genesis: Genesis, state: State) -> list[str]:
     """Check the ledger state's invariants, and describe each violation."""
-    entries = _ByKind(state.values)
+    entries = _ByKind(genesis, state.values)
     return [
         *_supplies(entries),
         *_partitions(entries),
@@ -54,15 +57,17 @@ def _supplies(entries: _ByKind) -> Iterator[str]:
     for key, supply in entries[kinds.SUPPLY]:
         outstanding = supply.issued - supply.redeemed
         if held.pop(key[1], 0) != outstanding:
-            yield f"{key[1]}: balances don't sum to issued less redeemed ({outstanding})"
+            supplied = entries.units.text(outstanding, key[1])
+            yield f"{key[1]}: balances don't sum to issued less redeemed ({supplied})"
     for asset, total in held.items():
-        yield f"{asset}: {total} held, but none was issued"
+        yield f"{asset}: {entries.units.text(total, asset)} held, but none was issued"
 
 
 def _partitions(entries: _ByKind) -> Iterator[str]:
     for key, balance in entries[kinds.BALANCE]:
-        if min(balance.free, balance.reserved, balance.frozen) < 0:
-            yield f"{key[1]} {key[2]}: a partition is below zero: {balance}"
+        if (lowest := min(balance.free, balance.reserved, balance.frozen)) < 0:
+            found = entries.units.text(lowest, key[2])
+            yield f"{key[1]} {key[2]}: a partition is below zero: {found}"
 
 
 def _reservations(entries: _ByKind) -> Iterator[str]:
@@ -92,36 +97,41 @@ def _accounted_for(
     for key, balance in entries[kinds.BALANCE]:
         held, expected = getattr(balance, partition), wanted.pop(key[1:], 0)
         if held != expected:
-            yield f"{key[1]} {key[2]}: {held} {partition}, {cause} {expected}"
+            found, right = (entries.units.text(it, key[2]) for it in (held, expected))
+            yield f"{key[1]} {key[2]}: {found} {partition}, {cause} {right}"
     for (account, asset), amount in wanted.items():
-        yield f"{account} {asset}: {cause} {amount}, nothing is {partition}"
+        right = entries.units.text(amount, asset)
+        yield f"{account} {asset}: {cause} {right}, nothing is {partition}"
 
 
 def _denominations(state: State, entries: _ByKind) -> Iterator[str]:
     for key, balance in entries[kinds.BALANCE]:
         series = state.values.get((kinds.SERIES, key[2]))
-        if series is not None and any(
-            part % series.denomination for part in (balance.free, balance.reserved, balance.frozen)
-        ):
-            yield f"{key[1]} {key[2]}: not a multiple of {series.denomination}: {balance}"
+        parts = balance.free, balance.reserved, balance.frozen
+        if series is not None and (odd := [it for it in parts if it % series.denomination]):
+            step, found = (entries.units.text(it, key[2]) for it in (series.denomination, odd[0]))
+            yield f"{key[1]} {key[2]}: not a multiple of {step}: {found}"
 
 
 def _programme(genesis: Genesis, state: State, entries: _ByKind) -> Iterator[str]:
     used = state.values.get(kinds.PROGRAMME) or Programme()
     locked_cents = sum(balance.locked_cents for _, balance in entries[kinds.BALANCE])
+    taken, counted = (entries.units.text(it, USD) for it in (locked_cents, used.locked_cents))
     if locked_cents != used.locked_cents:
-        yield f"programme: holdings take {locked_cents} US cents, {used.locked_cents} are counted"
+        yield f"programme: holdings take {taken}, {counted} are counted"
     if genesis.policies.exceeds_cap(used.locked_cents):
-        yield f"programme: {used.locked_cents} US cents outstanding, above the cap"
+        yield f"programme: {counted} outstanding, above the cap"
 
 
 def _coupons(entries: _ByKind) -> Iterator[str]:
     for _, coupon in entries[kinds.COUPON]:
         name = f"coupon {coupon.number} of {coupon.series}"
+        currency = entries.units.series.get(coupon.series, "")
+        paid, total = (entries.units.text(it, currency) for it in (coupon.paid, coupon.total))
         if coupon.paid > coupon.total:
-            yield f"{name}: {coupon.paid} paid of {coupon.total}"
+            yield f"{name}: {paid} paid of {total}"
         if coupon.paid_on is not None and coupon.paid != coupon.total:
-            yield f"{name}: over, with {coupon.paid} paid of {coupon.total}"
+            yield f"{name}: over, with {paid} paid of {total}"
 
 
 def _claims(state: State, entries: _ByKind) -> Iterator[str]:
@@ -136,8 +146,8 @@ def _claims(state: State, entries: _ByKind) -> Iterator[str]:
 def _redeemed(state: State, entries: _ByKind) -> Iterator[str]:
     for key, _ in entries[kinds.REDEEMED]:
         supply = state.values.get((kinds.SUPPLY, key[1])) or Supply()
-        if supply.issued != supply.redeemed:
-            yield f"{key[1]}: redeemed, but {supply.issued - supply.redeemed} are outstanding"
+        if left := supply.issued - supply.redeemed:
+            yield f"{key[1]}: redeemed, but {entries.units.text(left, key[1])} are outstanding"
 
 
 def _backing(state: State, entries: _ByKind) -> Iterator[str]:
@@ -151,4 +161,5 @@ def _backing(state: State, entries: _ByKind) -> Iterator[str]:
             attestation = state.values.get((kinds.ATTESTATION, series.id))
             backed = 0 if attestation is None else attestation.fine_units
         if outstanding > backed:
-            yield f"{series.id}: {outstanding} outstanding, backed by {backed}"
+            issued, cover = (entries.units.text(it, series.id) for it in (outstanding, backed))
+            yield f"{series.id}: {issued} outstanding, backed by {cover}"

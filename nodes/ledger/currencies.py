@@ -1,12 +1,22 @@
-"""The decimal places of currencies, from ISO 4217 (list one of 1 January 2026).
+"""The decimal places of currencies, and the one formatter of amounts for people.
 
-The table is part of the ledger's rules, since the programme cap depends on it. It is therefore not
-taken from a library, and a code's entry must never change.
+The table is from ISO 4217 (list one of 1 January 2026). It is part of the ledger's rules, since the
+programme cap depends on it. It is therefore not taken from a library, and a code's entry must never
+change.
+
+The ledger counts every asset in minor units: cash in cents, a bond or bill in cents of its face
+value, and metal in thousandths of a fine ounce. ``amount`` is here so that every layer can use it.
+Its text must never enter a receipt, because receipts are hashed. ``scenarios.units.show_amount``
+writes the notation of scenario files instead.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from types import MappingProxyType
 from typing import Final
+
+import msgspec
 
 PKR: Final = "PKR"
 """The only currency of securities under rules version 1, and the currency of the presets."""
@@ -35,8 +45,62 @@ CURRENCIES: Final[dict[str, int]] = {
 }
 """Decimal places of each currency; anything else is an asset counted in whole minor units."""
 
+OUNCES: Final = "fine ounces"
+"""The unit of a commodity, which the ledger counts in thousandths."""
+
+Decimals = Mapping[str, int]
+"""Token -> its decimal places. A token is a currency of the ledger that ISO 4217 doesn't list."""
+NO_DECIMALS: Final[Decimals] = MappingProxyType({})
+
+_SCALES: Final = ((10**12, "tn"), (10**9, "bn"), (10**6, "m"))
+
 
 def minor_per_unit(currency: str) -> int:
     """The minor units in one unit of a currency: 100 for EUR, 1 for JPY and for an unknown code."""
     scale: int = 10 ** CURRENCIES.get(currency, 0)
     return scale
+
+
+def places_of(asset: str, decimals: Decimals, default: int = 0) -> int:
+    """The decimal places of a currency, a token or ``OUNCES``; ``default`` for any other asset."""
+    return 3 if asset == OUNCES else CURRENCIES.get(asset, decimals.get(asset, default))
+
+
+def amount(
+    minor: int,
+    asset: str,
+    unit: str = "",
+    decimals: Decimals = NO_DECIMALS,
+    *,
+    is_brief: bool = False,
+) -> str:
+    """Formats cash as ``1,000.00 PHP``. A series needs its ``unit``, a currency or ``OUNCES``:
+    ``1,000,000.00 PHP of RTB-31``. A token needs the chain's ``decimals``. ``is_brief`` truncates
+    a million or more to the form ``30.25 bn PHP``."""
+    places = places_of(unit or asset, decimals)
+    whole, part = divmod(abs(minor), 10**places)
+    number = f"{whole:,}.{part:0{places}d}" if places else f"{whole:,}"
+    for size, name in _SCALES if is_brief else ():
+        if whole >= size:
+            number = f"{whole // size:,}.{whole * 100 // size % 100:02d} {name}"
+            break
+    text = f"{'-' if minor < 0 else ''}{number} {unit or asset}"
+    return f"{text} of {asset}" if unit and asset else text
+
+
+class Units(msgspec.Struct, frozen=True):
+    """The units of a chain's assets."""
+
+    series: Mapping[str, str] = {}
+    """Series -> the currency of its face value, or ``OUNCES``."""
+    decimals: Decimals = {}
+    """The decimal places of every token, including those in whole units."""
+
+    def knows(self, asset: str) -> bool:
+        """Whether ``asset`` is a currency, ``OUNCES``, or a token or series of the chain."""
+        return asset in self.series or places_of(asset, self.decimals, default=-1) >= 0
+
+    def text(self, minor: int, asset: str) -> str:
+        """Formats an amount of any asset, and marks one whose unit is unknown."""
+        text = amount(minor, asset, self.series.get(asset, ""), self.decimals)
+        return text if self.knows(asset) else f"{text.rstrip()} (in minor units)"

@@ -20,7 +20,7 @@ from consensus.lazy import lazy
 from consensus.types import Committee, Digest, Member, Tolerance
 from nodes.ledger.calendar import is_business_day
 from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
-from nodes.ledger.currencies import CURRENCIES, MAX_DECIMALS, PKR
+from nodes.ledger.currencies import CURRENCIES, MAX_DECIMALS, PKR, amount
 from nodes.ledger.identifiers import valid_lei
 from nodes.ledger.instruments.bonds import is_discount_taxed
 from nodes.ledger.instruments.pricing import PER_100_E4, locked_value_cents
@@ -441,10 +441,10 @@ def _check_assets(genesis: Genesis) -> Iterator[str]:
             locked_cents += locked_value_cents(balance.amount, balance.fx_rate_e4, scale)
         totals[balance.asset] = totals.get(balance.asset, 0) + balance.amount
     if genesis.policies.exceeds_cap(locked_cents):
-        yield f"balances: {locked_cents} US cents of the programme exceed its cap"
+        yield f"balances: {amount(locked_cents, 'USD')} of the programme exceed its cap"
     for asset, total in totals.items():
         if total > MAX_SUPPLY:
-            yield f"balances: more than {MAX_SUPPLY} minor units of {asset}"
+            yield f"balances: more than {MAX_SUPPLY:,} minor units of {asset}"
         backing = series[asset].underlying if asset in series else ""
         if total > values.get(backing, total):
             yield f"balances: more {asset} than its asset is worth"

@@ -9,6 +9,7 @@ from typing import Final
 
 import msgspec
 
+from nodes.ledger.currencies import Units
 from scenarios.files import names, table
 from scenarios.files.amounts import FACE_VALUE, UNIT_COLUMN, money
 from scenarios.files.balance_assets import Assets
@@ -102,8 +103,9 @@ def _check_denominations(rows: list[Raw], found: Table, options: Reading) -> Non
             continue  # reported by the validation
         if step > 0 and held.minor % step:
             code = options.currencies[held.asset]
-            size, face = (Decimal(it).scaleb(-places_of(code, tokens)) for it in (step, held.minor))
-            text = f"{face:,f} {code} is not a multiple of {size:,f} {code}, the denomination of "
+            face, bond = (Units(decimals=tokens).text(it, code) for it in (held.minor, step))
+            size = Decimal(step).scaleb(-places_of(code, tokens))
+            text = f"{face} is not a multiple of {bond}, the denomination of "
             text += f"{held.asset}; correct the amounts or the denomination, or, if the column "
             place, unit = (record.line, record.cells["amount"].column), f"{size.normalize():f}"
             raise OptionNeeded(f"{text}counts bonds", *place, units={"amount": unit})

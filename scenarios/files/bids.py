@@ -8,6 +8,7 @@ from collections.abc import Callable
 from decimal import Decimal
 from typing import Final
 
+from nodes.ledger.currencies import Units
 from scenarios.files import names, table
 from scenarios.files.amounts import (
     FACE_VALUE,
@@ -231,7 +232,8 @@ def _check_size(rows: list[Raw], found: Table, series: Raw, options: Reading) ->
     amounts, unit = [parse_amount(row["amount"], tokens).minor for row in rows], step.minor or 1
     odd = [it.line for it, amount in zip(found.records, amounts, strict=True) if amount % unit]
     refused = f"the ledger will refuse {len(odd):,} of {len(rows):,} bids, which aren't multiples "
-    refused += f"of the denomination, {show_amount(step, tokens)}"
+    currency = options.currencies.get(step.asset, step.asset)
+    refused += f"of the denomination, {Units(decimals=tokens).text(step.minor, currency)}"
     if odd:
         options.summary.note(f"warning: {refused}: line {listed(odd)}")
     is_mostly_odd = 2 * len(odd) > len(rows)

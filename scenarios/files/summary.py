@@ -8,8 +8,8 @@ from typing import Final
 
 import msgspec
 
+from nodes.ledger.currencies import amount
 from scenarios.errors import printable
-from scenarios.units import places_of
 
 MAX_LISTED: Final = 8
 """The maximum number of names in one list of a summary."""
@@ -65,11 +65,7 @@ class FileSummary(msgspec.Struct, kw_only=True):
         return "\n".join(map(printable, lines))
 
     def _total(self, asset: str) -> str:
-        currency = self.currencies.get(asset, asset)
-        places = places_of(currency, self.decimals)
-        units, minor = divmod(self.totals[asset], 10**places)
-        figure = f"{units:,}.{minor:0{places}d}" if places else f"{units:,}"
-        return f"{figure} {currency}" + (f" of {asset}" if asset in self.currencies else "")
+        return amount(self.totals[asset], asset, self.currencies.get(asset, ""), self.decimals)
 
 
 Report = Callable[[FileSummary | str], None]

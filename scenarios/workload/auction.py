@@ -16,7 +16,7 @@ from typing import Annotated, Final
 import msgspec
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.currencies import PKR
+from nodes.ledger.currencies import PKR, amount
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.allotment import (
@@ -29,7 +29,6 @@ from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.genesis_spec import AccountId, PartyId
 from scenarios.syntax.conversion import entries, whole
 from scenarios.units import (
-    Amount,
     Decimals,
     Duration,
     Money,
@@ -37,7 +36,6 @@ from scenarios.units import (
     Time,
     UnitError,
     parse_amount,
-    show_amount,
     show_duration,
     takes_file,
     ten_thousandths,
@@ -275,7 +273,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 message = f"expected the account of a client of {dealer} that has no other bid"
                 yield ScenarioError(f"bids[{index}].account", message)
             elif logged.amount > ceiling:
-                most = show_amount(Amount(ceiling, series.currency), dict(genesis.decimals))
+                most = amount(ceiling, series.currency, decimals=dict(genesis.decimals))
                 message = f"a non-competitive bid is at most {most}; see genesis.policies.ncb_floor"
                 yield ScenarioError(f"bids[{index}].amount", f"{message} and ncb_limit")
             owners.add(account.owner if account else "")
@@ -285,7 +283,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         cut_off_e4, accepted = self.decision()
         above = sum(bid.amount for bid in self._competitive() if bid.price_e4 > cut_off_e4)
         if 0 < accepted < above:
-            total = show_amount(Amount(above, currency), decimals)
+            total = amount(above, currency, decimals=decimals)
             message = f"bids above the cut-off total {total}, more than is accepted; raise cut_off"
             yield ScenarioError("accept" if self.accept else "cut_off", message)
 

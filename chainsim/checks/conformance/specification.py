@@ -327,4 +327,4 @@ class FollowsSpecification(Check):
         return "" if self._steps else "no step was taken"
 
     def held(self) -> str:
-        return f"{self._steps} steps of {len(self._validators)} honest validators are allowed"
+        return f"{self._steps:,} steps of {len(self._validators)} honest validators are allowed"

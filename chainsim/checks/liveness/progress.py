@@ -349,14 +349,14 @@ class Liveness(ClusterCheck):
     def empty(self) -> str:
         count = len(self.cluster.servable())
         if count:
-            requests = "1 request is" if count == 1 else f"{count} requests are"
+            requests = "1 request is" if count == 1 else f"{count:,} requests are"
             return f"{requests} open and not overdue yet"
         if self.cluster.requests.finals:
             return ""
         return self._diagnosis.lost_clients() or "no honest client submitted anything"
 
     def held(self) -> str:
-        detail = f"{self.cluster.requests.finals} requests final"
+        detail = f"{self.cluster.requests.finals:,} requests final"
         at = self.context.clock.at if self.context.clock.is_real else seconds
         if self._flap_us:
             detail += f"; links flap to the end, last at {at(self._flap_us)}"

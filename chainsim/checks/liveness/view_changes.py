@@ -84,4 +84,4 @@ class NeedlessViewChanges(ClusterCheck):
     def held(self) -> str:
         if not self._changes:
             return "no validator left a view"
-        return f"views were left {self._changes} times, always for a reason"
+        return f"views were left {self._changes:,} times, always for a reason"

@@ -51,7 +51,7 @@ class Auctions(MoneyProperty):
         auctions = self.books.auctions.values()
         settled = sum(auction.status == "settled" for auction in auctions)
         bids = sum(len(auction.entries) for auction in auctions)
-        return f"{settled} of {len(auctions)} auctions settled as their {bids} bids demand"
+        return f"{settled:,} of {len(auctions):,} auctions settled as their {bids:,} bids demand"
 
 
 def _ranked(auction: Auction) -> list[Entry]:

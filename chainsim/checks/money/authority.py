@@ -54,7 +54,7 @@ class Authority(MoneyProperty):
         return "" if self.books.counts["successes"] else "no transaction succeeded"
 
     def held(self) -> str:
-        return f"{self.books.counts['successes']} successful transactions were permitted"
+        return f"{self.books.counts['successes']:,} successful transactions were permitted"
 
 
 class _Permission(NamedTuple):

@@ -36,7 +36,7 @@ class Consent(MoneyProperty):
         return "" if self.books.counts["moved"] else "no money or security moved"
 
     def held(self) -> str:
-        return f"{self.books.counts['moved']} movements follow from signatures, orders or terms"
+        return f"{self.books.counts['moved']:,} movements follow from signatures, orders or terms"
 
 
 def _transfer(step: Step, body: Transfer) -> Objections:

@@ -115,4 +115,4 @@ class Conservation(ChainProperty):
 
     def held(self) -> str:
         assets = ", ".join(sorted(self._supply)) or "no asset"
-        return f"{self._postings} postings balance and no account is overdrawn ({assets})"
+        return f"{self._postings:,} postings balance and no account is overdrawn ({assets})"

@@ -57,4 +57,4 @@ class Coupons(MoneyProperty):
 
     def held(self) -> str:
         payments = sum(map(len, self._paid.values()))
-        return f"{payments} payments of {len(self._paid)} coupons, none repeated"
+        return f"{payments:,} payments of {len(self._paid):,} coupons, none repeated"

@@ -69,7 +69,9 @@ class DeliveryVersusPayment(MoneyProperty):
     def held(self) -> str:
         counts = self.books.counts
         reserved = sum(trade.accepted for trade in self.books.trades.values())
-        return f"{counts['settled']} settled, {counts['released']} released, {reserved} reserved"
+        return (
+            f"{counts['settled']:,} settled, {counts['released']:,} released, {reserved:,} reserved"
+        )
 
 
 def release(step: Step, trade: Trade) -> None:

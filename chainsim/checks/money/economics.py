@@ -146,7 +146,7 @@ class Economics(MoneyProperty):
 
     def held(self) -> str:
         verdict = self._note or "the coupons went to the side that paid for them"
-        return f"{self._deals} deliveries: {verdict}"
+        return f"{self._deals:,} deliveries: {verdict}"
 
     def result(self) -> CheckResult:
         return msgspec.structs.replace(super().result(), notes=(self._note,) if self._note else ())

@@ -36,7 +36,7 @@ class Eligibility(MoneyProperty):
         return "" if self.books.counts["moved"] else "no money or security moved"
 
     def held(self) -> str:
-        return f"{self.books.counts['moved']} movements met the conditions on holders"
+        return f"{self.books.counts['moved']:,} movements met the conditions on holders"
 
 
 def _valid_claims(books: Books, subject: str, topic: str, scope: str = "") -> list[Claim]:

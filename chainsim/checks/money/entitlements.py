@@ -62,7 +62,7 @@ class Entitlements(MoneyProperty):
 
     def held(self) -> str:
         claims = self.books.counts["claims"]
-        return f"no payment differs from its entitlement, {claims} market claims"
+        return f"no payment differs from its entitlement, {claims:,} market claims"
 
 
 def _is_due(books: Books, security: Security, number: int) -> bool:

@@ -113,8 +113,8 @@ class SettledObligations(MoneyProperty):
 
     def held(self) -> str:
         if self.excused:
-            return f"{self._settled} settled; {next(self._notes())}"
-        return f"{self._settled} settled, each with exactly its cash"
+            return f"{self._settled:,} settled; {next(self._notes())}"
+        return f"{self._settled:,} settled, each with exactly its cash"
 
     def result(self) -> CheckResult:
         notes = () if self.context.genesis is None else tuple(self._notes())

@@ -48,8 +48,8 @@ class Offers(MoneyProperty):
     def held(self) -> str:
         offers, counts = self.books.offers.values(), self.books.counts
         over = sum(offer.status == "SETTLED" for offer in offers)
-        orders = f"{counts['filled']} orders filled, {counts['scaled']} scaled or refunded"
-        return f"{over} of {len(offers)} offers settled: {orders}"
+        orders = f"{counts['filled']:,} orders filled, {counts['scaled']:,} scaled or refunded"
+        return f"{over:,} of {len(offers):,} offers settled: {orders}"
 
 
 def _offer(books: Books, id_: str) -> Offer:

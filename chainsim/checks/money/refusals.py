@@ -21,4 +21,4 @@ class WrongfulRefusals(MoneyProperty):
         return "" if counts["refusals"] or counts["successes"] else "no transaction was executed"
 
     def held(self) -> str:
-        return f"{self.books.counts['refusals']} refusals, none of a lawful transaction"
+        return f"{self.books.counts['refusals']:,} refusals, none of a lawful transaction"

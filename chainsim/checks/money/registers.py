@@ -78,7 +78,7 @@ class Registers(MoneyProperty):
         return "" if self.books.counts[REGISTERS] else "no register changed"
 
     def held(self) -> str:
-        return f"{self.books.counts[REGISTERS]} changes of parties, accounts, days and rates"
+        return f"{self.books.counts[REGISTERS]:,} changes of parties, accounts, days and rates"
 
 
 def _register(step: Step, body: PartyRegister) -> Objections:

@@ -69,7 +69,7 @@ class Securities(MoneyProperty):
 
     def held(self) -> str:
         redeemed = sum(security.redeemed for security in self.books.securities.values())
-        return f"{len(self.books.securities)} series, {redeemed} of them fully redeemed"
+        return f"{len(self.books.securities):,} series, {redeemed:,} of them fully redeemed"
 
 
 def backed(books: Books, security: Security, supply: int) -> Objections:

@@ -57,7 +57,7 @@ class Reconciliation(MoneyProperty):
         return "" if self._balances else "nothing was settled"
 
     def held(self) -> str:
-        return f"the table explains the changes of all {self._balances} balances"
+        return f"the table explains the changes of all {self._balances:,} balances"
 
 
 def _doubts_postings(check: Check) -> bool:

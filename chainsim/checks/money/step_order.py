@@ -110,8 +110,8 @@ class StepOrder(ChainProperty):
         return "" if self._executions else "no step with an order was executed"
 
     def held(self) -> str:
-        excused = f"; the plan went on without {len(self._excused)}" if self._excused else ""
-        return f"{len(self._executions)} steps were executed after their prerequisites{excused}"
+        excused = f"; the plan went on without {len(self._excused):,}" if self._excused else ""
+        return f"{len(self._executions):,} steps were executed after their prerequisites{excused}"
 
 
 def _subjects(place: Place, at_us: int) -> Iterator[tuple[str, int, int]]:

@@ -111,7 +111,7 @@ class Agreement(Check):
         if first != digest:
             self._astray[record.node] = max(record.sequence, self._astray.get(record.node, 0))
             who, before, view = earlier.node, _view(earlier), _view(record)
-            if how := difference(record, earlier):
+            if how := difference(record, earlier, self.shown):
                 self.fail_at(record, f"executed the batch differently from {who}: {how}", what)
                 return
             fork = f"decided {what} {short(digest)}{_in(view)}, but {who} had decided "
@@ -123,7 +123,7 @@ class Agreement(Check):
 
     def finish(self, end: RunEnd) -> CheckResult:
         """The verdict, with its ``repair`` if the validators' last headers lie on one chain."""
-        self.findings[:1] = [with_balance(first, end) for first in self.findings[:1]]
+        self.findings[:1] = [with_balance(first, end, self.shown) for first in self.findings[:1]]
         result, tips = self.result(), set(self._tips.values())
         if result.ok or self._is_external:  # an external protocol's own log can't be seen
             return result
@@ -147,7 +147,7 @@ class Agreement(Check):
 
     def held(self) -> str:
         heights = self._forgotten + len(self._headers)
-        return f"one batch and one header at each of {heights} heights"
+        return f"one batch and one header at each of {heights:,} heights"
 
 
 _HEADERS: Final = (

@@ -185,5 +185,5 @@ class ChainIntegrity(Check):
 
     def held(self) -> str:
         if self.context.protocol.opaque:
-            return f"{self._height} blocks link up; the protocol shows no certificates"
-        return f"{self._height} blocks link up; {self._certificates} certificates verify"
+            return f"{self._height:,} blocks link up; the protocol shows no certificates"
+        return f"{self._height:,} blocks link up; {self._certificates:,} certificates verify"

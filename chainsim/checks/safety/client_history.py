@@ -147,4 +147,4 @@ class ClientHistory(ChainProperty):
 
     def held(self) -> str:
         confirmed = sum(map(len, self._confirmed.values()))
-        return f"{confirmed} confirmed results are the chain's, in real-time order"
+        return f"{confirmed:,} confirmed results are the chain's, in real-time order"

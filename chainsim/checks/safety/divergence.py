@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from itertools import zip_longest
-from typing import Final
+from typing import Any, Final
 
 from msgspec.structs import replace
 
@@ -16,8 +17,11 @@ from nodes.ledger.receipts import SYSTEM_INDEX, BlockOutcome, Posting, Receipt
 
 EQUAL_RECEIPTS: Final = "the receipts are equal, but the states are not"
 
+Show = Callable[[int, str], str]
+"""Formats minor units of an asset, like ``Check.shown``."""
 
-def difference(record: AtHeight, first: AtHeight) -> str:
+
+def difference(record: AtHeight, first: AtHeight, show: Show) -> str:
     """Describe the difference between two executions of one batch. Return an empty string if the
     records don't show it, or are of different batches."""
     if type(record) is not Executed or type(first) is not Executed:
@@ -25,10 +29,10 @@ def difference(record: AtHeight, first: AtHeight) -> str:
     if record.batch_digest != first.batch_digest or not (record.block and first.block):
         return ""
     states = EQUAL_RECEIPTS if record.state_root != first.state_root else ""
-    return receipt_difference(record.block, first.block) or states
+    return receipt_difference(record.block, first.block, show) or states
 
 
-def with_balance(finding: Finding, end: RunEnd) -> Finding:
+def with_balance(finding: Finding, end: RunEnd, show: Show) -> Finding:
     """Extend a finding about diverged states with a balance that differs between two validators.
     The trace holds no state, so this compares their final ledgers at equal height."""
     own = end.ledgers.get(finding.node)
@@ -39,13 +43,14 @@ def with_balance(finding: Finding, end: RunEnd) -> Finding:
             continue
         if keys := [key for key, _ in own.balances.items() ^ other.balances.items()]:
             key = min(keys)
-            held = f"{own.balances.get(key, 0)} where {node} has {other.balances.get(key, 0)}"
-            more = f"; at height {own.height}, balance {' '.join(key)} is {held}"
+            ours, theirs = (show(it.balances.get(key, 0), key[1]) for it in (own, other))
+            held = f"{ours} where {node} has {theirs}"
+            more = f"; at height {own.height}, the {key[2]} balance of {key[0]} is {held}"
             return replace(finding, what=finding.what + more)
     return finding
 
 
-def receipt_difference(one: Block | BlockOutcome, other: Block) -> str:
+def receipt_difference(one: Block | BlockOutcome, other: Block, show: Show) -> str:
     """The first receipt and field in which ``one`` differs from ``other``; empty if none does."""
     for got, wanted in (
         *zip_longest(one.receipts, other.receipts),
@@ -58,7 +63,8 @@ def receipt_difference(one: Block | BlockOutcome, other: Block) -> str:
             if ours != theirs:
                 if isinstance(ours, tuple):
                     ours, theirs = next(it for it in zip_longest(ours, theirs) if it[0] != it[1])
-                return f"{_name(got)} has {field} {_shown(ours)} instead of {_shown(theirs)}"
+                ours, theirs = (_shown(field, it, show) for it in (ours, theirs))
+                return f"{_name(got)} has {field} {ours} instead of {theirs}"
     return ""
 
 
@@ -68,7 +74,10 @@ def _name(receipt: Receipt) -> str:
     return f"receipt {receipt.index} ({label(receipt)})"
 
 
-def _shown(value: object) -> str:
+def _shown(field: str, value: Any, show: Show) -> str:
+    if value is None:
+        return "none"
     if isinstance(value, Posting):
-        return f"[{value.account} {value.asset} {value.partition} {value.delta:+}]"
-    return "none" if value is None else repr(value)
+        change = "+" * (value.delta >= 0) + show(value.delta, value.asset)
+        return f"[{value.account} {value.partition} {change}]"
+    return show(value[1], value[0]) if field == "minted" else repr(value)

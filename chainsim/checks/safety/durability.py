@@ -119,7 +119,7 @@ class Durability(Check):
         return "" if self._count else "no request of an honest client became final"
 
     def held(self) -> str:
-        return f"{self._count} acknowledged requests are in every later chain"
+        return f"{self._count:,} acknowledged requests are in every later chain"
 
 
 _TOO_FEW = (

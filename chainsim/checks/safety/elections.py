@@ -42,4 +42,4 @@ class OneLeader(Check):
         return "" if self._first else "no election was reported"
 
     def held(self) -> str:
-        return f"one leader in each of {len(self._first)} terms"
+        return f"one leader in each of {len(self._first):,} terms"

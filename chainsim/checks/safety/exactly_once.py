@@ -70,4 +70,4 @@ class ExactlyOnce(ChainProperty):
 
     def held(self) -> str:
         effective = sum(map(len, self._effective.values()))
-        return f"{effective} requests took effect once; {self._repeats} repeats did nothing"
+        return f"{effective:,} requests took effect once; {self._repeats:,} repeats did nothing"

@@ -198,7 +198,7 @@ class LightObservers(Check):
         count = len(self.context.watchers)
         observers = "1 observer" if count == 1 else f"{count} observers"
         return (
-            f"{receipts} receipts, {balances} balances and {blocks} headers proven to "
+            f"{receipts:,} receipts, {balances:,} balances and {blocks:,} headers proven to "
             f"{observers} are as executed"
         )
 

@@ -57,4 +57,4 @@ class OnePrepared(Check):
 
     def held(self) -> str:
         prepared = self._forgotten + len(self._prepared)
-        return f"one digest at each of {prepared} prepared (view, sequence)"
+        return f"one digest at each of {prepared:,} prepared (view, sequence)"

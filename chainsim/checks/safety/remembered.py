@@ -121,7 +121,7 @@ class RememberedCommits(Check):
 
     def held(self) -> str:
         return (
-            f"{self._commits} {self._vote.upper()}s were kept through {len(self._shown)} "
+            f"{self._commits:,} {self._vote.upper()}s were kept through {len(self._shown):,} "
             f"{self._change.upper()}s "
             "of honest validators"
         )

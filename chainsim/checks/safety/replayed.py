@@ -41,7 +41,7 @@ class Replayed(ChainProperty):
     def _execute(self, ledger: Ledger, record: Executed, block: Block) -> None:
         outcome = ledger.execute_block(record.sequence, self._time_us, block.batch)
         self._time_us = outcome.time_us
-        if how := receipt_difference(outcome, block):
+        if how := receipt_difference(outcome, block, self.shown):
             self.fail_at(record, f"from genesis the block gives other receipts: {how}")
             return
         header = block.header
@@ -64,4 +64,4 @@ class Replayed(ChainProperty):
 
     def held(self) -> str:
         assert self._ledger is not None
-        return f"{self._ledger.height} blocks give the same receipts and roots again"
+        return f"{self._ledger.height:,} blocks give the same receipts and roots again"

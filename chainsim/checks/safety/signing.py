@@ -109,4 +109,4 @@ class OneSigned(Check):
         return "" if self._forgotten or self._signed else "nothing was signed"
 
     def held(self) -> str:
-        return f"one digest under each of {self._forgotten + len(self._signed)} signed keys"
+        return f"one digest under each of {self._forgotten + len(self._signed):,} signed keys"

@@ -43,7 +43,7 @@ class StateRoots(Check):
         key = (what, record.sequence)
         first, earlier = self._known.setdefault(key, (digest, record))
         if first != digest:
-            how = difference(record, earlier)
+            how = difference(record, earlier, self.shown)
             roots = "differs from that" if how else f"{short(digest)} differs from {short(first)}"
             why = self._diagnosis(record, earlier, how)
             self.fail_at(record, f"{what} {roots} at {earlier.node}: {why}")
@@ -59,7 +59,7 @@ class StateRoots(Check):
         return (how or "the same batches were executed to different states") + "".join(taken)
 
     def at_end(self, end: RunEnd) -> None:
-        self.findings[:1] = [with_balance(first, end) for first in self.findings[:1]]
+        self.findings[:1] = [with_balance(first, end, self.shown) for first in self.findings[:1]]
 
     def forget(self, last: Sequence) -> None:
         self._forgotten.update(what for what, height in self._known if height <= last)
@@ -70,4 +70,4 @@ class StateRoots(Check):
 
     def held(self) -> str:
         known = self._forgotten + Counter(what for what, _ in self._known)
-        return f"equal at {known['state root']} heights and {known['checkpoint']} checkpoints"
+        return f"equal at {known['state root']:,} heights and {known['checkpoint']:,} checkpoints"

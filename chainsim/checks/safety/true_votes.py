@@ -95,7 +95,7 @@ class TrueVotes(Check):
         return "" if self._votes else "no certificate was shown"
 
     def held(self) -> str:
-        sent = f"{self._votes} votes in certificates were sent by their signers"
+        sent = f"{self._votes:,} votes in certificates were sent by their signers"
         if not self._unsimulated:
             return sent
-        return f"{sent}; those for {self._unsimulated} empty blocks were not simulated"
+        return f"{sent}; those for {self._unsimulated:,} empty blocks were not simulated"

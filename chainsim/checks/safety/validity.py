@@ -92,4 +92,4 @@ class Validity(ChainProperty):
         return "" if self._requests else "no request was executed"
 
     def held(self) -> str:
-        return f"{self._requests} executed requests are authentic and were submitted"
+        return f"{self._requests:,} executed requests are authentic and were submitted"

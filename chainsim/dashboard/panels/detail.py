@@ -65,7 +65,7 @@ def _timers(world: World, host: Host) -> Iterator[Row]:
 def _mempool(node: Validator, width: int) -> Iterator[Row]:
     pool = node.mempool
     oldest = ", ".join(f"{client} {number}" for client, number in list(pool.oldest().items())[:8])
-    words = f"{pool.waiting} requests pending, {len(pool)} not yet proposed"
+    words = f"{pool.waiting:,} requests pending, {len(pool):,} not yet proposed"
     words += f"; oldest: {oldest}" if oldest else ""
     yield row(span(" mempool   ", "head"), cells(with_names(words), width - 12))
 

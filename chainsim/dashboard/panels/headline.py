@@ -285,7 +285,7 @@ def _money(scene: Scene, width: int) -> Row:
     ledger = scene.ledger
     words_ = ": supply equal, no overdrafts"
     if money.dvp["proposed"]:
-        words_ = f": supply equal, 0 of {money.dvp['settled']} DvPs half-settled"
+        words_ = f": supply equal, 0 of {money.dvp['settled']:,} DvPs half-settled"
     if ledger.cap_cents and ledger.series:
         tenths = ledger.cap_used_cents * 1000 // ledger.cap_cents
         words_ += (

@@ -8,7 +8,7 @@ from typing import Final
 from chainsim.dashboard.money import LedgerStatus, SeriesStatus
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
-from chainsim.dashboard.wording import amount, bar
+from chainsim.dashboard.wording import bar
 from chainsim.results.obligations import wording
 from chainsim.results.obligations.values import BREACHES, FAILURES, Obligations, Outcome
 from chainsim.results.settlements.values import Settlements
@@ -18,19 +18,21 @@ from chainsim.text.parties import labelled
 FREE_TO_TRADE: Final = "LICENSED"
 
 
-def money(scene: Scene, _width: int, height: int) -> list[Row]:
+def money(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws settlements, supply, trades, the cap, series, licences and largest accounts."""
     books, ledger, found = scene.model.money, scene.ledger, scene.reading.money
     harms = BREACHES if scene.reading.is_late else FAILURES
     rows = _overdue(found.details, harms, max(1, height // 8))
-    for asset in books.issued:
-        balance, issued = books.total.get(asset, 0), books.issued[asset]
-        equal, places = balance == issued, ledger.places(asset)
-        mark = span(" ✓", "ok") if equal else span(" ✗ UNEQUAL", "alarm")
-        words = f" {amount(balance, places)} = issued"
-        if not equal:
-            words = f" {amount(balance, places)} held, {amount(issued, places)} issued"
-        rows.append(row(f" {cells(asset, 16)}", mark, words))
+    names = min(16, max(map(len, books.issued), default=0))
+    for asset, issued in books.issued.items():
+        balance = books.total.get(asset, 0)
+        name, held = f" {cells(asset, names)}", f" {ledger.brief(balance, asset)}"
+        if balance == issued:
+            fits = len(f"{name} ✓{held} = issued") <= width
+            rows.append(row(name, span(" ✓", "ok"), held + " = issued" * fits))
+        else:
+            words = f"{held} held, {ledger.brief(issued, asset)} issued"
+            rows.append(row(name, span(" ✗ UNEQUAL", "alarm"), words))
     rows.append(_dvp(scene))
     rows += _totals(found)
     if ledger.cap_cents:
@@ -40,12 +42,13 @@ def money(scene: Scene, _width: int, height: int) -> list[Row]:
     space = height - len(rows)
     if space > 1:
         rows.append(row(span(" largest accounts", "head")))
+        series = {each.id for each in ledger.series}
         ranked = sorted(books.balances.items(), key=lambda item: (-item[1], item[0]))
         rows += [
             row(
                 f" {cells(labelled(account, scene.info.party_names), 18)} "
-                f"{amount(balance, ledger.places(asset)):>13} ",
-                span(asset, "dim"),
+                f"{ledger.brief(balance, asset):>14}",
+                span(f" of {asset}" if asset in series else "", "dim"),
             )
             for (account, asset), balance in ranked[: space - 1]
             if balance
@@ -74,10 +77,10 @@ def _overdue(owed: Obligations, harms: Sequence[Outcome], limit: int) -> list[Ro
 
 def _dvp(scene: Scene) -> Row:
     books = scene.model.money
-    steps = f" DvP {books.dvp['settled']} settled, {books.open_dvps} open, "
+    steps = f" DvP {books.dvp['settled']:,} settled, {books.open_dvps:,} open, "
     half = books.half_settled
     mark = span(f"✗ {half} HALF", "alarm") if half else span("0 half ✓", "ok")
-    refused = f"; {books.refused} refused" if books.refused else ""
+    refused = f"; {books.refused:,} refused" if books.refused else ""
     return row(steps, mark, span(refused, "dim"))
 
 

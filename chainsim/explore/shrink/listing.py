@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from scenarios.genesis import decimals_of
+from msgspec import inspect
+
+from chainsim.text.amounts import Units, scenario_units
+from nodes.ledger.transactions import BODIES
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import inline, to_document
-from scenarios.units import Decimals, as_written, show_duration
-from scenarios.workload.bodies import convert_amounts
+from scenarios.units import Amount, parse_amount, show_duration
+from scenarios.workload.bodies import convert_fields, unit_of
 from scenarios.workload.script import Script, Step
 
 MAX_LINES: Final = 20
@@ -42,13 +45,16 @@ def step_lines(scenario: Scenario) -> list[str]:
     """Time, sender, type and main fields of the first ``MAX_LINES`` steps, in time order."""
     scripts = [each for each in scenario.workload if isinstance(each, Script)]
     steps = sorted((step for each in scripts for step in each.steps), key=lambda step: step.at)
-    decimals = decimals_of(scenario)
+    units = scenario_units(scenario)
+    auctioned = {
+        it.body.get("id"): it.body.get("series") for it in steps if it.tx == "AUCTION_OPEN"
+    }
     rows = [
         (
             show_duration(step.at),
             "+".join((step.from_, *step.cosigners)),
             step.tx,
-            _details(step, decimals),
+            _details(step, units, auctioned),
         )
         for step in steps[:MAX_LINES]
     ]
@@ -61,11 +67,22 @@ def _rest(count: int) -> list[str]:
     return [f"and {count - MAX_LINES} more"] if count > MAX_LINES else []
 
 
-def _details(step: Step, decimals: Decimals) -> str:
+def _details(step: Step, units: Units, auctioned: Mapping[Any, Any]) -> str:
+    """A step's fields. An amount without a unit is of the series that the step is about."""
+    named = (step.body.get(it) for it in ("series", "scope"))
+    defined = step.body.get("id") if step.tx == "SERIES_DEFINE" else None
+    series = next(filter(None, (*named, defined, auctioned.get(step.body.get("auction")))), "")
+
+    def readable(_key: str, name: str, type_: inspect.Type, value: Any) -> Any:
+        if unit_of(type_, name) != "money":
+            return value
+        stated = parse_amount(value) if isinstance(value, str) else Amount(value, series)
+        return units.text(stated.minor, stated.asset)
+
     envelope: dict[str, Any] = {"expiry_height": step.expiry_height or None, "units": step.units}
     approvals = step.approvals and to_document(step.approvals, brief=True)
     envelope |= {"step_reference": step.reference, "approvals": approvals}
-    body = convert_amounts(step.tx, step.body, as_written, decimals)
+    body = convert_fields(BODIES[step.tx], step.body, readable)
     return ", ".join(_fields(body | envelope))
 
 

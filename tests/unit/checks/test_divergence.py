@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.safety.divergence import receipt_difference
 from chainsim.runs.build import build
+from chainsim.text.amounts import amount
 from nodes.ledger.execution import Ledger
 from nodes.ledger.memo import Execution
 from nodes.ledger.receipts import SYSTEM_INDEX, Receipt
@@ -62,8 +63,11 @@ def details(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
     ("mutant", "pattern"),
     [
         (with_receipt(code="E_FUNDS", postings=()), "*receipt 0 (TRANSFER *) has code *E_FUNDS*"),
-        (with_receipt(postings=()), "*receipt 0 (TRANSFER *) has postings * PKR free -*"),
-        (with_unposted_credit, "*the receipts are equal*balance */cash PKR free is * where *"),
+        (with_receipt(postings=()), "*receipt 0 (TRANSFER *) has postings *free -*.?? PKR*"),
+        (
+            with_unposted_credit,
+            "*the receipts are equal*free balance of */cash is *,*.?? PKR where *",
+        ),
     ],
 )
 def test_divergence_finding_names_the_receipt_or_balance_that_differs(
@@ -78,6 +82,6 @@ def test_divergence_finding_names_the_receipt_or_balance_that_differs(
 def test_system_receipt_present_on_only_one_side_is_reported_as_extra_or_missing() -> None:
     block = Story().block(1000, [Act("alice", 1)])
     more = replace(block, system_receipts=(Receipt(1, SYSTEM_INDEX, "", 0, "DVP_EXPIRE", "OK"),))
-    assert receipt_difference(more, block) == "system receipt 0 (DVP_EXPIRE) is extra"
-    assert receipt_difference(block, more) == "system receipt 0 (DVP_EXPIRE) is missing"
-    assert receipt_difference(block, block) == ""
+    assert receipt_difference(more, block, amount) == "system receipt 0 (DVP_EXPIRE) is extra"
+    assert receipt_difference(block, more, amount) == "system receipt 0 (DVP_EXPIRE) is missing"
+    assert receipt_difference(block, block, amount) == ""

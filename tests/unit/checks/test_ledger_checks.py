@@ -484,7 +484,7 @@ class TestReplay:
     @pytest.mark.parametrize(
         ("changes", "message"),
         [
-            ({"postings": (Posting("a", "PKR", "free", 1),)}, "instead of [a PKR free +1]"),
+            ({"postings": (Posting("a", "PKR", "free", 1),)}, "instead of [a free +0.01 PKR]"),
             ({"code": "E_FUNDS"}, "has code 'OK' instead of 'E_FUNDS'"),
             ({"detail": "x"}, "has detail '' instead of 'x'"),
         ],

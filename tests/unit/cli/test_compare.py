@@ -236,5 +236,5 @@ def test_compare_gives_a_row_to_each_differing_field_of_an_obligation(
     shown = chainsim("compare", runs[0], runs[1], COLUMNS="80").stdout
     *_, heading, row, last = shown.splitlines()
     assert heading == "settlement: obligations.totals[coupon PIB-5Y 2]"
-    assert row.split() == ["≠", "amount", "600", "700"]
+    assert row.split() == ["≠", "amount", "6.00", "PKR", "7.00", "PKR"]
     assert last.startswith("1 of ")

@@ -144,7 +144,7 @@ def test_every_output_shows_a_token_with_its_decimals(
     assert f"a/bonds: {coupon} USDC" in chainsim("show", str(folder / "scenario.toml")).stdout
     ledger = Ledger(make_genesis(scenario, Keys(0, "fast")))
     status = ledger_status(ledger, ["B"], LedgerStatus())
-    assert (status.places("USDC"), status.places("B")) == (places, places)
+    assert status.brief(10**places, "USDC") == status.brief(10**places, "B") == f"1.{zeros} USDC"
 
 
 def test_written_and_shrunk_scenarios_load_to_the_same_transactions() -> None:

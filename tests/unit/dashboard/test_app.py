@@ -13,7 +13,7 @@ from chainsim.dashboard.breakpoints import EVENTS, BadBreakpoint, parse
 from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.dashboard.panels.footer import LEGEND
 from chainsim.dashboard.view_causes import causes
-from chainsim.dashboard.wording import amount, bar, sparkline, stamp
+from chainsim.dashboard.wording import bar, sparkline, stamp
 from chainsim.text.moments import Clock
 from chainsim.trace.records import Executed, FaultChanged, Reached, Signed
 from scenarios.loader import load
@@ -216,14 +216,8 @@ def test_view_change_records_its_first_requester_and_the_primarys_fault() -> Non
     assert seen.notable == [5, 9]
 
 
-def test_times_amounts_and_bars_are_formatted_compactly() -> None:
+def test_times_and_bars_are_formatted_compactly() -> None:
     assert [stamp(Clock(), 1_234_567, digits) for digits in (3, 6)] == ["1.234", "1.234567"]
-    assert [amount(minor) for minor in (5, 123_456, 4_400_000_000_000, -250_000_000)] == [
-        "0.05",
-        "1,234.56",
-        "44.00 bn",
-        "-2.50 m",
-    ]
     assert sparkline([0, 1, None, 7]) == "▁▂ █"
     assert [bar(part, 4, 4) for part in (0, 1, 4, 9)] == ["□□□□", "■□□□", "■■■■", "■■■■"]
 

@@ -38,7 +38,7 @@ async def test_signed_request_file_stays_valid_after_other_requests_and_takes_ef
     network, autojump_clock
 ) -> None:
     path = written(network, "sbp", "CASH_BURN", BURN)
-    assert "1500.25 PKR" in RequestFile.read(network.folders["dealer-a"], [path]).text()
+    assert "1,500.25 PKR" in RequestFile.read(network.folders["dealer-a"], [path]).text()
     with pytest.raises(Unusable, match="missing signature: dealer-a"):
         ready(network, "sbp", path)
     RequestFile.read(network.folders["dealer-a"], [path]).sign()

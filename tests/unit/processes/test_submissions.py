@@ -15,6 +15,7 @@ from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.intents import INTENTS
 from chainsim.processes.deployed.orders import operation_of, order_of, read_orders
 from chainsim.processes.deployed.submit import OperatorClient, client_of
+from chainsim.text.amounts import Units
 from chainsim.text.receipts import readable
 from nodes.ledger.transactions import decode
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
@@ -207,4 +208,4 @@ async def test_a_file_with_a_wrong_line_is_refused_whole(network, autojump_clock
     ],
 )
 def test_receipts_show_money_in_major_units(detail, shown) -> None:
-    assert readable(detail) == shown
+    assert readable(detail, Units()) == shown

@@ -89,19 +89,6 @@ def test_ledger_measures_cover_the_receipts_in_the_summary(
     assert ledger.measures(observed.folder / "nowhere", observed.scenario) is None
 
 
-@pytest.mark.parametrize(
-    ("asset", "minor", "text"),
-    [
-        ("PKR", 152_115_000_000, "1,521,150,000.00 PKR"),
-        ("PKR", -5, "-0.05 PKR"),
-        ("PIB", 1234, "12.34 PKR of PIB"),
-        ("NEW", 1234, "1,234 NEW (in minor units)"),
-    ],
-)
-def test_amounts_are_formatted_without_rounding(asset: str, minor: int, text: str) -> None:
-    assert ledger.readable(minor, asset, {"PIB": "PKR"}, {}) == text
-
-
 @pytest.mark.slow
 def test_a_series_that_a_transaction_defines_is_shown_in_major_units(tmp_path: Path) -> None:
     scenario = load("wrong-allotment")

@@ -167,7 +167,7 @@ def test_price_is_read_and_yield_reported_if_a_book_has_both(tmp_path: Path) -> 
 
 
 def test_non_competitive_bid_above_the_ceiling_is_refused_with_its_line(tmp_path: Path) -> None:
-    with pytest.raises(ScenarioErrors, match=r"line 3, column 1: .* at most 25000000.00 PKR"):
+    with pytest.raises(ScenarioErrors, match=r"line 3, column 1: .* at most 25,000,000.00 PKR"):
         imported(tmp_path, "bids", "Amount (m),Price\n100,98\n30,NC")
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.text.amounts import OUNCES, amount
+from chainsim.text.amounts import OUNCES, Units, amount
 from chainsim.text.receipts import readable
 
 UNITS = {"RTB-31": "PHP", "GOLD": OUNCES}
@@ -22,7 +22,27 @@ FACE = "5,000.00 PHP of RTB-31"
     ],
 )
 def test_amount_has_the_decimal_places_of_its_unit(minor: int, asset: str, shown: str) -> None:
-    assert amount(minor, asset, UNITS.get(asset, "")) == shown
+    assert amount(minor, asset, UNITS.get(asset, "")) == Units(UNITS).text(minor, asset) == shown
+
+
+def test_amount_of_an_unknown_asset_is_marked_as_minor_units() -> None:
+    units = Units(decimals={"USDC": 6, "POINTS": 0})
+    assert units.text(1_234_567_890, "USDC") == "1,234.567890 USDC"
+    assert units.text(1234, "POINTS") == "1,234 POINTS"
+    assert units.text(1234, "NEW") == "1,234 NEW (in minor units)"
+
+
+@pytest.mark.parametrize(
+    ("minor", "asset", "shown"),
+    [
+        (99_999_999, "PKR", "999,999.99 PKR"),
+        (-250_000_000, "PKR", "-2.50 m PKR"),
+        (4_409_999_999_999, "PKR", "44.09 bn PKR"),
+        (1_050_000_000_000, "JPY", "1.05 tn JPY"),
+    ],
+)
+def test_brief_amount_is_truncated_from_a_million_on(minor: int, asset: str, shown: str) -> None:
+    assert amount(minor, asset, is_brief=True) == shown
 
 
 @pytest.mark.parametrize(
@@ -53,4 +73,4 @@ def test_amount_has_the_decimal_places_of_its_unit(minor: int, asset: str, shown
     ],
 )
 def test_refusal_detail_shows_amounts_in_major_units(detail: str, subject: str, shown: str) -> None:
-    assert readable(detail, UNITS, subject) == shown
+    assert readable(detail, Units(UNITS), subject) == shown

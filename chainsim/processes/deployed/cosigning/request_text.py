@@ -10,13 +10,12 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.processes.deployed.folder import Folder
-from nodes.ledger.currencies import CURRENCIES
+from chainsim.text.amounts import OUNCES, amount, genesis_units
 from nodes.ledger.transactions import Money, SeriesDefine, Transaction
-from scenarios.units import Amount, show_amount
 
-_AMOUNTS: Final = frozenset(
+AMOUNTS: Final = frozenset(
     {"amount", "denomination", "target", "minimum", "increment"}
-    | {"max_balance", "supply_limit", "window_limit"}
+    | {"max_balance", "supply_limit", "window_limit", "fine_units"}
 )
 """Fields in which a whole number is a quantity of the transaction's series, in minor units."""
 
@@ -67,7 +66,7 @@ def _rows(
         yield label, f"{Decimal(value).scaleb(-4):f}"
     elif isinstance(value, int) and path.endswith("_us"):
         yield label, block_time(folder, value)
-    elif isinstance(value, int) and path.rpartition(".")[2] in _AMOUNTS:
+    elif isinstance(value, int) and path.rpartition(".")[2] in AMOUNTS:
         yield label, _quantity(folder, value, _unit(folder, transaction))
     elif value not in (None, msgspec.UNSET, ""):
         yield label, printable(str(value))
@@ -85,17 +84,11 @@ def _unit(folder: Folder, transaction: Transaction) -> str:
 
 
 def _quantity(folder: Folder, minor: int, asset: str) -> str:
-    genesis = folder.spec.genesis
-    decimals = dict(genesis.decimals)
-    series = next((each for each in genesis.series if each.id == asset), None)
-    if series is not None and series.metal:
-        return f"{Decimal(minor).scaleb(-3):f} fine ounces of {asset}"
-    if series is not None:
-        return f"{show_amount(Amount(minor, series.currency), decimals)} face value of {asset}"
-    if asset in CURRENCIES or asset in genesis.currencies:
-        return show_amount(Amount(minor, asset), decimals)
-    face, ounces = (f"{Decimal(minor).scaleb(-places):f}" for places in (2, 3))
+    units = genesis_units(folder.spec.genesis)
+    if units.knows(asset):
+        return units.text(minor, asset)
+    face, ounces = Decimal(minor).scaleb(-2), amount(minor, OUNCES)
     return (
-        f"{minor} minor units of {printable(asset)}, which the genesis doesn't define "
-        f"({face} in a currency with two decimals, {ounces} ounces of a metal)"
+        f"{minor:,} minor units of {printable(asset)}, which the genesis doesn't define "
+        f"({face:,f} in a currency with two decimals, {ounces} of a metal)"
     )

@@ -1,0 +1,54 @@
+"""Gives units and separators to the raw fields of scenarios and settlements that are compared."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any, Final
+
+from chainsim.text.amounts import OUNCES, Units
+from chainsim.text.quantities import grouped
+from scenarios.raw_genesis import Raw, RawGenesis
+from scenarios.syntax.minor_units import token_decimals
+from scenarios.units import UnitError, parse_amount, show_amount
+
+_CASH: Final = frozenset({"amount", "tax", "net", "unsold", "settled", "used"})
+"""The whole numbers of a settlement that are minor units, where their record has a currency."""
+_BY_CURRENCY: Final = frozenset({"amounts", "unsettled_amounts", "liquidity"})
+_MILLIONS: Final = frozenset(
+    {"amount", "allotted", "target", "accepted", "non-competitive", "unsold", "lapsed", "paid"}
+)
+"""The decimal numbers of an auction that are millions of its currency."""
+
+
+def settings(document: Raw, values: dict[str, str]) -> dict[str, str]:
+    """The ``values`` of a stored scenario, with its amounts formatted. It is not loaded, because
+    that may import a protocol. Amounts in the notation of an earlier release stay as they are."""
+    series = {id_: it or OUNCES for id_, it in RawGenesis(document).series_currencies().items()}
+    units = Units(series, token_decimals(document.get("genesis")))
+    found = dict(values)
+    for path, text in values.items():
+        if text[:1].isdecimal() and units.knows(text.rpartition(" ")[2]):
+            with suppress(UnitError):
+                stated = parse_amount(text, units.decimals)
+                if show_amount(stated, units.decimals) == text:
+                    found[path] = units.text(stated.minor, stated.asset)
+    return found
+
+
+def settlement(value: Any, units: Units, name: str = "", currency: str = "") -> Any:
+    """A settlement's JSON, or its field ``name`` in ``currency``, with its numbers formatted."""
+    if isinstance(value, list | tuple):
+        return [settlement(it, units, name, currency) for it in value]
+    if isinstance(value, dict) and name in _BY_CURRENCY:
+        return {code: settlement(it, units, "amount", code) for code, it in value.items()}
+    if isinstance(value, dict):
+        currency = value.get("currency", currency)
+        found = {key: settlement(it, units, key, currency) for key, it in value.items()}
+        if value.get("unit"):
+            found["quantity"] = units.text(value["quantity"], value["unit"])
+        return found
+    if type(value) is int:
+        return units.text(value, currency) if currency and name in _CASH else f"{value:,}"
+    if value and name in _MILLIONS:
+        return f"{grouped(value)} m {currency}".rstrip()
+    return grouped(value) if value and name in ("ours", "published") else value
