@@ -2,7 +2,8 @@
 
 A scenario in real days is idle nearly all the time. A fault at a random moment would hit nothing,
 and one that lasts could prevent skipping the nights. So each seed picks a burst, draws faults as
-for a short scenario whose traffic is that burst, and moves them there.
+for a short scenario whose traffic is that burst, and moves them there. Most seeds end soon after
+that burst; see ``early_end``.
 """
 
 from __future__ import annotations
@@ -13,6 +14,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from chainsim.explore.generate.budget import Budget
+from chainsim.explore.generate.early_end import ended_early
 from chainsim.explore.generate.environment import STEADY, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from scenarios.faults import Fault
@@ -23,7 +26,7 @@ from scenarios.rng import Stream
 from scenarios.schema import Scenario, is_long
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.rules import problems
-from scenarios.workload.base import Workload
+from scenarios.workload.base import Submission, Workload
 from scenarios.workload.requests import Requests
 from scenarios.workload.script import Script
 from scenarios.workload.transfers import Transfers
@@ -78,7 +81,7 @@ def around_traffic(generate: Generator) -> Generator:
     def generate_in_burst(base: Scenario, model: FaultModel, seed: int) -> Scenario:
         if not is_long(base):
             return generate(base, model, seed)
-        burst = pick_burst(replace(base, seed=seed), model)
+        base, burst = _with_burst(replace(base, seed=seed), model)
         drawn = generate(base, replace(model, faults_before=burst.length_us), seed)
         faults, workloads = len(base.faults), len(base.workload)
         if drawn.workload[:workloads] != base.workload:  # it is a short run with its own traffic
@@ -92,17 +95,34 @@ def around_traffic(generate: Generator) -> Generator:
     return generate_in_burst
 
 
-def pick_burst(scenario: Scenario, model: FaultModel) -> Burst:
-    """Pick a moment at which a transaction is planned, or one of the scenario's own faults begins
-    or ends. Return the period around it, with a margin of a quarter time-out."""
-    keys, timeout_us = cheap_keys(scenario), cast_of(scenario).timeout_us
-    times_us = {it.at_us for it in submissions(scenario, make_genesis(scenario, keys), keys)}
+def _with_burst(scenario: Scenario, model: FaultModel) -> tuple[Scenario, Burst]:
+    """Pick one of a scenario's moments. Return the scenario, usually cut short after that moment,
+    and the period around the moment, with a margin of a quarter time-out."""
+    plan, timeout_us = _plan(scenario), cast_of(scenario).timeout_us
+    moments_us = _moments_us(scenario, plan, model)
+    chosen_us = Stream(scenario.seed, "explore/burst").pick(moments_us)
+    earliest_us = Budget(scenario).earliest_us  # earlier faults are postponed by this time
+    calm_us = chosen_us + HORIZON * timeout_us + (earliest_us if chosen_us < earliest_us else 0)
+    short = ended_early(scenario, plan, calm_us, AFTERMATH * timeout_us)
+    if short is not scenario:  # its random arrivals have other times
+        moments_us = _moments_us(short, _plan(short), model)
+        chosen_us = max((it for it in moments_us if it <= chosen_us), default=moments_us[0])
+    near_us = [it for it in moments_us if abs(it - chosen_us) <= RADIUS * timeout_us]
+    start_us = max(0, near_us[0] - timeout_us // 4)
+    return short, Burst(start_us, near_us[-1] + 1 + timeout_us // 4 - start_us, timeout_us)
+
+
+def _plan(scenario: Scenario) -> list[Submission]:
+    keys = cheap_keys(scenario)
+    return list(submissions(scenario, make_genesis(scenario, keys), keys))
+
+
+def _moments_us(scenario: Scenario, plan: list[Submission], model: FaultModel) -> list[int]:
+    """The times at which a transaction is planned, or one of the scenario's own faults begins or
+    ends, as far as the model allows faults then."""
+    times_us = {it.at_us for it in plan}
     for fault in scenario.faults:
         for window in () if fault.when else windows(fault, scenario.duration):
             times_us |= {window.from_us, window.until_us or window.from_us}
     limit_us = min(model.faults_before or scenario.duration, scenario.duration)
-    moments_us = sorted(it for it in times_us if it < limit_us) or [0]
-    chosen_us = Stream(scenario.seed, "explore/burst").pick(moments_us)
-    near_us = [it for it in moments_us if abs(it - chosen_us) <= RADIUS * timeout_us]
-    start_us = max(0, near_us[0] - timeout_us // 4)
-    return Burst(start_us, near_us[-1] + 1 + timeout_us // 4 - start_us, timeout_us)
+    return sorted(it for it in times_us if it < limit_us) or [0]

@@ -52,7 +52,7 @@ def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Strea
     The base keeps its faults, and its size if the random one doesn't fit. Expectations of
     particular results, such as balances, don't apply under other faults and are dropped.
     """
-    base = _with_general_expectations(base)
+    base = with_general_expectations(base)
     changes: dict[str, object] = {"seed": seed}
     if model.sizes and not size_problem(base, n := stream.pick(model.sizes)):
         base = resized(base, n)
@@ -78,7 +78,8 @@ def with_drawn_policies(scenario: Scenario) -> Scenario:
     )
 
 
-def _with_general_expectations(base: Scenario) -> Scenario:
+def with_general_expectations(base: Scenario) -> Scenario:
+    """The scenario without expectations of particular results, such as balances."""
     own = base.expect
     kept = Expect(
         safety=own.safety, liveness=own.liveness, within=own.within, refusals=own.refusals
@@ -90,7 +91,7 @@ def size_problem(base: Scenario, n: int) -> str:
     """Return why the scenario ``base`` can't run with ``n`` validators, or "" if it can."""
     if n == len(base.validators):
         return ""
-    other = _with_general_expectations(resized(base, n))
+    other = with_general_expectations(resized(base, n))
     if errors := problems(other):
         return f"{errors[0].path}: {errors[0].message}"
     if Usage(other).quorum_margin < min(0, Usage(base).quorum_margin):

@@ -1,0 +1,67 @@
+"""Cuts a long scenario short, so that a seed doesn't simulate calm months after its last fault.
+
+The result is an ordinary valid scenario with a shorter duration and fewer transactions. So a saved
+failure reproduces by itself, and the checks judge it like any other run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.environment import with_general_expectations
+from scenarios.faults.windows import windows
+from scenarios.schema import Scenario
+from scenarios.validation.rules import problems
+from scenarios.workload.base import Submission, Workload
+from scenarios.workload.log import Log
+from scenarios.workload.script import Script
+from scenarios.workload.steady import Steady
+
+COMPLETE_EVERY: Final = 11
+"""One seed in this many runs to the end, where late damage may show. The number is prime, so that
+these seeds keep in step with no strategy's turn."""
+LATER_MOMENTS: Final = 5
+"""The number of moments with planned transactions that the network must serve after the faults."""
+
+
+def ended_early(
+    scenario: Scenario, plan: Sequence[Submission], calm_us: int, margin_us: int
+) -> Scenario:
+    """The scenario up to a few transactions after ``calm_us`` and after its own faults, plus
+    ``margin_us``. It lasts longer where a workload can't be cut, as in the middle of an auction.
+
+    The scenario stays complete for some seeds, and if an event may trigger its own faults later.
+    """
+    if scenario.seed % COMPLETE_EVERY == COMPLETE_EVERY - 1:
+        return scenario
+    if any(fault.when for fault in scenario.faults):
+        return scenario
+    for fault in scenario.faults:
+        for window in windows(fault, scenario.duration):
+            calm_us = max(calm_us, window.until_us or window.from_us)
+    later_us = sorted({it.at_us for it in plan if it.at_us > calm_us})
+    first_us = {it.workload: it.at_us for it in reversed(plan)}
+    count = LATER_MOMENTS
+    while count < len(later_us) and (end_us := later_us[count - 1] + margin_us) < scenario.duration:
+        begun = (it for n, it in enumerate(scenario.workload) if first_us.get(n, 0) < end_us)
+        workload = tuple(_cut(it, end_us) for it in begun)
+        short = replace(with_general_expectations(scenario), duration=end_us, workload=workload)
+        if not problems(short):
+            return short
+        count *= 2
+    return scenario
+
+
+def _cut(workload: Workload, end_us: int) -> Workload:
+    """The workload without its part after ``end_us``. Other kinds end with the run by themselves,
+    or can't be cut."""
+    if isinstance(workload, Steady):
+        return replace(workload, stop=min(workload.stop, end_us))
+    if isinstance(workload, Script):
+        return replace(workload, steps=tuple(it for it in workload.steps if it.at < end_us))
+    if isinstance(workload, Log):
+        return replace(workload, outside="skip")
+    return workload
