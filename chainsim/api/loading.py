@@ -14,6 +14,7 @@ from chainsim.exit_codes import Refused
 from chainsim.external import commands
 from chainsim.results import run_folder
 from chainsim.results.run_folder import as_argument
+from chainsim.runs.idle_cost import long_run_warning
 from chainsim.runs.vote_times import timeout_warning
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
@@ -38,8 +39,9 @@ def load(
     """Loads and validates a scenario. Raises ``Refused``, listing all its errors.
 
     ``command`` and ``overrides`` must come from the user, since they may start an external
-    protocol. ``to_run`` refuses an external protocol that the user hasn't named. ``report``
-    receives a summary of each data file, and warnings. ``stored`` is for a run folder's file.
+    protocol. ``to_run`` refuses an external protocol that the user hasn't named, and warns of a
+    long run. ``report`` receives a summary of each data file, and warnings. ``stored`` is for a
+    run folder's file.
     """
     named = [] if command is None else [commands.setting(command)]
     try:
@@ -49,6 +51,8 @@ def load(
     if to_run:
         commands.require_allowed(scenario.consensus.protocol)
     if report is not None and (warning := timeout_warning(scenario)):
+        report(warning)
+    if report is not None and to_run and (warning := long_run_warning(scenario)):
         report(warning)
     return scenario
 

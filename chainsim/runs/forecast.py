@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from chainsim import wall_clock
 from chainsim.runs.build import Simulation
+from chainsim.runs.idle_cost import FEWER_BLOCKS, LONG_US
 from chainsim.simulation.empty_sample import SAMPLES_BEFORE
 from chainsim.simulation.scheduler import FAULT
 from chainsim.simulation.status import Progress
@@ -14,8 +15,7 @@ from chainsim.text.quantities import long_duration, plural, seconds
 
 WINDOW_NS: Final = 3 * 10**9
 """The time for which a run is observed for one estimate."""
-LONG_NS: Final = 60 * 10**9
-"""The total time from which a run is announced as long."""
+LONG_NS: Final = LONG_US * 1000
 QUIET_INTERVALS: Final = 10
 """With more status intervals than this per transaction, idle time causes most of the work."""
 SAMPLING_INTERVALS: Final = 100
@@ -125,8 +125,8 @@ class Forecast:
         if world.settings.empty_blocks and window.blocks > 2 * max(0, window.finished):
             return (
                 f"It simulates a block every {seconds(window.virtual_us // window.blocks)}, and "
-                "most are empty. For fewer, raise consensus.qbft.empty_block_interval (Besu's "
-                f"emptyblockperiodseconds). {self._why_votes_are_simulated(window)}"
+                f"most are empty. For fewer, {FEWER_BLOCKS}. "
+                f"{self._why_votes_are_simulated(window)}"
             )
         if window.skipped > window.messages:
             return ""

@@ -1,0 +1,139 @@
+"""Warns before a run if its idle time alone makes it long, which its scenario doesn't show.
+
+The estimate is a lower bound from the scenario's settings. Once the run is under way, ``forecast``
+measures its real speed.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from chainsim.runs.settings import parameters, world_settings
+from chainsim.text.quantities import long_duration, seconds
+from consensus.common.back_off import IDLE_INTERVALS
+from consensus.external import command_of
+from consensus.leader_timeout import leader_timeout
+from consensus.types import max_faulty
+from scenarios.faults.base import Fault, NodeFault
+from scenarios.faults.windows import windows
+from scenarios.genesis import make_genesis
+from scenarios.plan.submissions import context_of
+from scenarios.schema import Scenario, declared, selected
+from scenarios.validation.genesis import cheap_keys
+from scenarios.workload.base import HOUR_US
+from scenarios.workload.steady import Steady
+
+LONG_US: Final = 60_000_000
+"""The CPU time from which a run is announced as long."""
+
+# CPU times on the machine of docs/internals/performance.md.
+BLOCK_US: Final = 200
+"""For each validator, an empty block that is decided without its votes."""
+ROUND_US: Final = 500
+"""For each validator, an empty block whose votes are simulated; ``PAIR_US`` is added."""
+PAIR_US: Final = 20
+"""For each pair of validators, the votes that one sends to the other for a block."""
+HEARTBEAT_US: Final = 120
+"""For each validator, a round of STATUS messages or heartbeats."""
+
+HEARTBEATS_PER_TIMEOUT: Final = 3
+"""An elected leader is assumed to send at least this many heartbeats in a time-out."""
+FEWER_BLOCKS: Final = "raise consensus.qbft.empty_block_interval (Besu's emptyblockperiodseconds)"
+
+
+class Repetition(NamedTuple):
+    """Work that an idle network repeats, and that the simulator can't skip."""
+
+    name: str
+    period_us: int
+    cpu_us: int
+    """The CPU time of simulating it once."""
+    advice: str
+
+
+def long_run_warning(scenario: Scenario) -> str:
+    """A warning if idle time alone takes over a minute to simulate; otherwise empty."""
+    work = _empty_blocks(scenario) or _heartbeats(scenario)
+    if work is None or scenario.duration // work.period_us * work.cpu_us < LONG_US:
+        return ""
+    end_us = _end_us(scenario)
+    count = (end_us - _halted_us(scenario, end_us)) // work.period_us
+    if count * work.cpu_us < LONG_US:
+        return ""
+    minutes = count * work.cpu_us // LONG_US
+    time = long_duration(minutes * LONG_US) if minutes >= 5 else f"{minutes} min"
+    return (
+        f"the run may take {time} or more, because it simulates about "
+        f"{round(count, 3 - len(str(count))):,} {work.name}, one every {seconds(work.period_us)}; "
+        f"{work.advice}"
+    )
+
+
+def _empty_blocks(scenario: Scenario) -> Repetition | None:
+    settings, n = world_settings(scenario), len(scenario.validators)
+    if not settings.empty_block_us:
+        return None
+    omits_votes = settings.skip_idle and settings.has_frequent_empty_blocks
+    is_cheap = omits_votes and not scenario.observers
+    return Repetition(
+        "empty blocks",
+        settings.empty_block_us,
+        n * BLOCK_US if is_cheap else n * (ROUND_US + n * PAIR_US),
+        f"for fewer, {FEWER_BLOCKS}",
+    )
+
+
+def _heartbeats(scenario: Scenario) -> Repetition | None:
+    protocol, shared = declared(scenario), parameters(scenario)
+    if command_of(scenario.consensus.protocol) is not None:
+        advice = "the idle time of an external protocol can't be skipped" if protocol.elects else ""
+    else:
+        advice = "remove skip_idle = false to skip them" if scenario.skip_idle is False else ""
+    if not advice:
+        return None
+    cpu_us = len(scenario.validators) * HEARTBEAT_US
+    if protocol.elects:
+        period_us = max(1, leader_timeout(protocol, shared).length_us // HEARTBEATS_PER_TIMEOUT)
+        return Repetition("rounds of heartbeats", period_us, cpu_us, advice)
+    period_us = IDLE_INTERVALS * shared.status_interval_us
+    return Repetition("rounds of STATUS messages", period_us, cpu_us, advice)
+
+
+def _end_us(scenario: Scenario) -> int:
+    """The earliest end of the run: its last transaction or timed fault."""
+    keys = cheap_keys(scenario)
+    genesis, end_us = make_genesis(scenario, keys), 0
+    for index, workload in enumerate(scenario.workload):
+        context = context_of(scenario, genesis, keys, index)
+        if isinstance(workload, Steady) and workload.rate:  # planning it may take minutes
+            stop_us = workload.periods(context.hours, context.real_weeks)[-1][1]
+            last_us = max(workload.start, stop_us - HOUR_US // workload.rate)
+        else:
+            last_us = max((it.at_us for it in workload.submissions(context)), default=0)
+        end_us = max(end_us, last_us)
+    for fault in scenario.faults:
+        for window in () if fault.when else windows(fault, scenario.duration):
+            end_us = max(end_us, window.until_us or window.from_us)
+    return min(end_us, scenario.duration)
+
+
+def _halted_us(scenario: Scenario, end_us: int) -> int:
+    """An upper bound on the time up to ``end_us`` in which timed faults leave no quorum."""
+    outages = [fault for fault in scenario.faults if fault.is_outage() and not fault.when]
+    tolerated = max_faulty(len(scenario.validators), declared(scenario).fault_model)
+    if len({node for fault in outages for node in _targets(scenario, fault)}) <= tolerated:
+        return 0
+    spans = (window for fault in outages for window in windows(fault, end_us))
+    total_us = sum(min(it.until_us or end_us, end_us) - it.from_us for it in spans)
+    return min(total_us, end_us)
+
+
+def _targets(scenario: Scenario, fault: Fault) -> list[str]:
+    """The validators that an outage may stop; all of them if that is known only during the run."""
+    everybody = [validator.id for validator in scenario.validators]
+    if not isinstance(fault, NodeFault) or not fault.selectors():
+        return everybody
+    if fault.selectors() in (("primary",), ("random:1",)):
+        return [f"one at {fault.at}"]
+    found = (selected(scenario, selector) for selector in fault.selectors())
+    return [node for nodes in found for node in (everybody if nodes is None else nodes)]
