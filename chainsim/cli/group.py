@@ -79,7 +79,7 @@ class LazyGroup(click.RichGroup):
             return None
         summary = _SUMMARIES.get(cmd_name)
         if self._is_listing:
-            return click.RichCommand(cmd_name, short_help=summary, hidden=summary is None)
+            return click.RichCommand(name=cmd_name, short_help=summary, hidden=summary is None)
         command = import_module(module).command
         assert isinstance(command, click.Command)
         command.short_help = summary
