@@ -38,6 +38,7 @@ from scenarios.market_warnings import market_warnings
 from scenarios.notation import Notation, written
 from scenarios.overridden import override_warnings
 from scenarios.party_names import matches_note
+from scenarios.plan.owners import with_owners_resolved
 from scenarios.plan.submissions import context_of
 from scenarios.programmes.expansion import Programmes
 from scenarios.programmes.rollover import rollover_warnings
@@ -170,6 +171,7 @@ def load_text(
     if isinstance(scenario, Scenario):
         scenario = programmes.expand(scenario, is_sound=not errors)
         errors += (*programmes.errors, *notation.problems(scenario))
+        scenario = scenario if errors else with_owners_resolved(scenario)
         conflicts = problems(scenario, {error.path for error in errors})
         errors += conflicts
         if not errors:

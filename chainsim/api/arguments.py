@@ -31,10 +31,14 @@ def load_with_warnings(
     """Loads a scenario, and warns the API's caller of doubtful data."""
     read: list[FileSummary | str] = []
     loaded = loading.load(source, changes, seed, command=command, to_run=to_run, report=read.append)
-    for item in read:
-        if isinstance(item, str) or item.warnings:
-            warnings.warn(str(item), stacklevel=3)
+    warn_of(read, stacklevel=4)
     return loaded, [item for item in read if not isinstance(item, str)]
+
+
+def warn_of(read: Iterable[FileSummary | str], stacklevel: int = 3) -> None:
+    """Issues each distinct warning among the reports of loading once, at the API's caller."""
+    for text in dict.fromkeys(str(it) for it in read if isinstance(it, str) or it.warnings):
+        warnings.warn(text, stacklevel=stacklevel)
 
 
 def whole_number(name: str, value: object, maximum: int) -> int:

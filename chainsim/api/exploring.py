@@ -24,6 +24,7 @@ from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.strategies import scenario_of
+from chainsim.runs.baseline import SHARED
 from chainsim.stopping import Abandoned, is_interrupted, left_s, time_limit
 from scenarios.schema import Scenario
 
@@ -81,6 +82,7 @@ def _search(
     observer: Observer,
 ) -> tuple[SweepReport, Sweep]:
     """Sweeps for the worst attacks, then shrinks and saves them."""
+    SHARED.forget()
     search = Search(job)
     with time_limit(left_s() * (SEARCH_SHARE if plan.shrink else 1)):
         _, found = _sweep(job, row, plan, executor, jobs, observer, search)

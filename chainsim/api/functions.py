@@ -7,12 +7,14 @@ an exception. An external protocol's command may run only during the call that n
 from __future__ import annotations
 
 import os
+import shlex
 import shutil
 import tempfile
 import weakref
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from datetime import timedelta
+from functools import partial
 from pathlib import Path
 from typing import get_args
 
@@ -24,18 +26,22 @@ from chainsim.api.arguments import (
     MAX_VARIED_SEEDS,
     load_with_warnings,
     time_limit_s,
+    warn_of,
     whole_number,
 )
 from chainsim.api.findings import Observer
 from chainsim.api.loading import Source
-from chainsim.api.results import Run, Sweep, Variation
+from chainsim.api.results import Run, Sweep, Variation, VariationInterrupted
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
 from chainsim.api.values import Settings, as_text, overrides
-from chainsim.api.varying import MAX_SEED, measure_all
+from chainsim.api.variants import Variants
+from chainsim.api.varying import MAX_SEED, Runs
 from chainsim.api.workers import require_importable, workers
 from chainsim.exit_codes import Refused
 from chainsim.external import commands
-from chainsim.planning.variation import grid
+from chainsim.planning.ranges import is_range
+from chainsim.planning.ranking import Ranking
+from chainsim.planning.variation import Point
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.runs.recorded import RunFailed, record
@@ -127,25 +133,51 @@ def vary(
     seeds: int = 1,
     jobs: int = 1,
     command: str | None = None,
+    rank: str | None = None,
 ) -> Variation:
     """Runs each combination of ``values``, such as ``{"network.loss": [0, 0.05]}``, like
-    ``run --vary``: with ``seeds`` consecutive seeds, in ``jobs`` processes, and saving nothing."""
+    ``run --vary``: with ``seeds`` consecutive seeds, in ``jobs`` processes, and saving nothing.
+
+    Ranges such as ``{"faults[0].node": "every:party", "faults[0].at": "every:2h"}`` make a stress
+    test. Its runs are ranked, by the figure ``rank`` if that is given. After Ctrl-C, the attribute
+    ``so_far`` of the ``KeyboardInterrupt`` has the finished runs, if there are any.
+    """
     seeds, jobs = (
         whole_number("seeds", seeds, MAX_VARIED_SEEDS),
         whole_number("jobs", jobs, MAX_JOBS),
     )
     varied = {path: _choices(path, choices) for path, choices in values.items()}
-    points = grid([(path, list(choices)) for path, choices in varied.items()])
-    fixed = overrides(settings)
-    with commands.temporary_permissions():
-        loaded = []
-        for point in points:
-            loaded.append(load_with_warnings(scenario, (*fixed, *point), seed, command)[0])
-        require_importable(loaded, jobs)
-        with workers(jobs) as (executor, _):
-            rows = measure_all(executor, list(zip(points, loaded, strict=True)), seeds)
     given = {f"{path}={text}": it for path in varied for text, it in varied[path].items()}
-    return Variation(rows, given)
+    fixed, read = overrides(settings), list[FileSummary | str]()
+
+    def load(point: Point) -> Scenario:
+        changes = (*fixed, *point)
+        return loading.load(
+            scenario, changes, seed, command=command, to_run=True, report=read.append
+        )
+
+    def result() -> Variation:
+        if variants.figure is None:
+            return Variation(runs.rows, given)
+        name = loading.argument_for(scenario)
+        start, is_seeded = f"chainsim run {shlex.quote(name)}", seed is not None or seeds > 1
+        repeat = partial(variants.command, start, fixed, seeded=is_seeded)
+        ranking = Ranking(variants.figure, runs.rows)
+        return Variation(runs.rows, given, ranking, repeat if name else lambda _row: None)
+
+    with commands.temporary_permissions():
+        variants = Variants(load, [(path, list(it)) for path, it in varied.items()], rank)
+        warn_of(read)
+        require_importable(variants.scenarios.values(), jobs)
+        runs = Runs(variants, seeds)
+        try:
+            with workers(jobs) as (executor, _):
+                runs.run(executor)
+        except KeyboardInterrupt:
+            if runs.rows:
+                raise VariationInterrupted(result()) from None
+            raise
+    return result()
 
 
 def sweep(
@@ -201,6 +233,8 @@ def sweep(
 def _choices(path: str, choices: object) -> dict[str, object]:
     """Maps the text of each value of a varied setting to that value."""
     found = {}
+    if isinstance(choices, str) and is_range(path, choices):
+        choices = choices.split(",")
     if isinstance(choices, Iterable) and not isinstance(choices, str | Mapping):
         found = {as_text(choice, path): choice for choice in choices}
     if not found:

@@ -99,10 +99,15 @@ def load_recorded(folder: Path, *, command: str | None = None, to_run: bool = Fa
 
 def keep_inputs(folder: Path, source: Source, overrides: Iterable[str]) -> None:
     """Copies a scenario file's data files into a run folder, for reference. Raises ``OSError``."""
+    if argument := argument_for(source):
+        run_folder.keep_inputs(folder, loader.files_of(argument, overrides))
+
+
+def argument_for(source: Source) -> str:
+    """The name or path by which a command loads a scenario; empty if it exists only in memory."""
     if isinstance(source, os.PathLike):
-        source = as_argument(Path(source))
-    if isinstance(source, str) and "\n" not in source:
-        run_folder.keep_inputs(folder, loader.files_of(source, overrides))
+        return as_argument(Path(source))
+    return source if isinstance(source, str) and "\n" not in source else ""
 
 
 def listed(errors: ScenarioErrors) -> str:

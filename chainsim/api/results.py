@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
 from typing import Final
 
 from chainsim.api.ledger_tables import Ledger, not_recorded
 from chainsim.api.table import Table, as_html, without_math
-from chainsim.api.varying import csv_lines
+from chainsim.api.varying import csv_lines, rank_cells
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
 from chainsim.planning.medians import by_point, median_figure
 from chainsim.planning.money import PHRASES
-from chainsim.planning.variation import Row
+from chainsim.planning.ranking import Ranking
+from chainsim.planning.variation import Point, Row
 from chainsim.results import run_folder
 from chainsim.results.complaints import complaints
 from chainsim.results.outcome import outcome_of
@@ -210,25 +211,38 @@ class Run(Outcome):
 class Variation(Outcome):
     """The runs of ``vary``; its exit code is that of ``run --vary --strict``."""
 
-    def __init__(self, rows: Sequence[Row], values: Mapping[str, object]) -> None:
-        """``values`` maps each ``PATH=VALUE`` text in ``rows`` to the caller's Python value."""
+    def __init__(
+        self,
+        rows: Sequence[Row],
+        values: Mapping[str, object],
+        ranking: Ranking | None = None,
+        command: Callable[[Row], str | None] = lambda _row: None,
+    ) -> None:
+        """``values`` maps the ``PATH=VALUE`` texts in ``rows`` to the caller's Python values.
+        With ``ranking``, the worst runs come first, each with the ``command`` that repeats it."""
+
+        def settings(point: Point) -> dict[str, object]:
+            return {it.partition("=")[0]: values.get(it, it.partition("=")[2]) for it in point}
+
+        rows, further = rank_cells(ranking, command) if ranking else (rows, [{}] * len(rows))
         self.rows: Final = tuple(rows)
+        self.ranked_by: Final = ranking and ranking.figure
+        """The figure by which the runs are ranked; None if they are in the order of the values."""
         lines = []
-        for row, line in zip(rows, csv_lines(rows), strict=True):
-            given = {it.partition("=")[0]: values[it] for it in row.point}
+        for row, usual, cells in zip(rows, csv_lines(rows), further, strict=True):
+            given, line = settings(row.point), usual | cells
             lines.append({_with_unit(name): given.get(name, it) for name, it in line.items()})
         self.table: Final = Table.of(tuple(lines[0]), (tuple(it.values()) for it in lines))
         """One row per run: the varied settings, then the figures of ``run --vary --csv``."""
-        medians = [
-            {it.partition("=")[0]: values[it] for it in point} | _medians(runs)
-            for point, runs in by_point(rows).items()
-        ]
+        medians = [settings(point) | _medians(runs) for point, runs in by_point(rows).items()]
         self.medians: Final = Table.of(tuple(medians[0]), (tuple(it.values()) for it in medians))
         """One row per combination of settings: the medians that ``run --vary`` prints and plots."""
         self.exit_code = decisive(ExitCode(row.exit_code) for row in rows)
         self.verdict = f"{sum(row.exit_code != 0 for row in rows)} of {len(rows)} runs fail"
         harms = Counter(harm for row in rows for harm in row.money.harms)
         self.verdict += "".join(f"; {PHRASES[it]} in {count}" for it, count in harms.items())
+        if ranking:
+            self.verdict += f"; the worst by {ranking.figure} is {rows[0].title}"
         self.failures = tuple(f"{row.title}: {line}" for row in rows for line in row.failures)
 
     def _mark(self) -> str:
@@ -237,6 +251,14 @@ class Variation(Outcome):
 
     def _details(self) -> Table:
         return self.table
+
+
+class VariationInterrupted(KeyboardInterrupt):
+    """Ctrl-C interrupted ``vary``; ``so_far`` has the runs that were finished."""
+
+    def __init__(self, so_far: Variation) -> None:
+        super().__init__(so_far.verdict)
+        self.so_far: Final = so_far
 
 
 def _medians(runs: Sequence[Row]) -> dict[str, object]:

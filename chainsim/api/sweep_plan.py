@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from chainsim.api.variants import require_figure
 from chainsim.exit_codes import Refused
 from chainsim.explore.generate.attacks import NO_ATTACKS, Attacks
 from chainsim.explore.generate.budget import CantDraw
@@ -22,10 +23,12 @@ from chainsim.explore.sweep.journal import as_begun
 from chainsim.explore.sweep.outcome import judges
 from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORST
 from chainsim.external.commands import require_internal
+from chainsim.results.settlements.valuation import Valuation
+from chainsim.runs.baseline import is_comparison
 from scenarios.errors import did_you_mean
-from scenarios.genesis import has_assets
-from scenarios.metrics import COMPARISON, METRICS
+from scenarios.genesis import has_assets, make_genesis
 from scenarios.schema import Scenario, declared
+from scenarios.validation.genesis import cheap_keys
 
 MAX_VALIDATORS: Final = 512
 
@@ -106,11 +109,13 @@ def _attackers(text: str, base: Scenario) -> int | tuple[str, ...]:
 
 def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
     """Turn a job into a search for the worst attack. Raises ``Refused``."""
-    if goal.metric not in METRICS:
-        hint = did_you_mean(goal.metric, METRICS) or "; docs/reference/figures.md lists them"
-        raise Refused(f'--worst: there is no metric "{goal.metric}"{hint}')
-    if goal.metric.startswith(COMPARISON) and job.base.expect.beside is None:
-        raise Refused(f"--worst: {goal.metric} needs --set expect.beside=undisturbed")
+    name, colon, asset = goal.metric.partition(":")
+    require_figure("--worst", name if goal.is_money else goal.metric, job.base)
+    if colon:
+        _require_unit(asset, job.base)
+    if is_comparison(name):
+        expect = msgspec.structs.replace(job.base.expect, beside="undisturbed")
+        job = msgspec.structs.replace(job, base=msgspec.structs.replace(job.base, expect=expect))
     if plan.sizes or plan.strategy != DEFAULT:
         raise Refused("--worst keeps the network and picks faults: leave out --sizes, --strategy")
     _refuse_excluded_kinds(job)
@@ -121,6 +126,15 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
     except CantDraw as error:
         raise Refused(f"--worst: {error}") from None
     return msgspec.structs.replace(job, strategy=WORST, goal=goal, origin=plan.first)
+
+
+def _require_unit(asset: str, base: Scenario) -> None:
+    """Raise ``Refused`` unless the faults' harm in ``asset`` has a total of its own."""
+    genesis = make_genesis(base, cheap_keys(base))
+    known = (*genesis.currencies, *(it.id for it in genesis.series))
+    known_names("--worst", asset, known)
+    if (unit := Valuation(base, genesis).unit_of(asset)) != asset:
+        raise Refused(f"--worst: {asset} is converted to {unit} at the stated rate; name {unit}")
 
 
 def _refuse_excluded_kinds(job: Job) -> None:

@@ -4,15 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Executor, wait
+from itertools import chain
 from typing import Final
 
 import msgspec
 
+from chainsim.api.variants import Variants
 from chainsim.exit_codes import Refused
 from chainsim.explore.sweep.pools import Here
+from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row, measure, require_small_grid
-from chainsim.results.settlements.values import COLUMNS
-from chainsim.stopping import POLL_S
+from chainsim.results.settlements.values import COLUMNS, IMPACT_FIGURES
+from chainsim.runs.baseline import SHARED
+from chainsim.stopping import POLL_S, Abandoned, checkpoint
 from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
 
@@ -34,31 +38,96 @@ def seeded(first: Scenario, count: int) -> list[Scenario]:
     return [msgspec.structs.replace(first, seed=first.seed + n) for n in range(count)]
 
 
-def measure_all(
-    executor: Executor,
-    scenarios: Sequence[tuple[Point, Scenario]],
-    seeds: int,
-    progress: Callable[[int, int], None] = lambda _done, _total: None,
-) -> list[Row]:
-    """Runs each combination's scenario with ``seeds`` seeds; ``progress`` gets (done, total)."""
-    require_small_grid((len(scenarios), seeds))
-    tasks = [(each, point) for point, first in scenarios for each in seeded(first, seeds)]
-    rows: list[Row] = []
-    if isinstance(executor, Here):  # it can't be polled, so each run reports
-        for task in tasks:
-            rows.append(measure(*task, progress=lambda _: progress(len(rows), len(tasks))))
-        return rows
-    for future in [executor.submit(measure, *task) for task in tasks]:
-        while wait([future], POLL_S).not_done:
-            progress(len(rows), len(tasks))
-        rows.append(future.result())
-    return rows
+class Runs:
+    """Runs each combination's scenario with several seeds, and keeps the rows that are finished."""
+
+    def __init__(self, variants: Variants, seeds: int) -> None:
+        require_small_grid((len(variants.points), seeds))
+        self._tasks: Final = [
+            (each, point)
+            for point in variants.points
+            for each in seeded(variants.scenarios[point], seeds)
+        ]
+        self._finished: Final[dict[int, Row]] = {}
+        self.total: Final = len(self._tasks)
+
+    @property
+    def rows(self) -> list[Row]:
+        """The finished runs, in the order of their settings and seeds."""
+        return [self._finished[index] for index in sorted(self._finished)]
+
+    def run(
+        self, executor: Executor, progress: Callable[[int, int], None] = lambda _done, _total: None
+    ) -> None:
+        """``progress`` gets (done, total). Raises ``Abandoned`` after the deadline."""
+
+        def report(_progress: object = None) -> None:
+            checkpoint()
+            progress(len(self._finished), self.total)
+
+        try:
+            if isinstance(executor, Here):  # it can't be polled, so each run reports
+                for index in self._by_baseline():
+                    self._finished[index] = measure(*self._tasks[index], progress=report)
+            else:
+                self._run_in_workers(executor, report)
+        finally:
+            SHARED.forget()
+
+    def _run_in_workers(self, executor: Executor, report: Callable[[], None]) -> None:
+        futures = {it: executor.submit(measure, *self._tasks[it]) for it in self._by_baseline()}
+        try:
+            for index, future in futures.items():
+                while wait([future], POLL_S).not_done:
+                    report()
+                self._finished[index] = future.result()
+                report()
+        except (Abandoned, KeyboardInterrupt):
+            done = ((index, it) for index, it in futures.items() if it.done())
+            self._finished.update((index, it.result()) for index, it in done if not it.exception())
+            raise
+
+    def _by_baseline(self) -> list[int]:
+        """The indexes of the tasks, with those that differ only in their faults next to each other,
+        so that they share the run without faults."""
+        groups: dict[tuple[int, Point], list[int]] = {}
+        for index, (scenario, point) in enumerate(self._tasks):
+            settings = tuple(it for it in point if not it.startswith(("faults", "expect")))
+            groups.setdefault((scenario.seed, settings), []).append(index)
+        return list(chain.from_iterable(groups.values()))
 
 
 def csv_lines(rows: Sequence[Row]) -> list[dict[str, object]]:
     """The CSV cells of each run by heading. All runs have columns for the assets of any run."""
     assets = dict.fromkeys(it.asset for row in rows for it in row.money.totals)
-    return [dict((*cells(row), *_money_cells(row, assets))) for row in rows]
+    harmed = dict.fromkeys(it.asset for row in rows for it in row.money.impacts)
+    return [
+        dict((*cells(row), *_money_cells(row, assets), *_impact_cells(row, harmed))) for row in rows
+    ]
+
+
+def rank_cells(
+    ranking: Ranking, command: Callable[[Row], str | None]
+) -> tuple[list[Row], list[dict[str, object]]]:
+    """The runs in their ranked order, and the cells that the ranking adds to each."""
+    places = ranking.places()
+    further: list[dict[str, object]] = [
+        {
+            "rank": it.rank,
+            "rank_value": ranking.value(it.row, it.asset),
+            "rank_asset": it.asset,
+            "command": command(it.row),
+        }
+        for it in places
+    ]
+    return [it.row for it in places], further
+
+
+def _impact_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
+    for asset in assets:
+        impact, is_known = row.money.impact(asset), bool(row.money.impacts)
+        for name in (*IMPACT_FIGURES, "still_open"):
+            yield f"{name}_{asset}_minor", impact.figure(name) if is_known else None
 
 
 def _money_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]]:

@@ -35,7 +35,7 @@ def speed_of(text: str | None, *, live: bool) -> int | None:
 
 def time_of(text: str | None, scenario: Scenario, *, live: bool) -> int | None:
     """Parses ``--at`` into microseconds; bare numbers are seconds. Raises ``Refused``."""
-    from chainsim.dashboard.player import parse_time
+    from chainsim.text.moments import parse_time
 
     if text is None:
         return None

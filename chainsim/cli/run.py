@@ -57,7 +57,14 @@ LEVELS = ("off", "milestones", "messages")
     metavar="PATH=A,B,C",
     multiple=True,
     help="Run once for each value, or for each combination, and print a table. LOW..HIGH: search "
-    "for the highest value at which --limit holds.",
+    "for the highest value at which --limit holds. A stress test: faults[0].node=every:party (or "
+    "validator, city, owner) and faults[0].at=every:2h (or FROM..TO/2h).",
+)
+@click.option(
+    "--rank",
+    metavar="FIGURE",
+    help="With --vary: list the runs in which this figure is worst.  [default: in a stress test, "
+    "value_failed_or_late, or longest_wait without assets]",
 )
 @click.option(
     "--limit",
@@ -78,7 +85,7 @@ LEVELS = ("off", "milestones", "messages")
     help="Number of consecutive seeds for each scenario or value.  [default: 1]",
 )
 @click.option("--csv", "as_csv", is_flag=True, help="With --vary: print one CSV row per run.")
-@options.file("--chart", "With --vary: also draw the table, as .svg, .png or .pdf.")
+@options.file("--chart", "With --vary: also draw the table or a heat map, as .svg, .png or .pdf.")
 @click.option("--strict", is_flag=True, help="With --vary: fail if any run fails.")
 @click.option(
     "--jobs",
@@ -109,6 +116,7 @@ def command(
     junit: Path | None,
     jobs: int | None = None,
     time: str | None = None,
+    rank: str | None = None,
 ) -> int:
     """Run a scenario and print a summary.
 
@@ -139,6 +147,7 @@ def command(
                 overrides=overrides,
                 vary=vary,
                 limit=limit,
+                rank=rank,
                 seed=seed,
                 seeds=seeds,
                 as_csv=as_csv,
@@ -152,6 +161,8 @@ def command(
             return varying.command(request, suites)
         if limit is not None or as_csv or chart is not None:
             raise Refused("--limit, --csv and --chart require --vary")
+        if rank is not None:
+            raise Refused("--rank requires --vary")
         if jobs is not None and jobs > 1:
             output.note("warning: --jobs has no effect without --vary")
         runner = Runner(overrides, seed, out, level, spec, real, skip_faults, live, speed, as_json)

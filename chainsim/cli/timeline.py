@@ -9,7 +9,6 @@ from typing import Final
 from chainsim.checks.base import seconds
 from chainsim.cli import output, own_protocol
 from chainsim.cli.scenario_argument import load_recorded
-from chainsim.dashboard.player import parse_time
 from chainsim.exit_codes import ExitCode, Refused
 from chainsim.external import ChildFailure
 from chainsim.results import run_folder
@@ -17,6 +16,7 @@ from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import RunSummary, from_json
 from chainsim.runs.replay import UNREADABLE, replay
 from chainsim.text.foreign import harmless
+from chainsim.text.moments import parse_time
 from chainsim.timeline import selection, stored, view
 from chainsim.timeline.collector import Collector
 from chainsim.timeline.steps import Step, Timeline

@@ -15,10 +15,15 @@ from chainsim.planning.capacity import Capacity as OneSeed
 from chainsim.planning.variation import Row
 from chainsim.text.foreign import harmless
 
+Further = Sequence[dict[str, object]]
+"""The cells that a ranking adds to each run; empty if the runs are not ranked."""
 
-def as_csv(rows: Sequence[Row], answer: Capacity | None) -> str:
+
+def as_csv(rows: Sequence[Row], answer: Capacity | None, further: Further = ()) -> str:
     """Formats the results of ``run --vary`` as CSV, one row per run."""
     lines = csv_lines(rows)
+    for line, cells in zip(lines, further, strict=False):
+        line.update(cells)
     if answer is not None:
         capacities = {seed.seed: _capacity(seed)["holds_up_to"] for seed in answer.seeds}
         for line, trial in zip(lines, answer.trials, strict=True):
@@ -30,9 +35,13 @@ def as_csv(rows: Sequence[Row], answer: Capacity | None) -> str:
     return harmless(written.getvalue())
 
 
-def as_json(rows: Sequence[Row], answer: Capacity | None) -> dict[str, object]:
+def as_json(
+    rows: Sequence[Row], answer: Capacity | None, further: Further = ()
+) -> dict[str, object]:
     """The results of ``run --vary`` for JSON: every run, and any capacity that was found."""
     runs = [{**msgspec.structs.asdict(row), "rising": sorted(row.rising)} for row in rows]
+    for run, cells in zip(runs, further, strict=False):
+        run.update(cells)
     if answer is None:
         return {"runs": runs}
     for run, trial in zip(runs, answer.trials, strict=True):

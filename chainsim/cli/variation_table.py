@@ -82,17 +82,17 @@ def brief_table(rows: Sequence[Row], width: int, further: Iterable[Column] = ())
     """One table that fits ``width``, with as many of the ``BRIEF`` columns as there is room for."""
     settings, figures = _columns(rows, width, further)
     ranked = [column for heading in BRIEF for column in figures if column[0] == heading]
-    kept = ranked[: max(1, _fitting([*settings, *ranked], width) - len(settings))]
-    return _table([*settings, *(column for column in figures if column in kept)])
+    kept = ranked[: max(1, fitting([*settings, *ranked], width) - len(settings))]
+    return table_of([*settings, *(column for column in figures if column in kept)])
 
 
 def tables(rows: Sequence[Row], width: int, further: Iterable[Column] = ()) -> Iterator[Table]:
     """Splits the result columns into as many tables as are needed to fit ``width``."""
     settings, figures = _columns(rows, width, further)
     while figures:
-        fitting = _fitting([*settings, *figures], width) - len(settings)
-        here, figures = figures[: max(1, fitting)], figures[max(1, fitting) :]
-        yield _table([*settings, *here])
+        count = max(1, fitting([*settings, *figures], width) - len(settings))
+        here, figures = figures[:count], figures[count:]
+        yield table_of([*settings, *here])
 
 
 def _columns(
@@ -108,19 +108,25 @@ def _columns(
             figures.append((metric.column, *(str(median_figure(name, it) or "-") for it in groups)))
     figures += [(name, *(_cost(cost, runs) for runs in groups)) for name, cost in COSTS.items()]
     widest = max(len(cell) for column in figures for cell in column)
-    return _shortened(settings, min(width // MAX_LABEL_SHARE, width - widest - 1)), figures
+    return shortened(settings, min(width // MAX_LABEL_SHARE, width - widest - 1)), figures
 
 
-def _fitting(columns: Iterable[Sequence[str]], width: int) -> int:
+def fitting(columns: Iterable[Sequence[str]], width: int) -> int:
     """The number of leading columns that fit in ``width``, separated by one space."""
-    ends = accumulate(max(map(len, column)) + 1 for column in columns)
+    ends = accumulate(width_of(column) + 1 for column in columns)
     return sum(end - 1 <= width for end in ends)
 
 
-def _table(columns: Sequence[Sequence[str]]) -> Table:
+def width_of(column: Sequence[str]) -> int:
+    """The length of a column's longest line; a heading may have two."""
+    return max(len(line) for cell in column for line in cell.split("\n"))
+
+
+def table_of(columns: Sequence[Sequence[str]], left: Collection[int] = ()) -> Table:
+    """A borderless table, right-aligned except in the columns whose indexes are in ``left``."""
     table = Table(box=None, pad_edge=False, header_style="dim", padding=(0, 1, 0, 0))
-    for heading, *_ in columns:
-        table.add_column(heading, justify="right", no_wrap=True)
+    for index, (heading, *_) in enumerate(columns):
+        table.add_column(heading, justify="left" if index in left else "right", no_wrap=True)
     for line in zip(*(cells for _, *cells in columns), strict=True):
         table.add_row(*map(Text, line))
     return table
@@ -131,7 +137,7 @@ def _cost(cost: Callable[[Row], int | None], runs: Iterable[Row]) -> str:
     return "-" if tenths is None else _tenths(tenths)
 
 
-def _shortened(settings: list[Column], width: int) -> list[Column]:
+def shortened(settings: list[Column], width: int) -> list[Column]:
     """Fits the setting columns into ``width`` by cutting out the middle of labels. Labels that then
     look alike are numbered."""
     widths = [max(map(len, column)) for column in settings]

@@ -1,22 +1,26 @@
-"""``chainsim run --vary``: compares settings, or finds the highest value that meets a limit."""
+"""``chainsim run --vary``: compares or ranks settings, or finds the limit of one."""
 
 from __future__ import annotations
 
 import os
+import shlex
 from collections import Counter
 from collections.abc import Sequence
-from concurrent.futures import Executor
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Final
 
 import msgspec
+from rich.text import Text
 
 from chainsim.api import junit
 from chainsim.api.capacity import Capacity, SearchInterrupted, search
-from chainsim.api.varying import measure_all
+from chainsim.api.variants import Variants, Varied
+from chainsim.api.varying import Runs, rank_cells
 from chainsim.cli import options, output, variation_export
 from chainsim.cli.progress import interruptible
+from chainsim.cli.ranking_table import ranking_view, remarks
 from chainsim.cli.report import needs_extra
 from chainsim.cli.scenario_argument import load
 from chainsim.cli.sweeping import watching
@@ -33,8 +37,12 @@ from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.explore.sweep.pools import executor_for
 from chainsim.planning.medians import by_point
 from chainsim.planning.money import PHRASES
-from chainsim.planning.variation import Point, Row, grid
+from chainsim.planning.ranges import START_PATH, is_range
+from chainsim.planning.ranking import Ranking
+from chainsim.planning.variation import Point, Row
+from chainsim.stopping import Abandoned
 from chainsim.terminal import layout
+from chainsim.text.quantities import plural
 from scenarios.schema import Scenario
 
 RANGE: Final = ".."
@@ -56,6 +64,7 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
     strict: bool = False
     jobs: int | None = None
     limit_s: float | None = None
+    rank: str | None = None
 
 
 def command(request: Request, suites: list[junit.Suite]) -> ExitCode:
@@ -67,24 +76,60 @@ def command(request: Request, suites: list[junit.Suite]) -> ExitCode:
     for path, count in Counter(path for path, _ in varied).items():
         if count > 1:
             raise Refused(f'--vary: "{path}" is varied twice')
-    ranges = [(path, values) for path, values in varied if RANGE in values]
-    jobs, answer = request.jobs or os.cpu_count() or 1, None
-    if ranges or request.limit is not None:
-        if len(varied) != 1 or not ranges or request.limit is None:
-            raise Refused(
-                'a search requires one range and a limit, like --vary "network.loss=0..0.5" '
-                '--limit "finality_p99 <= 1s"'
-            )
-        answer = _search(request, jobs, *ranges[0])
-        rows: Sequence[Row] = answer.rows
-    else:
-        with executor_for(jobs) as executor:
-            rows = _run(request, executor, grid([(path, _values(it)) for path, it in varied]))
+    ranges = [(path, values) for path, values in varied if _is_searched(path, values)]
+    jobs = request.jobs or os.cpu_count() or 1
+    if not ranges and request.limit is None:
+        return _compare(request, jobs, [(path, _values(it)) for path, it in varied], suites)
+    if len(varied) != 1 or not ranges or request.limit is None:
+        is_start = any(START_PATH.fullmatch(path) for path, _ in ranges)
+        raise Refused(
+            'a search requires one range and a limit, like --vary "network.loss=0..0.5" '
+            '--limit "finality_p99 <= 1s"'
+            + "; a stress test needs a step, as in FROM..TO/1h"
+            * is_start
+        )
+    if request.rank is not None:
+        raise Refused("--limit searches for one value: leave out --rank")
+    answer = _search(request, jobs, *ranges[0])
+    suites.append(junit.of_rows(request.scenario, answer.rows))
+    _print_in_order(request, answer.rows, answer)
+    return answer.exit_code
+
+
+def _is_searched(path: str, values: str) -> bool:
+    """Whether the values of a setting are ``LOW..HIGH``."""
+    return any(RANGE in it and not is_range(path, it) for it in _values(values))
+
+
+def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Suite]) -> ExitCode:
+    """Runs each combination of values with every seed, after validating them all. After Ctrl-C,
+    it prints the runs that are finished."""
+    variants = Variants(partial(_load, request, None), varied, request.rank)
+    runs = Runs(variants, request.seeds)
+    with interruptible(), suppress(Abandoned), executor_for(jobs) as pool, watching("runs") as show:
+        runs.run(pool, show)
+    if not (rows := runs.rows):
+        raise KeyboardInterrupt
+    is_interrupted = len(rows) < runs.total
     suites.append(junit.of_rows(request.scenario, rows))
+    if variants.figure is None:
+        _print_in_order(request, rows, None, is_interrupted=is_interrupted)
+    else:
+        _print_ranked(request, variants, Ranking(variants.figure, rows), is_interrupted)
+    codes = [ExitCode(row.exit_code) for row in rows]
+    codes = [it for it in codes if request.strict or it == ExitCode.SAFETY]
+    if is_interrupted:
+        output.note(f"Interrupted: only {len(rows):,} of {runs.total:,} runs are included.")
+    return decisive((*codes, ExitCode.INTERRUPTED if is_interrupted else ExitCode.OK))
+
+
+def _print_in_order(
+    request: Request, rows: Sequence[Row], answer: Capacity | None, *, is_interrupted: bool = False
+) -> None:
     if request.as_csv:
         output.write(variation_export.as_csv(rows, answer))
     elif request.as_json:
-        output.write_json(variation_export.as_json(rows, answer))
+        output.write_json({"interrupted": is_interrupted} | variation_export.as_json(rows, answer))
     else:
         _show(rows, answer)
     if request.chart is not None:
@@ -92,12 +137,36 @@ def command(request: Request, suites: list[junit.Suite]) -> ExitCode:
 
         draw(rows, request.chart)
         output.note(f"{request.chart}")
-    if answer is not None:
-        return answer.exit_code
-    if request.strict:
-        return decisive(ExitCode(row.exit_code) for row in rows)
-    unsafe = any(row.exit_code == ExitCode.SAFETY for row in rows)
-    return ExitCode.SAFETY if unsafe else ExitCode.OK
+
+
+def _print_ranked(
+    request: Request, variants: Variants, ranking: Ranking, is_interrupted: bool
+) -> None:
+    start = f"{output.invocation()} run {shlex.quote(request.scenario)}"
+    is_seeded = request.seed is not None or request.seeds > 1
+    repeat = partial(variants.command, start, request.overrides, seeded=is_seeded)
+    rows, further = rank_cells(ranking, repeat)
+    if request.as_csv:
+        output.write(variation_export.as_csv(rows, None, further))
+    elif request.as_json:
+        head = {"ranked_by": ranking.figure, "interrupted": is_interrupted}
+        output.write_json(head | variation_export.as_json(rows, None, further))
+    else:
+        console = output.console()
+        notes = list(remarks(ranking, repeat))
+        if request.seeds > 1:
+            notes.append(Text(f"each row is the worst of {request.seeds} seeds", "dim"))
+        if count := variants.fixed_faults:
+            words = f"the figures include the harm of the scenario's {plural(count, 'other fault')}"
+            notes.append(Text(words, "yellow"))
+        view = ranking_view(ranking, repeat, console.width)
+        for part in (*view, *[Text()] * bool(notes), *notes):
+            console.print(part, soft_wrap=isinstance(part, Text) and bool(part.no_wrap))
+    if request.chart is not None:
+        from chainsim.report.heat_map import draw
+
+        draw(ranking, request.chart)
+        output.note(f"{request.chart}")
 
 
 def _check_chart(target: Path) -> None:
@@ -116,13 +185,6 @@ def _split(text: str) -> tuple[str, str]:
 
 def _values(text: str) -> list[str]:
     return [value.strip() for value in options.split_values(text) if value.strip()]
-
-
-def _run(request: Request, executor: Executor, points: Sequence[Point]) -> Sequence[Row]:
-    """Runs each combination of ``--vary`` values with every seed, after validating them all."""
-    scenarios = [(point, _load(request, None, point)) for point in points]
-    with watching("runs") as progress:
-        return measure_all(executor, scenarios, request.seeds, progress)
 
 
 def _search(request: Request, jobs: int, path: str, values: str) -> Capacity:

@@ -12,21 +12,9 @@ from chainsim.dashboard.live_run import Condition, Goal, LiveRun
 from chainsim.dashboard.pacing import Pace, show_speed
 from chainsim.dashboard.scene import properties
 from chainsim.dashboard.wording import sentence
-from chainsim.text.moments import clock_of
+from chainsim.text.moments import parse_time
 from chainsim.trace.records import Executed, Record, Violation
-from scenarios.schema import Scenario
-from scenarios.timetable import timetable_of
-from scenarios.units import UnitError, parse_duration, parse_moment
-
-
-def parse_time(text: str, scenario: Scenario) -> int:
-    """Parses seconds, a duration or a local date-time into microseconds. Raises ``UnitError``."""
-    moment = parse_moment(text)
-    if moment is None:
-        return parse_duration(f"{text}s" if text.replace(".", "", 1).isdecimal() else text)
-    if clock_of(scenario).first is None:
-        raise UnitError("this run has no dates; expected a time like 12.5s")
-    return timetable_of(scenario).time_of(moment)
+from scenarios.units import UnitError
 
 
 class Player:

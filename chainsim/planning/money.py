@@ -11,7 +11,9 @@ from chainsim.results.obligations.values import Obligations
 from chainsim.results.outcome import Concern, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.settlements import wording
-from chainsim.results.settlements.values import Column, Line, Settlements, Sum
+from chainsim.results.settlements.values import Column, Impact, Line, Settlements, Sum
+from chainsim.text.amounts import OUNCES
+from scenarios.units import places_of
 
 Harm = Literal["failed", "late", "changed", "open"]
 """The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""
@@ -44,6 +46,23 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """For each series in the totals: the currency of its face value, or fine ounces."""
     decimals: dict[str, int] = {}
     """The decimal places of the chain's tokens."""
+    impacts: tuple[Impact, ...] = ()
+    """What the faults cost; empty without ``expect.beside``."""
+
+    @property
+    def settlements(self) -> Settlements:
+        """The run's ``Settlements``, with only what is needed to format amounts and impacts."""
+        details = Obligations(decimals=self.decimals)
+        return Settlements(units=self.units, details=details, impacts=self.impacts)
+
+    def impact(self, asset: str) -> Impact:
+        """What the faults cost in one asset."""
+        return self.settlements.impact(asset)
+
+    def places(self, asset: str) -> int:
+        """The decimal places of an asset's amounts."""
+        unit = self.units.get(asset, asset)
+        return 3 if unit == OUNCES else places_of(unit, self.decimals)
 
     def part(self, column: Column, asset: str) -> Sum:
         """The count and value of one outcome in one asset; zero if nothing was due in it."""
@@ -51,8 +70,7 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
 
     def value(self, column: Column, asset: str) -> str:
         """Format the value of one outcome in one asset."""
-        units = Settlements(units=self.units, details=Obligations(decimals=self.decimals))
-        return wording.value(units, self.part(column, asset), asset)
+        return wording.value(self.settlements, self.part(column, asset), asset)
 
 
 def money_of(result: RunResult) -> Money:
@@ -64,4 +82,5 @@ def money_of(result: RunResult) -> Money:
         totals=found.totals,
         units=found.units,
         decimals=found.details.decimals,
+        impacts=found.impacts,
     )

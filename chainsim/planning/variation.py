@@ -171,7 +171,7 @@ def measure(
     steady = steady or steady_load(scenario)
     meter = Meter(scenario)
     with abandonable():
-        simulation = build(scenario, meter.recorder, memoise=True)
+        simulation = build(scenario, meter.recorder, memoise=True, baseline="shared")
         period = (0, scenario.duration) if steady is None else steady.second_half
         utilisation = Utilisation(simulation, *period)
         result = simulation.run(progress)

@@ -43,7 +43,9 @@ def cause(observed: Observed) -> str:
 def money_cause(observed: Observed) -> str:
     """Why money failed to settle, was late or ended elsewhere, and what liquidity the faults cost;
     empty if there is nothing to say."""
-    return sentences([_part_of_faults(observed), *_own_reasons(observed), _liquidity(observed)])
+    costs = (f"because of the faults: {it}" for it in wording.impact(observed.summary.money))
+    causes = _part_of_faults(observed), *_own_reasons(observed)
+    return sentences([*causes, *costs, _liquidity(observed)])
 
 
 def _part_of_faults(observed: Observed) -> str:
@@ -51,9 +53,9 @@ def _part_of_faults(observed: Observed) -> str:
     summary = observed.summary
     money, changes = summary.money, summary.changes
     harmed = money.count("failed") + money.count("late")
-    anyway = money.count("failed_anyway") + money.count("late_anyway")
-    if changes and (changes.balance_count or (money.is_compared and harmed > anyway)):
-        of_rows = money.causes if harmed > anyway or not changes.balances else ()  # no mere delays
+    is_caused = money.has_harm_by_faults
+    if changes and (changes.balance_count or (money.is_compared and is_caused)):
+        of_rows = money.causes if is_caused or not changes.balances else ()  # no mere delays
         causes = (*of_rows, *(cause for it in changes.balances for cause in it.causes))
         named = first_few(observed.names.cause(it) for it in causes if it.kind != "unknown")
         if not named:

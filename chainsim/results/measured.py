@@ -23,6 +23,17 @@ FORMATS: Final[dict[Unit, Callable[[int], str]]] = {
     "rate": per_second,
     "share": ppm_percent,
 }
+MORE_IS_BETTER: Final = (
+    *("transactions_offered", "transactions_submitted", "transactions_final", "dvp_settled"),
+    *("height", "receipts_proven", "balances_proven", "proven_height"),
+)
+"""The counts of work done. Rates and shares are better when higher too, except those of waits."""
+
+
+def lower_is_worse(name: str) -> bool:
+    """Whether a lower value of a figure is worse, as for throughput."""
+    is_ratio = name in METRICS and METRICS[name].unit in ("rate", "share")
+    return (is_ratio and "finality" not in name) or name in MORE_IS_BETTER
 
 
 class Measured(NamedTuple):

@@ -32,7 +32,9 @@ from chainsim.results.run_result import Receipts, RunResult
 from chainsim.results.service.periods import Service
 from chainsim.results.service.tracker import ServiceTracker
 from chainsim.results.settlements.baseline import Join
-from chainsim.results.settlements.table import SettlementLog
+from chainsim.results.settlements.impact import impacts
+from chainsim.results.settlements.table import SettlementLog, SettlementTable
+from chainsim.results.settlements.valuation import Valuation
 from chainsim.results.settlements.value_date import value_date
 from chainsim.results.summary import Baseline, Ending
 from chainsim.results.tables import Tables
@@ -43,6 +45,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
 from consensus.types import NodeId
 from scenarios.genesis import decimals_of, has_assets
+from scenarios.plan.attackers import client_parties
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
@@ -189,6 +192,7 @@ class Measurement:
         changes = None
         if baseline and has_assets(scenario):
             tables, changes = self._compared(tables, baseline)
+            tables = replace(tables, settlements=self._with_impacts(tables.settlements))
         checks = self._checks(
             last.end, instead, is_concluded=world.closed and ended != "interrupted"
         )
@@ -254,6 +258,14 @@ class Measurement:
         causes = Causes(*runs, self._context, self.service.late_us)
         join = Join(tables.settlements, other.settlements, causes, self.service.late_us)
         return replace(tables, settlements=join.table), compare(*runs, self._context, causes, join)
+
+    def _with_impacts(self, table: SettlementTable) -> SettlementTable:
+        parties, audit = client_parties(self._scenario), self._suite.audit
+        assert audit is not None
+        hit = (node for fault in self.history.fault_periods() for node in fault.nodes)
+        struck = {parties.get(node, node) for node in hit}
+        valuation = Valuation(self._scenario, audit.books.genesis)
+        return replace(table, impacts=impacts(table, struck, valuation))
 
     def _checks(
         self, end: RunEnd, instead: Sequence[CheckResult], *, is_concluded: bool

@@ -161,8 +161,7 @@ def money(run: RunResult | RunSummary) -> Iterator[str]:
     found, totals = outcome_of(run).concerns, run.money
     harms = [wording.failed(totals), wording.late(totals) if "late" in found else ""]
     waiting = wording.still_open(totals) if "open" in found else ""
-    anyway = totals.count("failed_anyway") + totals.count("late_anyway")
-    harms_lead = any(harms) and totals.count("failed") + totals.count("late") > anyway
+    harms_lead = any(harms) and totals.has_harm_by_faults
     changed = wording.changed(run.changes, with_party=not harms_lead) if run.changes else ""
     others = wording.missed_bids(totals), wording.extra(totals)
     if harms_lead:

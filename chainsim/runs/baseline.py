@@ -8,9 +8,13 @@ from typing import Final, Literal
 from msgspec.structs import replace
 
 from chainsim.results.run_result import RunResult
+from chainsim.results.settlements.values import IMPACT_FIGURES
 from scenarios.expect_spec import Expect
 from scenarios.metrics import COMPARISON
 from scenarios.schema import Scenario
+
+BESIDE: Final = "expect.beside=undisturbed"
+"""The override that asks for the comparison."""
 
 BaselineUse = Literal["own", "shared", "unread"]
 """How a simulation gets its baseline: it runs its own, takes it from ``SHARED``, or does without,
@@ -22,9 +26,14 @@ def undisturbed(scenario: Scenario) -> Scenario:
     return replace(scenario, faults=(), expect=Expect(liveness="ignore"), warnings=None)
 
 
+def is_comparison(figure: str) -> bool:
+    """Whether a figure needs the run without faults."""
+    return figure.startswith(COMPARISON) or figure in IMPACT_FIGURES
+
+
 def for_expectations(scenario: Scenario) -> BaselineUse:
     """The use of the baseline by a caller that shows no comparison, but judges expectations."""
-    is_read = any(it.name.startswith(COMPARISON) for it in scenario.expect.metric)
+    is_read = any(is_comparison(it.name) for it in scenario.expect.metric)
     return "own" if is_read else "unread"
 
 

@@ -34,6 +34,7 @@ def _parts(found: Settlements, clock: Clock, dot: str) -> Iterator[RenderableTyp
                 label if column == "due" else f"  {label}", *cells, style=STYLES.get(column)
             )
     yield totals
+    yield from (Text(f"because of the faults: {it}") for it in wording.impact(found))
     if limit := wording.SOURCES[found.source]:
         yield Text(limit, "dim")
     yield Group("", obligations_view(found.details, clock))

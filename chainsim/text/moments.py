@@ -1,4 +1,4 @@
-"""Formats points in virtual time as the dates and clock times of a run's business days."""
+"""Converts between virtual time and the dates and clock times of a run's business days."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from scenarios.real_weeks import RealWeeks
 from scenarios.schema import Scenario
 from scenarios.timetable import CLOCK_DAY_US, Timetable, timetable_of
+from scenarios.units import UnitError, parse_duration, parse_moment
 
 SECOND_US: Final = 1_000_000
 
@@ -107,3 +108,13 @@ def clock_of(scenario: Scenario) -> Clock:
         openings_us=openings_us,
         real_weeks=isinstance(days, RealWeeks),
     )
+
+
+def parse_time(text: str, scenario: Scenario) -> int:
+    """Parses seconds, a duration or a local date-time into microseconds. Raises ``UnitError``."""
+    moment = parse_moment(text)
+    if moment is None:
+        return parse_duration(f"{text}s" if text.replace(".", "", 1).isdecimal() else text)
+    if clock_of(scenario).first is None:
+        raise UnitError("this run has no dates; expected a time like 12.5s")
+    return timetable_of(scenario).time_of(moment)

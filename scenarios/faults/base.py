@@ -18,13 +18,14 @@ from scenarios.units import Duration, Time
 Selector = Annotated[
     str,
     msgspec.Meta(
-        pattern="^([a-z0-9]+([.-][a-z0-9]+)*|random:(f|[1-9][0-9]*)|role:[a-z-]+|city:.+)$",
+        pattern="^([a-z0-9]+([.-][a-z0-9]+)*|random:(f|[1-9][0-9]*)|role:[a-z-]+|(city|owner):.+)$",
         max_length=80,
-        description="an id, primary, random:f, random:1, role:exchange or city:karachi",
+        description="an id, primary, random:f, random:1, role:exchange, city:karachi or owner:NAME",
     ),
 ]
 """Picks nodes at the moment when the fault begins: a node's id; ``primary``, of the highest
-active view; ``random:f`` or ``random:N`` validators; all of a role; all of a city."""
+active view; ``random:f`` or ``random:N`` validators; all of a role; all of a city; the
+validators and clients of an owner."""
 
 Whole = Annotated[int, msgspec.Meta(ge=0, le=10**9)]
 

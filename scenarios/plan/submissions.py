@@ -16,6 +16,7 @@ from nodes.ledger.transactions import LicenceSet
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import RevokeLicence
+from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.plan.membership import membership_changes
 from scenarios.plan.openings import hours_of, real_weeks_of
@@ -35,6 +36,12 @@ def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Su
     plans += membership_changes(scenario, genesis, keys), revocations(scenario, genesis)
     for _, instant in groupby(heapq.merge(*plans, key=_AT), _AT):
         yield from sorted(instant, key=lambda submission: submission.type != "DAY_OPEN")
+
+
+def plan_of(scenario: Scenario) -> list[Submission]:
+    """A scenario's planned submissions, for a caller that reads them and runs nothing."""
+    keys = Keys(scenario.seed, "fast")
+    return list(submissions(scenario, make_genesis(scenario, keys), keys))
 
 
 def of_workload(

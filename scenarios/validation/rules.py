@@ -6,6 +6,7 @@ author sees all errors at once.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator
 from itertools import chain, product
 from typing import Any, Final
@@ -26,6 +27,7 @@ from scenarios.opening_hours import OpeningHours
 from scenarios.plan.attackers import busy_problems, client_parties, client_problems
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.membership import council_secretary
+from scenarios.plan.owners import OWNER, owners
 from scenarios.plan.submissions import context_of, revocation_problems, submissions
 from scenarios.schema import (
     MatrixLatency,
@@ -280,7 +282,9 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
     if kind == "random" and (rest == "f" or rest.isdecimal()):
         return _random_problem(rest, len(validators), declared(scenario).fault_model)
     if kind in ("role", "city") and rest:
-        known = sorted({getattr(validator, kind) for validator in validators})
+        known = sorted(
+            {it.role for it in validators} if kind == "role" else selectable_cities(scenario)
+        )
         hint = did_you_mean(rest, known)
         return "" if rest in known else f'no validator has the {kind} "{rest}"{hint}'
     known = [*(node.id for node in ledger_nodes(scenario)), "primary"]
@@ -308,8 +312,22 @@ def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
     nodes = (*ledger_nodes(scenario), *light_observers(scenario))
     names = [*(node.id for node in nodes), *client_parties(scenario)]
     for path, selector in fault_selectors(scenario):
-        if problem := _selector_problem(selector, scenario, names):
-            yield ScenarioError(path, problem)
+        if not selector.startswith(OWNER):
+            if problem := _selector_problem(selector, scenario, names):
+                yield ScenarioError(path, problem)
+        elif not re.fullmatch(r"faults\[\d+\]\.nodes?(\[\d+\])?", path):
+            yield ScenarioError(path, "only node and nodes can name an owner; list its validators")
+        else:
+            yield from unknown(path, "owner", selector.removeprefix(OWNER), owners(scenario))
+
+
+def selectable_cities(scenario: Scenario) -> list[str]:
+    """The cities that a fault may name. Those that have only clients count if the validators are
+    in several cities; otherwise the user has probably forgotten to place the validators."""
+    cities = dict.fromkeys(it.city for it in seats(scenario))
+    if len(cities) > 1:
+        cities |= dict.fromkeys(client_cities(scenario).values())
+    return list(filter(whole, cities))
 
 
 def _workloads(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:

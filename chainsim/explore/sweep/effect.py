@@ -2,18 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
 
+from chainsim.results.measured import lower_is_worse
 from chainsim.results.run_result import RunResult
-from scenarios.metrics import METRICS
-
-MORE_IS_BETTER: Final = (
-    *("transactions_offered", "transactions_submitted", "transactions_final", "dvp_settled"),
-    *("height", "receipts_proven", "balances_proven", "proven_height"),
-)
-"""The counts of work done. Rates and shares are better when higher too, except those of waits."""
+from chainsim.results.settlements.values import IMPACT_FIGURES
+from chainsim.results.settlements.wording import impact_figure
 
 
 class Effect(msgspec.Struct, frozen=True, kw_only=True):
@@ -37,6 +31,7 @@ class Goal(msgspec.Struct, frozen=True):
     """The target of a search for the worst attack: a metric, and limits on the attackers."""
 
     metric: str
+    """A figure's name. One of money may end in ``:ASSET``; otherwise it is in the home currency."""
     attackers: int | tuple[str, ...] = 1
     """The number of validators that attack, or their ids."""
     no_evidence: bool = False
@@ -44,8 +39,12 @@ class Goal(msgspec.Struct, frozen=True):
     @property
     def lowest(self) -> bool:
         """Whether a lower value of the metric is worse, as for throughput."""
-        is_ratio = METRICS[self.metric].unit in ("rate", "share") and "finality" not in self.metric
-        return is_ratio or self.metric in MORE_IS_BETTER
+        return lower_is_worse(self.metric)
+
+    @property
+    def is_money(self) -> bool:
+        """Whether the metric is one of the ``IMPACT_FIGURES``."""
+        return self.metric.partition(":")[0] in IMPACT_FIGURES
 
     def badness(self, effect: Effect) -> int | None:
         """Score a run by its metric, so that higher is worse; None if the metric is unknown."""
@@ -63,6 +62,15 @@ def effect_of(result: RunResult, metric: str) -> Effect:
         culprits=tuple(sorted({culprit for culprit, _ in measures.evidence})),
         leader=measures.history.leader_before(result.virtual_time_us // 2),
     )
+    name, _, asset = metric.partition(":")
+    if name in IMPACT_FIGURES and (money := result.money).impacts:
+        impact = money.impact(asset) if asset else money.impacts[0]
+        return msgspec.structs.replace(
+            signs,
+            value=impact.figure(name),
+            at_least=impact.is_lower_bound(name),
+            text=impact_figure(money, impact, name),
+        )
     if (it := measures.figures.get(metric)) is None:
         return signs
     return msgspec.structs.replace(

@@ -17,7 +17,7 @@ from chainsim.explore.sweep.watchdog import EndlessLoop, watchdog
 from chainsim.external import ChildFailure
 from chainsim.results.expectations import tolerated
 from chainsim.results.outcome import is_undecided
-from chainsim.runs.baseline import BaselineUse
+from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build
 from chainsim.simulation.status import Progress
 from chainsim.stopping import Abandoned, checkpoint
@@ -25,7 +25,6 @@ from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of
 from scenarios.genesis import has_assets
 from scenarios.loader import resolved_toml
-from scenarios.metrics import COMPARISON
 from scenarios.schema import Scenario
 
 BROKEN: Final = "internal-error"
@@ -175,7 +174,7 @@ def run_scenario(
     if listen is not None:
         listen(recorder)
     simulation: Simulation | None = None
-    baseline: BaselineUse = "shared" if metric.startswith(COMPARISON) else "unread"
+    baseline: BaselineUse = "shared" if is_comparison(metric.partition(":")[0]) else "unread"
     try:
         with watchdog(lambda: simulation and simulation.world.now_us):
             simulation = build(

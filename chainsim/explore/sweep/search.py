@@ -13,6 +13,7 @@ from itertools import combinations
 from typing import Final, NamedTuple
 
 from chainsim.explore.generate.attacks import Attack, Attacks
+from chainsim.explore.generate.censorship import CENSOR, Censorship
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
@@ -24,6 +25,8 @@ LAG: Final = 8
 """The number of seeds that can be in progress at once."""
 FRESH: Final = 250_000
 """The chance (ppm) that a seed draws a new attack, once each method has been tried."""
+AIMED: Final = 500_000
+"""The chance (ppm) that a new attack on money is censorship of a planned step."""
 NEXT_WORST: Final = 500_000
 """The chance (ppm) that an attack is passed over for the next worst, when one is picked to vary."""
 KEPT_PERCENT: Final = 99
@@ -70,6 +73,12 @@ class Search:
         """The leader and its successors, unless the attackers are named."""
         self._untried: Final = list(self.attacks.methods)
         Stream(job.origin, "explore/worst/order").shuffle(self._untried)
+        is_aimed = self.goal.is_money and CENSOR in self.attacks.methods
+        self._censorship: Final = Censorship(job.base) if is_aimed else None
+        self._openings: Final = (
+            self._censorship.openings(self._leaders[0]) if self._censorship else []
+        )
+        """The aimed censors that are still to be tried; they come before all other attacks."""
         self._proposed: Final[dict[int, Attack]] = {}
         self._known: Final[set[Attack]] = set()
         self._next = job.origin
@@ -93,7 +102,7 @@ class Search:
     def propose(self, seed: int) -> Scenario:
         """Return the base scenario with the attack chosen for ``seed``."""
         stream, ranked = Stream(seed, "explore/worst"), self.ranked(seed - LAG)
-        is_fresh = bool(self._untried) or not ranked or stream.chance(FRESH)
+        is_fresh = bool(self._openings or self._untried) or not ranked or stream.chance(FRESH)
         attack = Attack((), ())
         for _ in range(TRIES):
             drawn = self._fresh(stream) if is_fresh else self._varied(ranked, stream)
@@ -107,8 +116,12 @@ class Search:
     def _fresh(self, stream: Stream) -> Attack:
         """Generate a new attack. Each method is first tried by the leader, which can harm most."""
         attacks = self.attacks
+        if self._openings:
+            return Attack(self._leaders, (self._openings.pop(0),))
         if self._untried:
             return attacks.fresh(self._untried.pop(), self._leaders, stream, plain=True)
+        if self._censorship and stream.chance(AIMED):
+            return Attack(self._leaders, (self._censorship.drawn(self._leaders[0], stream),))
         other = stream.pick(attacks.base.validators).id
         team = self._leaders if stream.chance(PPM // 2) else attacks.team((other,))
         return attacks.fresh(stream.pick(attacks.methods), team, stream, plain=False)

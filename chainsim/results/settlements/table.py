@@ -22,6 +22,7 @@ from chainsim.results.settlements.liquidity import LiquidityMeter, Peaks
 from chainsim.results.settlements.planned import NOT_AGREED, planned_rows
 from chainsim.results.settlements.requested import Requested
 from chainsim.results.settlements.sales import Sales
+from chainsim.results.settlements.values import Impact
 from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
 from consensus.lazy import lazy
@@ -43,6 +44,8 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     liquidity: Peaks = {}
     baseline_liquidity: Peaks | None = None
     """The liquidity of the run without faults; None unless the table is joined with that run's."""
+    impacts: tuple[Impact, ...] = ()
+    """What the faults cost; empty unless the run without faults is known."""
 
     def owner(self, account: str) -> str:
         """The party that owns an account; the account itself if the ledger doesn't have it."""

@@ -45,6 +45,8 @@ class _Entry(msgspec.Struct, gc=False):
     """The row's column, and the parts of that column to which it belongs."""
     delay_us: int
     is_second_leg: bool = False
+    due_to_faults: int = 0
+    """The part of ``value`` that doesn't count as late or failed anyway."""
 
 
 class _Tally:
@@ -58,7 +60,8 @@ class _Tally:
 
     def add(self, entry: _Entry) -> None:
         for part in entry.parts:
-            self.values[part].append(entry.value)
+            is_shared = part in ("late_anyway", "failed_anyway")
+            self.values[part].append(entry.value and entry.value - is_shared * entry.due_to_faults)
         self.longest_delay_us = max(self.longest_delay_us, entry.delay_us)
 
     def line(self, asset: str, party: str = "") -> Line:
@@ -101,6 +104,7 @@ def overview(table: SettlementTable) -> Settlements:
         units={it: table.units[it] for it in assets if it in table.units},
         exchanges=dict(exchanges),
         missed_bids=sum(it.reason == MISSED_AUCTION for it in table.batches),
+        impacts=table.impacts,
     )
 
 
@@ -114,7 +118,9 @@ def _entries(table: SettlementTable) -> Iterator[_Entry]:
         delay_us = (batch.delay_us or 0) if batch.is_delayed else 0
         for account in batch.amounts:
             parts = (*own, *_attribution(batch, account)) if is_compared else own
-            yield _Entry(batch.asset, batch.value(account), _sides(batch, account), parts, delay_us)
+            value, sides = batch.value(account), _sides(batch, account)
+            caused = batch.value_due_to_faults(account) or 0
+            yield _Entry(batch.asset, value, sides, parts, delay_us, due_to_faults=caused)
             if batch.kind == "trade" and batch.series in table.currencies:
                 leg = batch.deliveries[account]
                 yield _Entry(leg.asset, leg.amount, leg[:2], parts, delay_us, is_second_leg=True)

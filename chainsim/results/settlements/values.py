@@ -87,6 +87,43 @@ class Usage(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return 0 if self.baseline_used is None else max(0, self.used - self.baseline_used)
 
 
+class Impact(msgspec.Struct, frozen=True, kw_only=True):
+    """What the faults cost, in the home currency or in another asset that has no rate to it."""
+
+    asset: str
+    count: int = 0
+    """The number of rows in ``value_failed_or_late``."""
+    value_failed_or_late: int = 0
+    """The value that failed or settled late, and would not have without the faults."""
+    value_on_others: int = 0
+    """The part of that value which no party that a fault hit was to pay or deliver."""
+    extra_liquidity: int = 0
+    """The sum of the rises in the parties' largest net debits, on the day when it is highest."""
+    still_open: int = 0
+    """The value that the faults held up until the end of the run, and that was not yet past due."""
+    at_least: bool = False
+    """Whether the first two values are lower bounds, because of open rows or unknown amounts."""
+    per_usd_e4: dict[str, int] = {}
+    """The rates at which other currencies were converted, in 10^-4 units for a US dollar."""
+
+    def figure(self, name: str) -> int:
+        """The value of one of the ``IMPACT_FIGURES``."""
+        found: int = getattr(self, name)
+        return found
+
+    def is_lower_bound(self, name: str) -> bool:
+        """Whether one of the ``IMPACT_FIGURES`` may be higher than its value."""
+        return self.at_least and name != "extra_liquidity"
+
+
+IMPACT_FIGURES: Final = {
+    "value_failed_or_late": "failed or late",
+    "value_on_others": "on others",
+    "extra_liquidity": "extra liquidity",
+}
+"""The fields of ``Impact`` by which runs can be ranked, with their headings."""
+
+
 class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The summary of a run's settlements; its size doesn't grow with their number."""
 
@@ -115,10 +152,21 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """For each part, the trades of two currencies; each counts in the lines of both."""
     missed_bids: int = 0
     """The number of bids that were planned to win, and missed an auction that went ahead."""
+    impacts: tuple[Impact, ...] = ()
+    """What the faults cost, the home currency first; empty without ``expect.beside``."""
 
     def count(self, part: Part) -> int:
         """The number of rows of one part, in all assets."""
         return sum(line.part(part).count for line in self.totals) - self.exchanges.get(part, 0)
+
+    def impact(self, asset: str) -> Impact:
+        """What the faults cost in one asset; nothing if ``impacts`` lacks it."""
+        return next((it for it in self.impacts if it.asset == asset), Impact(asset=asset))
+
+    @property
+    def has_harm_by_faults(self) -> bool:
+        """Whether anything failed or was late, other than what also does without the faults."""
+        return any((it.failed, it.late) != (it.failed_anyway, it.late_anyway) for it in self.totals)
 
 
 def of_obligations(owed: Obligations) -> Settlements:

@@ -3,13 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from decimal import Decimal
 from typing import Final
 
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.changes.values import Changes
 from chainsim.results.obligations.values import FAILURES
 from chainsim.results.obligations.wording import subject
-from chainsim.results.settlements.values import COLUMNS, Column, Line, Part, Settlements, Sum, Usage
+from chainsim.results.settlements.values import (
+    COLUMNS,
+    IMPACT_FIGURES,
+    Column,
+    Impact,
+    Line,
+    Part,
+    Settlements,
+    Sum,
+    Usage,
+)
 from chainsim.text.amounts import amount
 from chainsim.text.quantities import long_duration, plural
 
@@ -82,10 +93,14 @@ def _harm(found: Settlements, part: Part, verb: str, anyway: Part, counted: Iter
 
 def _attributed(found: Settlements, words: str, part: Part, anyway: Part) -> str:
     """Complete a phrase on ``part`` with the faults' share in it, unless they caused all."""
-    if found.count(anyway) == found.count(part):
+    if all(it.part(anyway) == it.part(part) for it in found.totals):
         return f"{words}, also without the faults"
     if found.count(anyway):
-        caused = {it.asset: it.part(part) - it.part(anyway) for it in found.totals}
+        rests = ((it.asset, it.part(part) - it.part(anyway)) for it in found.totals)
+        # A row may be shared only in part, which leaves a value without a count.
+        caused = {
+            asset: Sum(it.count or bool(it.value), it.value, it.unknown) for asset, it in rests
+        }
         return f"{words}, only {_listed(found, caused, MAX_ASSETS)} of it because of the faults"
     return words
 
@@ -155,6 +170,27 @@ def cause_of_balances(changes: Changes) -> str:
 def _first_cause(causes: Sequence[str]) -> str:
     label = "main cause" if causes[1:] else "cause"
     return f"{label}: {causes[0]}" if causes else ""
+
+
+def impact_figure(found: Settlements, it: Impact, name: str) -> str:
+    """Format one of the ``IMPACT_FIGURES``, marked if it is a lower bound."""
+    return "at least " * it.is_lower_bound(name) + money(found, it.figure(name), it.asset)
+
+
+def impact(found: Settlements) -> Iterator[str]:
+    """A phrase for each asset in which the faults made settlements fail, be late or stay open."""
+    for it in (it for it in found.impacts if it.count or it.at_least):
+        value, others, liquidity = (impact_figure(found, it, name) for name in IMPACT_FIGURES)
+        words = [f"{value} failed or late", f"{others} of it on others"]
+        words += [f"{money(found, it.still_open, it.asset)} still open"] * bool(it.still_open)
+        words += [f"{liquidity} of extra liquidity"] * bool(it.extra_liquidity)
+        yield "; ".join(filter(None, (*words, conversion(it.per_usd_e4))))
+
+
+def conversion(per_usd_e4: Mapping[str, int]) -> str:
+    """A phrase on the rates at which currencies were added; empty if there are none."""
+    rates = (f"{Decimal(it).scaleb(-4).normalize():,f} {code}" for code, it in per_usd_e4.items())
+    return f"currencies are added at 1 USD = {' = '.join(rates)}" if per_usd_e4 else ""
 
 
 def liquidity(found: Settlements, it: Usage) -> str:

@@ -15,8 +15,9 @@ from chainsim.explore.generate.attacks import Attack, Attacks
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted, planted
-from chainsim.explore.sweep.effect import MORE_IS_BETTER, Effect, Goal
+from chainsim.explore.sweep.effect import Effect, Goal
 from chainsim.explore.sweep.search import LAG, Search
+from chainsim.results.measured import MORE_IS_BETTER
 from scenarios.faults.process import Crash
 from scenarios.loader import brief_toml, load, load_text
 from scenarios.metrics import METRICS
@@ -199,10 +200,15 @@ def test_worst_means_lowest_for_throughput_figures_and_highest_for_waiting_times
         ("--worst time_down --attackers 2", "allows 1 attacker, not 2"),
         ("--worst time_down --sizes 7", "leave out --sizes"),
         ("--worst time_down --kinds remove-validator", "can't inject remove-validator"),
-        ("--worst beside_throughput_ppm", "expect.beside"),
     ],
 )
 def test_impossible_searches_are_refused(chainsim: Chainsim, options: str, message: str) -> None:
     done = chainsim("explore", "./base.toml", *options.split())
     assert done.returncode == 2
     assert message in " ".join(done.stderr.split())
+
+
+def test_a_figure_that_compares_implies_the_run_without_faults(chainsim: Chainsim) -> None:
+    worst = search(chainsim, "beside_finality_p50_ppm", *DELAYS, "--seeds", "1", "--no-shrink")
+    assert worst["worst"]["baseline"]["value"] == 10**6
+    assert worst["worst"]["attacks"][0]["effect"]["value"] > 10**6

@@ -1,0 +1,109 @@
+"""Builds the scenarios of a variation, and decides by which figure their runs are ranked."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Callable, Iterator, Sequence
+from itertools import product
+from typing import Final
+
+from chainsim.exit_codes import Refused
+from chainsim.external.commands import flag
+from chainsim.planning.ranges import expanded, is_range
+from chainsim.planning.ranking import BY_MONEY, BY_WAIT
+from chainsim.planning.variation import Point, Row, grid, require_small_grid
+from chainsim.results.settlements.values import IMPACT_FIGURES
+from chainsim.runs.baseline import BESIDE, is_comparison
+from scenarios.errors import did_you_mean
+from scenarios.genesis import has_assets
+from scenarios.metrics import METRICS
+from scenarios.schema import Scenario
+
+Varied = Sequence[tuple[str, Sequence[str]]]
+"""The path and the values of each varied setting."""
+
+WITHOUT_FAULTS: Final = ("faults=[]", "expect={}")
+"""The overrides under which ranges are read, since the fault may still lack a target or start."""
+NEEDS_FAULT: Final = (
+    "A stress test moves a fault that has `for`, and no `until` or `when`. To replace the "
+    """scenario's faults with one, add --set 'faults=[{kind="crash",for="2h"}]', and vary both """
+    "faults[0].node and faults[0].at."
+)
+
+
+class Variants:
+    """The validated scenario of each combination of settings."""
+
+    def __init__(
+        self, load: Callable[[Point], Scenario], varied: Varied, rank: str | None = None
+    ) -> None:
+        """``load`` applies overrides to the user's scenario. Raises ``Refused``."""
+        self.is_stress_test: Final = any(_has_range(*it) for it in varied)
+        points = list(_points(load, varied)) if self.is_stress_test else grid(varied)
+        first = self._first(load, points[0])
+        if rank is not None:
+            require_figure("--rank", rank, first)
+        default = BY_MONEY if has_assets(first) else BY_WAIT
+        self.figure: Final = rank or (default if self.is_stress_test else None)
+        """The figure by which the runs are ranked; None if they keep their order."""
+        compares = self.is_stress_test or is_comparison(rank or "")
+        self._implied: Final = (BESIDE,) if compares and not first.expect.beside else ()
+        if self._implied:
+            first = load((*points[0], *self._implied))
+        others = ((it, load((*it, *self._implied))) for it in points[1:])
+        self.scenarios: Final = {points[0]: first, **dict(others)}
+        self.points: Final = points
+        """The combinations in the user's order, in which one may occur twice."""
+
+    def _first(self, load: Callable[[Point], Scenario], point: Point) -> Scenario:
+        try:
+            return load(point)
+        except Refused as error:
+            raise Refused(f"{error}\n{NEEDS_FAULT}") if self.is_stress_test else error from None
+
+    @property
+    def fixed_faults(self) -> int:
+        """In a stress test, the number of faults that no setting varies."""
+        paths = {it.partition("=")[0].partition(".")[0] for it in self.points[0]}
+        count = len(self.scenarios[self.points[0]].faults) if self.is_stress_test else 0
+        return sum(f"faults[{index}]" not in paths for index in range(count))
+
+    def command(self, start: str, fixed: Sequence[str], row: Row, *, seeded: bool) -> str:
+        """The command line that repeats one run. ``start`` ends with the scenario's name, and
+        ``fixed`` are the overrides of all runs."""
+        settings = (f"--set {shlex.quote(it)}" for it in (*fixed, *row.point, *self._implied))
+        words = " ".join((start, *settings, *[f"--seed {row.seed}"] * seeded))
+        return words + flag(self.scenarios[row.point].consensus.protocol)
+
+
+def require_figure(option: str, name: str, scenario: Scenario) -> None:
+    """Raise ``Refused`` unless runs of the scenario can be ranked by the figure ``name``."""
+    if name not in (*METRICS, *IMPACT_FIGURES):
+        hint = did_you_mean(name, (*METRICS, *IMPACT_FIGURES))
+        hint = hint or "; docs/reference/figures.md lists them"
+        raise Refused(f'{option}: there is no metric "{name}"{hint}')
+    if name in IMPACT_FIGURES and not has_assets(scenario):
+        raise Refused(f"{option}: {scenario.name} has no assets; try {option} {BY_WAIT}")
+
+
+def _has_range(path: str, values: Sequence[str]) -> bool:
+    return any(is_range(path, it) for it in values)
+
+
+def _points(load: Callable[[Point], Scenario], varied: Varied) -> Iterator[Point]:
+    """Yield all combinations. Other settings may change what a range stands for, as the number of
+    validators does, so it is spelled out for each of their combinations."""
+    others = [it for it in varied if not it[0].startswith(("faults", "expect"))]
+    require_small_grid(len(values) for _, values in others)
+    count = 0
+    for chosen in product(*(values for _, values in others)):
+        fixed = dict(zip((path for path, _ in others), chosen, strict=True))
+        base = load((*(f"{path}={value}" for path, value in fixed.items()), *WITHOUT_FAULTS))
+        points = grid(
+            [
+                (path, [fixed[path]] if path in fixed else expanded(path, values, base))
+                for path, values in varied
+            ]
+        )
+        require_small_grid([count := count + len(points)])
+        yield from points

@@ -1,0 +1,60 @@
+"""Aims a censoring leader at the planned steps of a scenario, for ``explore --worst``.
+
+A censor is replaced a few time-outs after it first drops a request. So it costs money only if it
+begins at a step that is close to a deadline, such as the last bids of an auction.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.plan.submissions import plan_of
+from scenarios.rng import Stream
+from scenarios.schema import Scenario
+from scenarios.workload.base import Submission
+
+CENSOR: Final = "censor"
+ORDERS: Final = ("BID", "BID_COMMIT", "BID_REVEAL", "SUBSCRIBE", "TENDER")
+"""The steps that are lost if they miss the close of their sale."""
+MAX_BIDDERS: Final = 4
+"""The number of a sale's last senders that are also censored alone."""
+MAX_OPENINGS: Final = 24
+"""The number of aims that a search tries before it draws any."""
+
+
+class Censorship:
+    """Builds faults that censor one party, or one type of transaction, from a planned step on."""
+
+    def __init__(self, base: Scenario) -> None:
+        self._steps: Final = [it for it in plan_of(base) if it.at_us < base.duration]
+
+    def openings(self, leader: str) -> list[ByzantineFault]:
+        """Censorship from the first and the last step of each type, and of the last bidders alone.
+        Orders in a sale come first."""
+        by_type: dict[str, list[Submission]] = {}
+        for step in self._steps:
+            by_type.setdefault(step.type, []).append(step)
+        faults: list[ByzantineFault] = []
+        for type_ in sorted(by_type, key=lambda it: it not in ORDERS):
+            steps = by_type[type_]
+            latest = {it.party: it for it in steps if type_ in ORDERS}.values()
+            last_few = sorted(latest, key=lambda it: -it.at_us)[:MAX_BIDDERS]
+            faults += (_censor(leader, it, whole_type=True) for it in (steps[0], steps[-1]))
+            faults += (_censor(leader, it, whole_type=False) for it in last_few)
+        return list(dict.fromkeys(faults))[:MAX_OPENINGS]
+
+    def drawn(self, node: str, stream: Stream) -> ByzantineFault:
+        """Censorship from a random step. Each type is equally likely, however rare it is."""
+        if not self._steps:
+            return ByzantineFault(node=node, behaviour=CENSOR)
+        type_ = stream.pick(sorted({it.type for it in self._steps}))
+        step = stream.pick([it for it in self._steps if it.type == type_])
+        return _censor(node, step, whole_type=bool(stream.below(2)))
+
+
+def _censor(node: str, step: Submission, *, whole_type: bool) -> ByzantineFault:
+    clients, types = ((), (step.type,)) if whole_type else ((step.party,), ())
+    return ByzantineFault(
+        node=node, behaviour=CENSOR, clients=clients, transactions=types, at=step.at_us
+    )

@@ -1,0 +1,64 @@
+"""Arranges ranked runs by the target and the start of their fault, and labels both."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from chainsim.planning import setting_labels
+from chainsim.planning.ranges import START_PATH, TARGET_PATH
+from chainsim.planning.variation import Point, Row
+from chainsim.text.names import shown_node
+from scenarios.syntax.overrides import parse_value
+from scenarios.units import parse_duration, parse_moment
+
+
+def labels(points: Sequence[Point]) -> list[tuple[str, ...]]:
+    """The labels of each combination's settings, with targets and starts as people write them."""
+    return [
+        tuple(map(_label, point, usual))
+        for point, usual in zip(points, setting_labels.labels(points), strict=True)
+    ]
+
+
+def _label(setting: str, usual: str) -> str:
+    path, _, text = setting.partition("=")
+    value = parse_value(text)
+    if TARGET_PATH.fullmatch(path):
+        return " + ".join(
+            shown_node(str(it)) for it in (value if isinstance(value, list) else [value])
+        )
+    if START_PATH.fullmatch(path) and (moment := parse_moment(value)):
+        return moment.isoformat(" ").removesuffix(":00")
+    return usual
+
+
+def start_index(point: Point) -> int | None:
+    """The position of the first setting that is a fault's start; None if there is none."""
+    return next(
+        (n for n, it in enumerate(point) if START_PATH.fullmatch(it.partition("=")[0])), None
+    )
+
+
+class Axes:
+    """Runs by target and start. All varied settings other than the start count as the target."""
+
+    def __init__(self, rows: Sequence[Row]) -> None:
+        """``rows`` has one run for each combination of settings, the worst first."""
+        self.targets: Final[dict[str, dict[str, Row]]] = {}
+        """The runs of each target by start; both are in the order of ``rows``."""
+        index, times = start_index(rows[0].point), dict[str, tuple[str, int]]()
+        for row, own in zip(rows, labels([it.point for it in rows]), strict=True):
+            start = "" if index is None else own[index]
+            target = ", ".join(it for place, it in enumerate(own) if place != index)
+            self.targets.setdefault(target, {}).setdefault(start, row)
+            times[start] = _time(row.point[index].partition("=")[2] if index is not None else "")
+        self.starts: Final = sorted(times, key=times.__getitem__)
+        """All starts, in order of time."""
+
+
+def _time(text: str) -> tuple[str, int]:
+    """A key that sorts starts by time; durations come before dates."""
+    if moment := parse_moment(value := parse_value(text)):
+        return moment.isoformat(), 0
+    return "", parse_duration(value) if text else 0

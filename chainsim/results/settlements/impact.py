@@ -1,0 +1,86 @@
+"""Sums up what the faults cost, from the table of settlements joined with that without faults."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator
+from datetime import date
+from fractions import Fraction
+from typing import Final
+
+from chainsim.results.obligations.batch import Batch
+from chainsim.results.settlements.table import SettlementTable
+from chainsim.results.settlements.totals import usage
+from chainsim.results.settlements.valuation import Valuation
+from chainsim.results.settlements.values import Impact
+from nodes.ledger.currencies import USD
+
+TWO_SIDED: Final = ("trade", "auction")
+"""The rows that are also the payee's own: it delivers in a trade, or fails to sell its bonds."""
+
+
+class _Tally:
+    """The exact sums of one ``Impact``."""
+
+    def __init__(self) -> None:
+        self.count = self.unknown = 0
+        self.value = self.on_others = self.still_open = Fraction()
+        self.liquidity: Final = defaultdict[date | None, Fraction](Fraction)
+        self.assets: Final = set[str]()
+
+    def impact(self, unit: str, valuation: Valuation) -> Impact:
+        converted = self.assets | {unit} if self.assets - {unit} else set()
+        return Impact(
+            asset=unit,
+            count=self.count,
+            value_failed_or_late=round(self.value),
+            value_on_others=round(self.on_others),
+            extra_liquidity=round(max(self.liquidity.values(), default=0)),
+            still_open=round(self.still_open),
+            at_least=bool(self.unknown or self.still_open),
+            per_usd_e4={it: valuation.per_usd_e4[it] for it in sorted(converted - {USD})},
+        )
+
+
+def impacts(
+    table: SettlementTable, struck: Collection[str], valuation: Valuation
+) -> tuple[Impact, ...]:
+    """The impact in the home currency, and in each other affected asset that has no rate to it.
+    ``struck`` are the parties whose clients or validators the faults hit."""
+    tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
+    for batch in table.batches:
+        for account in batch.comparisons:
+            debtor, creditor = map(table.owner, batch.sides(account))
+            is_own = debtor in struck or (batch.kind in TWO_SIDED and creditor in struck)
+            for asset, minor in _amounts(table, batch, account, valuation):
+                tally, worth = tallies[valuation.unit_of(asset)], valuation.worth(minor or 0, asset)
+                tally.assets.add(asset)
+                tally.unknown += minor is None
+                if batch.outcome == "open":
+                    tally.still_open += worth
+                else:
+                    tally.count += 1
+                    tally.value += worth
+                    tally.on_others += 0 if is_own else worth
+    for it in filter(lambda it: it.extra, usage(table)):
+        tally = tallies[valuation.unit_of(it.currency)]
+        tally.assets.add(it.currency)
+        tally.liquidity[it.date] += valuation.worth(it.extra, it.currency)
+    units = sorted(tallies, key=lambda it: (it != valuation.home, it in table.units, it))
+    return tuple(tallies[unit].impact(unit, valuation) for unit in units)
+
+
+def _amounts(
+    table: SettlementTable, batch: Batch, account: str, valuation: Valuation
+) -> Iterator[tuple[str, int | None]]:
+    """Yield (asset, amount) of what the faults made fail, be late or stay open in a row. An
+    exchange of two currencies counts in both only if no rate connects them."""
+    other = batch.comparisons[account]
+    is_held_up = batch.outcome == "open" and other.effect == "lost"
+    if (minor := other.value if is_held_up else batch.value_due_to_faults(account)) == 0:
+        return
+    yield batch.asset, minor
+    if batch.kind == "trade" and batch.series in table.currencies:
+        leg = batch.deliveries[account]
+        if valuation.unit_of(leg.asset) != valuation.unit_of(batch.asset):
+            yield leg.asset, leg.amount
