@@ -83,7 +83,7 @@ class AuctionView(msgspec.Struct, frozen=True):
         sizes = {key: max(len(key[0]), *(len(it[key]) for it in rows)) for key in rows[0]}
         # The mark of a row also says that its figures equal the published ones.
         spare = [(it, "") for it in ("amount", "price", "bidder")]
-        spare += [(PUBLISHED, it) for it in reversed(SHOWN) if not self._differs(it)]
+        spare += [(PUBLISHED, it) for it in reversed(names) if compared and not self._differs(it)]
         while spare and sum(sizes.values()) + len(sizes) - 1 > width:
             sizes.pop(spare.pop(0), None)
         table = grid(*(name if name == "bidder" else f">{name}" for name, _ in sizes))

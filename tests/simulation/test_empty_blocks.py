@@ -92,7 +92,7 @@ def test_chain_rounds_and_finality_equal_those_of_a_full_simulation(line, drift_
     for kind in ("proposal", "prepare", "commit", "checkpoint"):
         assert fast.messages.sent[kind] == pytest.approx(slow.messages.sent[kind], rel=0.12)
     (votes,) = (check for check in fast.checks if check.name == "true-votes")
-    assert f"those for {len(agreed)} empty blocks were not simulated" in votes.detail
+    assert f"those for {len(agreed):,} empty blocks were not simulated" in votes.detail
 
 
 @pytest.mark.slow

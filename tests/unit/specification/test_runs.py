@@ -63,7 +63,7 @@ def test_runs_without_mutants_conform_to_the_specification(strategy: str) -> Non
 def test_shipped_scenarios_conform_to_the_specification(name: str) -> None:
     found = verdict(load(name, (FAST,)))
     assert found.ok, found.detail
-    assert int(found.detail.split()[0]) > 100
+    assert int(found.detail.split()[0].replace(",", "")) > 100
 
 
 @pytest.mark.slow
