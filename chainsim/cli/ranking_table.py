@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from fractions import Fraction
 from typing import Final
 
 from rich.console import RenderableType
@@ -10,6 +11,7 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.cli.variation_table import Column, fitting, shortened, table_of, width_of
+from chainsim.planning.money import Money
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.setting_labels import headings
 from chainsim.planning.stress_labels import Axes, labels
@@ -80,24 +82,21 @@ def _title(ranking: Ranking, asset: str, *, is_rounded: bool) -> str:
 
 
 def _money_columns(rows: Sequence[Row], asset: str, *, is_rounded: bool) -> Iterator[Column]:
-    scale = 10 ** rows[0].money.places(asset)
-    impacts = [row.money.impact(asset) for row in rows]
     for name, heading in IMPACT_FIGURES.items():
-        cells = (
-            ">=" * it.is_lower_bound(name) + _number(it.figure(name), scale, is_rounded=is_rounded)
-            for it in impacts
-        )
+        cells = (_number(row.money, asset, name, is_rounded=is_rounded) for row in rows)
         yield (heading.replace(" ", "\n", 1), *cells)
 
 
-def _number(minor: int, scale: int, *, is_rounded: bool) -> str:
+def _number(money: Money, asset: str, name: str, *, is_rounded: bool) -> str:
+    """One of the ``IMPACT_FIGURES`` without its unit, which the title gives."""
+    impact = money.impact(asset)
+    mark, minor = ">=" * impact.is_lower_bound(name), impact.figure(name)
     if not minor:
-        return "0"
+        return f"{mark}0"
     if not is_rounded:
-        whole, part = divmod(minor, scale)
-        return f"{whole:,}" + f".{part:0{len(str(scale)) - 1}d}" * (scale > 1)
-    tenths = (20 * minor // (scale * MILLION) + 1) // 2
-    return f"{tenths // 10:,}.{tenths % 10}" if tenths else "<0.1"
+        return mark + wording.money(money.settlements, minor, asset).partition(" ")[0]
+    tenths = round(Fraction(10 * minor, MILLION * 10 ** money.places(asset)))
+    return f"{mark}{tenths // 10:,}.{tenths % 10}" if tenths else "<0.1"
 
 
 def _targets(ranking: Ranking, asset: str, width: int) -> Iterator[RenderableType]:

@@ -12,7 +12,6 @@ from chainsim.results.outcome import Concern, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.settlements import wording
 from chainsim.results.settlements.values import Column, Impact, Line, Settlements, Sum
-from chainsim.text.amounts import OUNCES
 from scenarios.units import places_of
 
 Harm = Literal["failed", "late", "changed", "open"]
@@ -61,8 +60,7 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
 
     def places(self, asset: str) -> int:
         """The decimal places of an asset's amounts."""
-        unit = self.units.get(asset, asset)
-        return 3 if unit == OUNCES else places_of(unit, self.decimals)
+        return places_of(self.units.get(asset, asset), self.decimals)
 
     def part(self, column: Column, asset: str) -> Sum:
         """The count and value of one outcome in one asset; zero if nothing was due in it."""

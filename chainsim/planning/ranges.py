@@ -15,11 +15,12 @@ from chainsim.exit_codes import Refused
 from chainsim.planning.variation import require_small_grid
 from chainsim.text.moments import clock_of, parse_time
 from scenarios.errors import did_you_mean
+from scenarios.plan.attackers import client_parties
 from scenarios.plan.clients import active_parties
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.plan.owners import OWNER, owners
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, client_id, ledger_nodes
+from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.toml_writer import inline
 from scenarios.units import UnitError, parse_duration, show_duration
@@ -32,8 +33,9 @@ _PERIOD: Final = re.compile(r"(.+?)\.\.(.+)/(.+)")
 
 
 def _parties(scenario: Scenario) -> list[str]:
-    ids = [node.id for node in ledger_nodes(scenario)]
-    return [client_id(party, ids) for party in active_parties(scenario, plan_of(scenario))]
+    """The clients of the parties. The members of a crowd have no ids that a fault could name."""
+    active = set(active_parties(scenario, plan_of(scenario)))
+    return [node for node, party in client_parties(scenario).items() if party in active]
 
 
 TARGETS: Final[dict[str, Callable[[Scenario], list[str]]]] = {

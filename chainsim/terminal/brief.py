@@ -51,7 +51,7 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
         "log delays": delay_lines(settlement.log, MAX_LINES - 1) if settlement.log else [],
         **_overdue(money.details),
         "delayed": [Text(it, "yellow") for it in [settlements.delayed(money)] if it],
-        "by faults": _capped(list(settlements.impact(money))),
+        "faults cost": _capped(list(settlements.impact(money))),
         "liquidity": list(_liquidity(money)),
         "changed": _changes(summary),
         "warnings": [

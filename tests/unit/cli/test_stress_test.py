@@ -46,6 +46,12 @@ def test_a_range_of_targets_has_every_one_of_its_kind(kind, expected):
         assert market(f"faults[0].node={target}").faults
 
 
+def test_every_party_leaves_out_a_crowd_whose_members_no_fault_can_name():
+    found = expanded("faults[0].node", ["every:party"], load("euro-retail-bond"))
+    assert "central-bank.desk" in found
+    assert not any(it.startswith("saver") for it in found)
+
+
 def test_an_owner_stands_for_its_validators_and_their_clients():
     assert market("faults[0].node=owner:Alder Group").faults[0].nodes == (
         "alder",

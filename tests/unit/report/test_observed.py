@@ -128,7 +128,14 @@ def stop_after(us: int) -> Any:
     return progress
 
 
+@pytest.fixture
+def frequent_progress(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The shared scenario is so short that it would end before its first report of progress."""
+    monkeypatch.setattr("chainsim.simulation.scheduler.CHUNK", 64)
+
+
 @pytest.mark.slow
+@pytest.mark.usefixtures("frequent_progress")
 def test_an_interrupted_run_is_replayed_only_up_to_the_interruption(tmp_path: Path) -> None:
     scenario = load_text(scenario_text())
     summary = run_recorded(scenario, tmp_path, "milestones", stop_after(2_000_000))
@@ -141,6 +148,7 @@ def test_an_interrupted_run_is_replayed_only_up_to_the_interruption(tmp_path: Pa
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("frequent_progress")
 def test_ctrl_c_during_the_replay_raises_stopped(folder: Path) -> None:
     with pytest.raises(Stopped):
         observe(load(str(folder / "scenario.toml")), folder, stop_after(1_000_000))
