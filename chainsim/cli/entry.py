@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import gc
 import os
 import shlex
@@ -34,6 +35,7 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
             if full and stream is sys.stdout and code != ExitCode.INTERNAL:  # else reported
                 output.note(full)
                 code = ExitCode.INTERNAL
+    atexit.register(gc.freeze)  # or the interpreter would scan all modules for garbage at its exit
     sys.exit(int(code))
 
 

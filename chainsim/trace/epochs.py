@@ -39,8 +39,10 @@ class Epochs:
 
     def of(self, epoch: int) -> Committee:
         """The committee of ``epoch``, or the newest one if that epoch is unknown."""
-        known = (committee for _, committee in self._begins if committee.epoch == epoch)
-        return next(known, self._begins[-1][1])
+        for _, committee in self._begins:
+            if committee.epoch == epoch:
+                break
+        return committee
 
     def all(self) -> tuple[Committee, ...]:
         return tuple(committee for _, committee in self._begins)

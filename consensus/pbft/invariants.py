@@ -48,10 +48,11 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
     }
     yield from common.unset(timers, awaited)
     yield from _buffers(core)
+    low, high, executed = core.stable, core.stable + core.parameters.window, core.executed
     for sequence, slot in core.slots.items():
-        if not core.stable < sequence <= core.stable + core.parameters.window:
+        if not low < sequence <= high:
             yield f"keeps slot {sequence} outside its window"
-        if slot.pre_prepare is not None and sequence > core.executed:
+        if sequence > executed and slot.pre_prepare is not None:
             yield from _slot(core, slot)
     if not signs(core):
         return

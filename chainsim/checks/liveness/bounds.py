@@ -96,6 +96,8 @@ class Bounds:
 
     def processing_us(self, node: NodeId, since_us: int, by_us: int = FOREVER_US) -> int:
         """The longest time that a node needs to process an event and make its effect durable."""
+        if not self._delays:
+            return self._context.cpu_us + 2 * self._context.fsync_us
         cpu_us = max(self._context.cpu_us, 2 * self.queue_us(node, "cpu", since_us, by_us))
         return cpu_us + 2 * max(
             self._context.fsync_us, self.queue_us(node, "disk", since_us, by_us)

@@ -58,6 +58,8 @@ class Claims(Check):
         """Claims without a quorum so far, whose votes or committee the trace may show late."""
         self._rules: Final[Counter[str]] = Counter()
         self._has_forgotten = False
+        self._height = 0
+        """The last block from which ``_epochs`` has learnt; each is read only once."""
 
     def on_record(self, record: Record) -> None:
         """Check one claim. Raises ``IncomparableClaims`` if the claims themselves are malformed."""
@@ -70,7 +72,8 @@ class Claims(Check):
                 self._count_votes(record, is_final=is_final)
             else:
                 self._compare(record)
-        elif type(record) is Executed and record.block:
+        elif type(record) is Executed and record.block and record.sequence > self._height:
+            self._height = record.sequence
             self._epochs.learn(record.block)
         elif type(record) is VotesLost:
             self._release(record.node)

@@ -201,6 +201,17 @@ def imported_by(folder: Path, *arguments: str) -> set[str]:
     return set(done.stderr.split())
 
 
+def test_command_leaves_no_modules_for_the_last_garbage_collection() -> None:
+    program = (
+        "import atexit, gc, chainsim.cli\n"
+        "atexit.register(lambda: print(gc.get_freeze_count() > 0))\n"
+        "chainsim.cli.main(['--version'])"
+    )
+    command = [sys.executable, "-c", program]
+    done = subprocess.run(command, env=environment(), capture_output=True, text=True, check=True)
+    assert done.stdout.endswith("True\n")
+
+
 def test_help_imports_no_command_and_no_simulator(tmp_path: Path) -> None:
     heavy = {"scenarios", "nodes", "consensus.protocol", "chainsim.simulation", "chainsim.api"}
     assert not imported_by(tmp_path, "--help") & {*heavy, *COMMANDS.values(), "pandas"}
