@@ -159,7 +159,7 @@ def test_help_prints_on_an_ascii_only_stream(process: Chainsim) -> None:
 @pytest.mark.parametrize(
     ("words", "completions"),
     [
-        ("run so", ["plain,sovereign-day"]),
+        ("run so", ["plain,sovereign-day", "plain,sovereign-week"]),
         ("show qu", ["plain,quick"]),
         ("validate ./mi", ["file,./mi"]),
         ("replay @", ["plain,@last"]),
