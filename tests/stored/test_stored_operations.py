@@ -17,10 +17,10 @@ from tests.cases import sized, slow_if
 from tests.stored.deployment import INVOICE, SAMPLES
 from tests.stored.releases import RULES_VERSIONS, releases_with
 from tests.stored.upgraded import collected, operate, restored
-from tests.unit.processes.conftest import submit
+from tests.unit.processes.conftest import blocking, submit
 from tests.unit.processes.network import Network
 
-__all__ = ["submit"]
+__all__ = ["blocking", "submit"]
 
 RESULT_FIELDS = {
     *("number", "code", "detail", "height", "index", "latency_us", "chain", "repeated"),

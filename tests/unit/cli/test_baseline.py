@@ -29,10 +29,10 @@ def baselines(monkeypatch):
     """The seeds of the simulations without faults that have run."""
     seeds, run = [], Simulation.run
 
-    def counting(self, progress=None):
+    def counting(self, progress=None, **options):
         if not self.scenario.faults:
             seeds.append(self.scenario.seed)
-        return run(self, progress)
+        return run(self, progress, **options)
 
     monkeypatch.setattr(Simulation, "run", counting)
     SHARED.forget()

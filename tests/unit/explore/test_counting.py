@@ -97,7 +97,9 @@ def test_the_time_limit_covers_all_rows_saving_and_shrinking(
     chainsim, tmp_path, monkeypatch, arguments
 ):
     runs, run = [], Simulation.run
-    monkeypatch.setattr(Simulation, "run", lambda *args: runs.append(1) or run(*args))
+    monkeypatch.setattr(
+        Simulation, "run", lambda *args, **options: runs.append(1) or run(*args, **options)
+    )
     monkeypatch.setattr(wall_clock, "now_ns", lambda: len(runs) * 10**9)
     (tmp_path / "base.toml").write_text(
         QUICK + '[expect]\nwithin = "1ms"\n[explore]\nmin_faults = 0\nmax_faults = 0'
