@@ -27,7 +27,7 @@ WITHOUT_FAULTS: Final = ("faults=[]", "expect={}")
 NEEDS_FAULT: Final = (
     "A stress test moves a fault that has `for`, and no `until` or `when`. To replace the "
     """scenario's faults with one, add --set 'faults=[{kind="crash",for="2h"}]', and vary both """
-    "faults[0].node and faults[0].at."
+    'faults[0].node and faults[0].at. The kind "isolate" cuts the target off the network.'
 )
 
 

@@ -76,8 +76,10 @@ def _title(ranking: Ranking, asset: str, *, is_rounded: bool) -> str:
         return f"The {'lowest' if lower_is_worse(figure) else 'highest'} {figure} of {runs}"
     unit = order[0].money.units.get(asset)
     unit = "millions of " * is_rounded + (f"{unit} of {asset}" if unit else asset)
-    if not ranking.value(order[0], asset):
-        return f"{figure} is zero in all {runs}; the worst by the other figures, in {unit}"
+    is_certain = not any(ranking.is_lower_bound(row, asset) for row in order)
+    if is_certain and not ranking.value(order[0], asset):
+        where = f"all {runs}" if order[1:] else "the only run"
+        return f"{figure} is zero in {where}; the worst by the other figures, in {unit}"
     return f"The worst of {runs} by {figure}, in {unit}"
 
 
@@ -113,6 +115,8 @@ def _targets(ranking: Ranking, asset: str, width: int) -> Iterator[RenderableTyp
             impact = worst.money.impact(asset)
             value = wording.impact_figure(worst.money.settlements, impact, ranking.figure)
             lines.append((target, start, value, f"{count} of {len(runs)}"))
+        elif any(ranking.is_lower_bound(it, asset) for it in runs.values()):
+            lines.append((target, start, "unknown", "unknown"))
         else:
             harmless.append(target)
     if not lines:
@@ -144,7 +148,9 @@ def remarks(ranking: Ranking, command: Callable[[Row], str]) -> Iterator[Text]:
     if not ranking.is_money:
         return
     impacts = [it for row in rows for it in row.money.impacts]
-    if bounded := sum(any(it.at_least for it in row.money.impacts) for row in rows):
+    if bounded := sum(
+        any(it.at_least or it.is_unsettled for it in row.money.impacts) for row in rows
+    ):
         words = f"in {plural(bounded, 'run')}, money was still held up at the end, or unknown"
         yield Text(f">= and at least: {words}; a longer duration may rank them higher", "yellow")
     rates = {code: rate for it in impacts for code, rate in it.per_usd_e4.items()}

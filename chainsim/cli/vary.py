@@ -85,8 +85,11 @@ def command(request: Request, suites: list[junit.Suite]) -> ExitCode:
         raise Refused(
             'a search requires one range and a limit, like --vary "network.loss=0..0.5" '
             '--limit "finality_p99 <= 1s"'
-            + "; a stress test needs a step, as in FROM..TO/1h"
-            * is_start
+            + (
+                "; a stress test needs a step, as in FROM..TO/1h"
+                if is_start
+                else "; to compare values, list them with commas"
+            )
         )
     if request.rank is not None:
         raise Refused("--limit searches for one value: leave out --rank")

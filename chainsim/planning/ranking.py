@@ -45,6 +45,10 @@ class Ranking:
             return row.metrics.get(self.figure)
         return row.money.impact(asset).figure(self.figure) if row.money.impacts else None
 
+    def is_lower_bound(self, row: Row, asset: str) -> bool:
+        """Whether a run's cost may be higher than its ``value``."""
+        return self.is_money and row.money.impact(asset).is_lower_bound(self.figure)
+
     def _order(self, rows: Sequence[Row], asset: str) -> list[Row]:
         sign = -1 if not self.is_money and lower_is_worse(self.figure) else 1
 

@@ -71,6 +71,14 @@ def _panel(figure: Figure, panel: Any, ranking: Ranking, asset: str, axes: Axes)
     panel.pcolormesh(zeros, cmap=colormaps["Greys"], vmin=0, vmax=8, **borders)
     colours = colormaps["YlOrRd_r" if is_inverse else "YlOrRd"]
     mesh = panel.pcolormesh(values, cmap=colours, norm=norm, **borders)
+    bounds = [
+        (column + 0.5, line + 0.5)
+        for line, runs in enumerate(targets.values())
+        for column, start in enumerate(axes.starts)
+        if start in runs and ranking.is_lower_bound(runs[start], asset)
+    ]
+    if bounds:
+        panel.scatter(*zip(*bounds, strict=True), marker="+", color="black")
     if known:
         text = _amount if ranking.is_money else FORMATS[METRICS[ranking.figure].unit]
         ticks = FuncFormatter(lambda it, _: text(it if ranking.is_money else round(it)))
@@ -80,9 +88,13 @@ def _panel(figure: Figure, panel: Any, ranking: Ranking, asset: str, axes: Axes)
         bar.set_label(literal(f"{unit} of {asset}" if unit else asset))
     panel.invert_yaxis()
     panel.set_yticks([it + 0.5 for it in range(len(targets))], list(map(literal, targets)))
-    _label_starts(panel, axes.starts)
+    if any(axes.starts):
+        _label_starts(panel, axes.starts)
+    else:
+        panel.set_xticks([])
     worst = f"; the worst {MAX_TARGETS} targets" * (len(axes.targets) > MAX_TARGETS)
     notes = "grey: zero" * (not is_inverse) + "; colours are logarithmic" * is_wide + worst
+    notes += "; +: at least" * bool(bounds)
     title = TITLES.get(ranking.figure, ranking.figure)
     panel.set_title(f"{title} ({notes})" if notes else title, loc="left", fontsize=11)
     panel.tick_params(length=0)

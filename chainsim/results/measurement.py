@@ -32,7 +32,7 @@ from chainsim.results.run_result import Receipts, RunResult
 from chainsim.results.service.periods import Service
 from chainsim.results.service.tracker import ServiceTracker
 from chainsim.results.settlements.baseline import Join
-from chainsim.results.settlements.impact import impacts
+from chainsim.results.settlements.impact import Targets, impacts
 from chainsim.results.settlements.table import SettlementLog, SettlementTable
 from chainsim.results.settlements.valuation import Valuation
 from chainsim.results.settlements.value_date import value_date
@@ -260,12 +260,11 @@ class Measurement:
         return replace(tables, settlements=join.table), compare(*runs, self._context, causes, join)
 
     def _with_impacts(self, table: SettlementTable) -> SettlementTable:
-        parties, audit = client_parties(self._scenario), self._suite.audit
+        audit = self._suite.audit
         assert audit is not None
-        hit = (node for fault in self.history.fault_periods() for node in fault.nodes)
-        struck = {parties.get(node, node) for node in hit}
+        targets = Targets(self.history.fault_periods(), client_parties(self._scenario))
         valuation = Valuation(self._scenario, audit.books.genesis)
-        return replace(table, impacts=impacts(table, struck, valuation))
+        return replace(table, impacts=impacts(table, targets, valuation))
 
     def _checks(
         self, end: RunEnd, instead: Sequence[CheckResult], *, is_concluded: bool

@@ -48,6 +48,22 @@ def test_money_that_is_held_up_at_the_end_makes_the_figure_a_lower_bound():
     assert (impact.value_failed_or_late, impact.still_open, impact.at_least) == (0, 6500_00, True)
 
 
+def test_liquidity_is_a_lower_bound_while_a_payment_can_still_settle():
+    [unpaid] = money("faults[0].for=30h").impacts
+    [late] = money().impacts
+    assert [it.is_lower_bound("extra_liquidity") for it in (unpaid, late)] == [True, False]
+    assert not unpaid.is_lower_bound("value_failed_or_late")
+
+
+@pytest.mark.parametrize("harmful", ["alder.desk", "city:north"])
+def test_a_harmless_fault_does_not_take_its_target_out_of_the_others(harmful):
+    faults = (
+        f'faults=[{{kind="crash",node="{harmful}",at=2027-03-11T14:00:00,for="2h"}},'
+        '{kind="crash",node="birch",at=2027-03-11T11:00:00,for="1m"}]'
+    )
+    assert figures(money(faults).impacts[0]) == ("EUR", 6500_00, 3500_00, 0)
+
+
 def test_a_payment_that_also_fails_without_the_fault_is_not_counted():
     [impact] = money("workload[1].steps[4].body.amount=9000.00 EUR").impacts
     assert figures(impact)[:3] == ("EUR", 3000_00, 0)

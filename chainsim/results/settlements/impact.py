@@ -3,20 +3,48 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from fractions import Fraction
 from typing import Final
 
+from chainsim.results.changes.values import Cause
 from chainsim.results.obligations.batch import Batch
 from chainsim.results.settlements.table import SettlementTable
 from chainsim.results.settlements.totals import usage
 from chainsim.results.settlements.valuation import Valuation
 from chainsim.results.settlements.values import Impact
+from chainsim.results.summary import FaultLine
 from nodes.ledger.currencies import USD
 
 TWO_SIDED: Final = ("trade", "auction")
 """The rows that are also the payee's own: it delivers in a trade, or fails to sell its bonds."""
+
+
+class Targets:
+    """Finds the parties whose clients or validators were hit by the faults behind a harm."""
+
+    def __init__(self, faults: Sequence[FaultLine], parties: Mapping[str, str]) -> None:
+        """``parties`` maps the ids of clients to those of their parties."""
+        self._faults: Final = [(it, {parties.get(n, n) for n in it.nodes}) for it in faults]
+        self._found: Final[dict[Cause | None, set[str]]] = {}
+
+    def behind(self, cause: Cause | None) -> set[str]:
+        """The targets of the faults that explain a cause; of all faults if none does."""
+        if cause not in self._found:
+            hit = [own for fault, own in self._faults if cause and _explains(fault, own, cause)]
+            self._found[cause] = set().union(*(hit or (own for _, own in self._faults)))
+        return self._found[cause]
+
+
+def _explains(fault: FaultLine, targets: set[str], cause: Cause) -> bool:
+    """Whether a fault hit the party that a cause blames, or was active during its outage."""
+    if cause.kind in ("absent", "clock", "fault") and (cause.censor or cause.party) in targets:
+        return True
+    if not (outage := cause.outage):
+        return False
+    is_over = fault.until_us is not None and fault.until_us < outage.from_us
+    return fault.from_us < outage.until_us and not is_over
 
 
 class _Tally:
@@ -24,6 +52,7 @@ class _Tally:
 
     def __init__(self) -> None:
         self.count = self.unknown = 0
+        self.is_unsettled = False
         self.value = self.on_others = self.still_open = Fraction()
         self.liquidity: Final = defaultdict[date | None, Fraction](Fraction)
         self.assets: Final = set[str]()
@@ -38,24 +67,24 @@ class _Tally:
             extra_liquidity=round(max(self.liquidity.values(), default=0)),
             still_open=round(self.still_open),
             at_least=bool(self.unknown or self.still_open),
+            is_unsettled=self.is_unsettled,
             per_usd_e4={it: valuation.per_usd_e4[it] for it in sorted(converted - {USD})},
         )
 
 
-def impacts(
-    table: SettlementTable, struck: Collection[str], valuation: Valuation
-) -> tuple[Impact, ...]:
-    """The impact in the home currency, and in each other affected asset that has no rate to it.
-    ``struck`` are the parties whose clients or validators the faults hit."""
+def impacts(table: SettlementTable, targets: Targets, valuation: Valuation) -> tuple[Impact, ...]:
+    """The impact in the home currency, and in each other affected asset that has no rate to it."""
     tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
     for batch in table.batches:
-        for account in batch.comparisons:
+        for account, other in batch.comparisons.items():
+            struck = targets.behind(other.cause)
             debtor, creditor = map(table.owner, batch.sides(account))
             is_own = debtor in struck or (batch.kind in TWO_SIDED and creditor in struck)
             for asset, minor in _amounts(table, batch, account, valuation):
                 tally, worth = tallies[valuation.unit_of(asset)], valuation.worth(minor or 0, asset)
                 tally.assets.add(asset)
                 tally.unknown += minor is None
+                tally.is_unsettled |= batch.outcome in ("open", "unpaid")
                 if batch.outcome == "open":
                     tally.still_open += worth
                 else:

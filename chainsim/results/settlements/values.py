@@ -96,13 +96,15 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
     value_failed_or_late: int = 0
     """The value that failed or settled late, and would not have without the faults."""
     value_on_others: int = 0
-    """The part of that value which no party that a fault hit was to pay or deliver."""
+    """The part of that value which no target of the responsible faults was to pay or deliver."""
     extra_liquidity: int = 0
     """The sum of the rises in the parties' largest net debits, on the day when it is highest."""
     still_open: int = 0
     """The value that the faults held up until the end of the run, and that was not yet past due."""
     at_least: bool = False
     """Whether the first two values are lower bounds, because of open rows or unknown amounts."""
+    is_unsettled: bool = False
+    """Whether the faults held up rows that can still settle, and will need liquidity then."""
     per_usd_e4: dict[str, int] = {}
     """The rates at which other currencies were converted, in 10^-4 units for a US dollar."""
 
@@ -113,7 +115,7 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
 
     def is_lower_bound(self, name: str) -> bool:
         """Whether one of the ``IMPACT_FIGURES`` may be higher than its value."""
-        return self.at_least and name != "extra_liquidity"
+        return self.is_unsettled if name == "extra_liquidity" else self.at_least
 
 
 IMPACT_FIGURES: Final = {

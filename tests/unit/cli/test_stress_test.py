@@ -153,6 +153,16 @@ def test_the_chart_is_a_heat_map_and_workers_give_the_same_rows(chainsim, tmp_pa
         assert f"<!-- {label} -->" in drawn
 
 
+@pytest.mark.slow
+def test_money_that_is_held_up_at_the_end_is_never_called_zero(chainsim, tmp_path):
+    short = ("--set", "duration=2027-03-11T15:50:00")
+    shown = chainsim(*RUN, *short, *PARTIES, *STARTS, "--chart", "map.svg").stdout
+    assert "is zero in all" not in shown
+    [harmless] = (it for it in shown.splitlines() if it.startswith("Zero at every start"))
+    assert "alder" not in harmless
+    assert "+: at least" in (tmp_path / "map.svg").read_text()
+
+
 @pytest.fixture
 def interrupted_in_third_run(monkeypatch):
     measure, calls = varying.measure, []
