@@ -124,6 +124,10 @@ def _overheads() -> Entries:
     for name, command in (("help", "--help"), ("quick", "run quick")):
         work = partial(others.start_up, *command.split())
         yield f"start-{name}", Entry(f"chainsim {command}, all included", work)
+    work = partial(others.start_up, "run", "sovereign-day")
+    yield "start-sovereign-day", Entry("chainsim run sovereign-day, all included", work, long=True)
+    about = "the stress test of sovereign-week: 180 runs in one process, all included"
+    yield "stress-test", Entry(about, others.stress_test, long=True)
 
 
 ENTRIES: Final = dict(

@@ -93,6 +93,12 @@ def exploring_command(seeds: int) -> Work:
     return _command(arguments, "seeds", seeds)
 
 
+def stress_test() -> Work:
+    """Times the README's stress test as a subprocess, including start-up."""
+    ranges = ("--vary", "faults[0].node=every:party,every:city", "--vary", "faults[0].at=every:2h")
+    return _command(("run", "sovereign-week", *ranges, "--jobs", "1"), "commands", 1)
+
+
 def ledger_alone(accounts: int, *, hashing: bool) -> Work:
     """Times transfers on a standalone ledger, with or without state hashing."""
     spent_ns = Alone(accounts).transfers_ns(hashing=hashing)
