@@ -63,10 +63,11 @@ class Variants:
 
     @property
     def fixed_faults(self) -> int:
-        """In a stress test, the number of faults that no setting varies."""
+        """The number of faults that no setting varies, if another fault is varied."""
         paths = {it.partition("=")[0].partition(".")[0] for it in self.points[0]}
-        count = len(self.scenarios[self.points[0]].faults) if self.is_stress_test else 0
-        return sum(f"faults[{index}]" not in paths for index in range(count))
+        count = len(self.scenarios[self.points[0]].faults)
+        varied = sum(f"faults[{index}]" in paths for index in range(count))
+        return count - varied if varied else 0
 
     def command(self, start: str, fixed: Sequence[str], row: Row, *, seeded: bool) -> str:
         """The command line that repeats one run. ``start`` ends with the scenario's name, and

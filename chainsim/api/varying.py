@@ -127,7 +127,20 @@ def _impact_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object
     for asset in assets:
         impact, is_known = row.money.impact(asset), bool(row.money.impacts)
         for name in (*IMPACT_FIGURES, "still_open"):
-            yield f"{name}_{asset}_minor", impact.figure(name) if is_known else None
+            yield _heading(name, asset), impact.figure(name) if is_known else None
+
+
+def _heading(figure: str, asset: str) -> str:
+    return f"{figure}_{asset}_minor"
+
+
+def _lower_bounds(row: Row) -> Iterator[str]:
+    """The headings of the cells whose true value may be higher."""
+    yield from row.rising
+    for impact in row.money.impacts:
+        yield from (
+            _heading(it, impact.asset) for it in IMPACT_FIGURES if impact.is_lower_bound(it)
+        )
 
 
 def _money_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
@@ -147,7 +160,7 @@ def cells(row: Row) -> Iterator[tuple[str, object]]:
             yield path, value
     for name in FIGURES:
         yield name, getattr(row, name, row.metrics.get(name))
-    yield "rising", " ".join(sorted(row.rising))
+    yield "rising", " ".join(sorted(_lower_bounds(row)))
     yield "did_nothing", "; ".join(row.idle)
     yield "load_us", row.load_us
     yield "backlog_growth_per_hour", row.backlog and row.backlog.growth_per_hour

@@ -14,7 +14,7 @@ from chainsim.cli.variation_table import Column, fitting, shortened, table_of, w
 from chainsim.planning.money import Money
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.setting_labels import headings
-from chainsim.planning.stress_labels import Axes, labels
+from chainsim.planning.stress_labels import DATED, Axes, labels
 from chainsim.planning.variation import Row
 from chainsim.results.measured import lower_is_worse
 from chainsim.results.settlements import wording
@@ -55,7 +55,7 @@ def _worst(ranking: Ranking, asset: str, rows: Sequence[Row], width: int) -> tup
     settings = list(zip(headings(rows[0].point), *labels([it.point for it in rows]), strict=True))
     names = {} if ranking.is_money else {ranking.figure: ranking.figure, "longest_wait": "wait"}
     names["time_down"] = "down"
-    figures = [(name, *(str(row.figure(it) or "-") for row in rows)) for it, name in names.items()]
+    figures = [(name, *(_metric(row, it) for row in rows)) for it, name in names.items()]
     money, is_rounded = [], False
     if ranking.is_money:
         money = list(_money_columns(rows, asset, is_rounded=False))
@@ -64,9 +64,23 @@ def _worst(ranking: Ranking, asset: str, rows: Sequence[Row], width: int) -> tup
         if is_rounded := is_wide and largest >= 10 * MILLION * 10 ** rows[0].money.places(asset):
             money = list(_money_columns(rows, asset, is_rounded=True))
     room = width - sum(width_of(column) + 1 for column in (ranks, *money, *figures))
+    if fitting(settings, room) < len(settings):
+        settings = list(map(_without_year, settings))
     columns = [ranks, *shortened(settings, max(room, width // 3)), *money, *figures]
     title = Text(_title(ranking, asset, is_rounded=is_rounded), "bold")
     return title, table_of(columns, left=range(1, len(settings) + 1))
+
+
+def _metric(row: Row, name: str) -> str:
+    return str(row.figure(name) or "-").replace("at least ", ">=")
+
+
+def _without_year(column: Column) -> Column:
+    """A column of dates without the year that they share; any other column unchanged."""
+    heading, *cells = column
+    if all(map(DATED.match, cells)) and len({it.partition("-")[0] for it in cells}) == 1:
+        return (heading, *(it.partition("-")[2] for it in cells))
+    return column
 
 
 def _title(ranking: Ranking, asset: str, *, is_rounded: bool) -> str:
@@ -116,13 +130,19 @@ def _targets(ranking: Ranking, asset: str, width: int) -> Iterator[RenderableTyp
             value = wording.impact_figure(worst.money.settlements, impact, ranking.figure)
             lines.append((target, start, value, f"{count} of {len(runs)}"))
         elif any(ranking.is_lower_bound(it, asset) for it in runs.values()):
-            lines.append((target, start, "unknown", "unknown"))
+            still_open = worst.money.impact(asset).still_open
+            held = wording.money(worst.money.settlements, still_open, asset)
+            lines.append(
+                (target, start, f"{held} still open" if still_open else "unknown", "unknown")
+            )
         else:
             harmless.append(target)
     if not lines:
         return
     yield Text("\nThe worst start for each target", "bold")
-    heads = ("", "at", IMPACT_FIGURES.get(ranking.figure, ranking.figure), "harmful starts")
+    heads: tuple[str, ...] = ("", "at", IMPACT_FIGURES.get(ranking.figure, ranking.figure))
+    if not ranking.fixed_faults:  # their harm would make every start look harmful
+        heads += ("harmful starts",)
     names, *figures = zip(heads, *lines[:SHOWN], strict=False)
     room = width - sum(width_of(column) + 1 for column in figures)
     yield table_of([*shortened([names], max(room, width // 4)), *figures], left=(0, 1))
@@ -145,6 +165,9 @@ def remarks(ranking: Ranking, command: Callable[[Row], str]) -> Iterator[Text]:
         yield Text(
             f"{ranking.figure} is unknown in {plural(unknown, 'run')}, ranked last", "yellow"
         )
+    if ranking.fixed_faults:
+        others = plural(ranking.fixed_faults, "other fault")
+        yield Text(f"the figures include the harm of the scenario's {others}", "yellow")
     if not ranking.is_money:
         return
     impacts = [it for row in rows for it in row.money.impacts]

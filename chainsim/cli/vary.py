@@ -42,7 +42,6 @@ from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row
 from chainsim.stopping import Abandoned
 from chainsim.terminal import layout
-from chainsim.text.quantities import plural
 from scenarios.schema import Scenario
 
 RANGE: Final = ".."
@@ -118,7 +117,8 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
     if variants.figure is None:
         _print_in_order(request, rows, None, is_interrupted=is_interrupted)
     else:
-        _print_ranked(request, variants, Ranking(variants.figure, rows), is_interrupted)
+        ranking = Ranking(variants.figure, rows, variants.fixed_faults)
+        _print_ranked(request, variants, ranking, is_interrupted)
     codes = [ExitCode(row.exit_code) for row in rows]
     codes = [it for it in codes if request.strict or it == ExitCode.SAFETY]
     if is_interrupted:
@@ -159,9 +159,6 @@ def _print_ranked(
         notes = list(remarks(ranking, repeat))
         if request.seeds > 1:
             notes.append(Text(f"each row is the worst of {request.seeds} seeds", "dim"))
-        if count := variants.fixed_faults:
-            words = f"the figures include the harm of the scenario's {plural(count, 'other fault')}"
-            notes.append(Text(words, "yellow"))
         view = ranking_view(ranking, repeat, console.width)
         for part in (*view, *[Text()] * bool(notes), *notes):
             console.print(part, soft_wrap=isinstance(part, Text) and bool(part.no_wrap))

@@ -29,8 +29,10 @@ class Ranking:
     Amounts that no rate connects can't be compared, so each such asset has an order of its own.
     """
 
-    def __init__(self, figure: str, rows: Sequence[Row]) -> None:
+    def __init__(self, figure: str, rows: Sequence[Row], fixed_faults: int = 0) -> None:
         self.figure: Final = figure
+        self.fixed_faults: Final = fixed_faults
+        """The number of faults that all runs have besides the varied ones."""
         self.is_money: Final = figure in IMPACT_FIGURES
         known = dict.fromkeys(it.asset for row in rows for it in row.money.impacts)
         harmed = [it for it in known if self.is_money and any(self.value(r, it) for r in rows)]

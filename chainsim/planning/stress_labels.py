@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Final
 
@@ -11,6 +12,9 @@ from chainsim.planning.variation import Point, Row
 from chainsim.text.names import shown_node
 from scenarios.syntax.overrides import parse_value
 from scenarios.units import parse_duration, parse_moment
+
+DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
+"""Matches the label of a start that begins with a date."""
 
 
 def labels(points: Sequence[Point]) -> list[tuple[str, ...]]:

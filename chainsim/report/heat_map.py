@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from datetime import date
 from itertools import groupby
@@ -16,10 +15,11 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, NullFormatter
 
 from chainsim.planning.ranking import Ranking
-from chainsim.planning.stress_labels import Axes
+from chainsim.planning.stress_labels import DATED, Axes
 from chainsim.planning.variation import Row
 from chainsim.report.figure_files import literal, write
 from chainsim.results.measured import FORMATS, lower_is_worse
+from chainsim.text.quantities import plural
 from scenarios.metrics import METRICS
 
 MAX_TARGETS: Final = 30
@@ -32,7 +32,6 @@ TITLES: Final = {
     "value_on_others": "Value that others failed to settle on time because of the fault",
     "extra_liquidity": "Extra liquidity that the fault made necessary",
 }
-DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
 MAGNITUDES: Final = ((10**12, " trillion"), (10**9, " billion"), (10**6, " million"), (1, ""))
 
 
@@ -96,6 +95,8 @@ def _panel(figure: Figure, panel: Any, ranking: Ranking, asset: str, axes: Axes)
     notes = "grey: zero" * (not is_inverse) + "; colours are logarithmic" * is_wide + worst
     notes += "; +: at least" * bool(bounds)
     title = TITLES.get(ranking.figure, ranking.figure)
+    if ranking.fixed_faults:
+        title += f",\ntogether with the scenario's {plural(ranking.fixed_faults, 'other fault')}"
     panel.set_title(f"{title} ({notes})" if notes else title, loc="left", fontsize=11)
     panel.tick_params(length=0)
     panel.spines[:].set_visible(False)

@@ -56,10 +56,18 @@ def test_liquidity_is_a_lower_bound_while_a_payment_can_still_settle():
 
 
 @pytest.mark.parametrize("harmful", ["alder.desk", "city:north"])
-def test_a_harmless_fault_does_not_take_its_target_out_of_the_others(harmful):
+@pytest.mark.parametrize(
+    "harmless",
+    [
+        'kind="crash",at=2027-03-11T11:00:00,for="1m"',
+        'kind="crash",at=2027-03-11T14:30:00,for="1m"',
+        'kind="crash",at=2027-03-11T13:59:00,for="2m"',
+    ],
+)
+def test_a_harmless_fault_does_not_take_its_target_out_of_the_others(harmful, harmless):
     faults = (
         f'faults=[{{kind="crash",node="{harmful}",at=2027-03-11T14:00:00,for="2h"}},'
-        '{kind="crash",node="birch",at=2027-03-11T11:00:00,for="1m"}]'
+        f'{{node="birch",{harmless}}}]'
     )
     assert figures(money(faults).impacts[0]) == ("EUR", 6500_00, 3500_00, 0)
 

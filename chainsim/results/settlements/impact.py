@@ -26,25 +26,31 @@ class Targets:
 
     def __init__(self, faults: Sequence[FaultLine], parties: Mapping[str, str]) -> None:
         """``parties`` maps the ids of clients to those of their parties."""
-        self._faults: Final = [(it, {parties.get(n, n) for n in it.nodes}) for it in faults]
+        self._faults: Final = faults
+        self._parties: Final = parties
         self._found: Final[dict[Cause | None, set[str]]] = {}
 
     def behind(self, cause: Cause | None) -> set[str]:
         """The targets of the faults that explain a cause; of all faults if none does."""
         if cause not in self._found:
-            hit = [own for fault, own in self._faults if cause and _explains(fault, own, cause)]
-            self._found[cause] = set().union(*(hit or (own for _, own in self._faults)))
+            faults = self._explaining(cause) if cause else ()
+            self._found[cause] = self._hit_by(faults or self._faults)
         return self._found[cause]
 
+    def _hit_by(self, faults: Sequence[FaultLine]) -> set[str]:
+        return {self._parties.get(node, node) for fault in faults for node in fault.nodes}
 
-def _explains(fault: FaultLine, targets: set[str], cause: Cause) -> bool:
-    """Whether a fault hit the party that a cause blames, or was active during its outage."""
-    if cause.kind in ("absent", "clock", "fault") and (cause.censor or cause.party) in targets:
-        return True
-    if not (outage := cause.outage):
-        return False
-    is_over = fault.until_us is not None and fault.until_us < outage.from_us
-    return fault.from_us < outage.until_us and not is_over
+    def _explaining(self, cause: Cause) -> list[FaultLine]:
+        """The faults that hit the party that a cause blames, and those behind its outage."""
+        is_blamed = cause.kind in ("absent", "clock", "fault")
+        blamed = cause.censor or cause.party
+        found = [it for it in self._faults if is_blamed and blamed in self._hit_by([it])]
+        if outage := cause.outage:
+            begun = (it for it in self._faults if it.from_us < outage.until_us)
+            active = [it for it in begun if it.until_us is None or it.until_us >= outage.from_us]
+            named = [it for it in active if outage.blames(it.nodes)]
+            found += named or [it for it in active if it.from_us <= outage.from_us]
+        return found
 
 
 class _Tally:

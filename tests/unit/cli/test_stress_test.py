@@ -161,6 +161,32 @@ def test_money_that_is_held_up_at_the_end_is_never_called_zero(chainsim, tmp_pat
     [harmless] = (it for it in shown.splitlines() if it.startswith("Zero at every start"))
     assert "alder" not in harmless
     assert "+: at least" in (tmp_path / "map.svg").read_text()
+    assert "6,500.00 EUR still open" in shown
+
+
+def test_the_csv_names_the_amounts_that_are_lower_bounds(chainsim):
+    lengths = ("--vary", "faults[0].for=2h,30h", "--rank", "extra_liquidity")
+    rows = csv.DictReader(chainsim(*RUN, *lengths, "--csv").stdout.splitlines())
+    marked = {it["faults[0].for"]: "extra_liquidity_EUR_minor" in it["rising"] for it in rows}
+    assert marked == {"2h": False, "30h": True}
+
+
+@pytest.mark.slow
+def test_another_faults_harm_is_not_presented_as_the_targets(chainsim, tmp_path):
+    both = 'faults=[{kind="crash",for="1m"},{kind="crash",node="birch",at="15h"}]'
+    varied = ("--vary", "faults[0].node=cb,cedar", "--vary", "faults[0].at=11h,12h")
+    ranked = ("--rank", "value_failed_or_late", "--chart", "map.svg")
+    shown = chainsim(*RUN, "--set", both, *varied, *ranked).stdout
+    assert "harmful starts" not in shown
+    for text in (shown, (tmp_path / "map.svg").read_text()):
+        assert "1 other fault" in text
+
+
+def test_a_narrow_table_drops_the_year_before_it_cuts_a_date(chainsim, monkeypatch):
+    monkeypatch.setenv("COLUMNS", "62")
+    shown = chainsim(*RUN, "--vary", "faults[0].node=alder.desk", *STARTS).stdout
+    assert " 03-11 14:00 " in shown
+    assert "~" not in shown.partition("To repeat")[0]
 
 
 @pytest.fixture
