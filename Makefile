@@ -156,6 +156,8 @@ pictures:
 	@$(INSTALL) dev
 	$(PY) -m tests.browser.pictures
 	$(PY) -m tests.live.pictures
+	$(PY) -m chainsim run sovereign-week --vary 'faults[0].node=every:party,every:city' \
+		--vary 'faults[0].at=every:2h' --chart docs/pictures/stress-test.svg
 
 golden-update:
 	@$(INSTALL) test

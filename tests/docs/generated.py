@@ -30,6 +30,7 @@ from tests.docs import (
     byzantine,
     consensus,
     faults,
+    headlines,
     sampled,
     settings,
     transaction_reference,
@@ -143,29 +144,6 @@ def bench_rows() -> str:
     return f"{table(heading, map(cells, saved.rows))}\nPython {saved.python}.\n"
 
 
-def headlines() -> str:
-    """Tabulates the README's figures from the saved measurements."""
-    cost = {row.name: f"{row.ms_each:,.3g} ms" for row in runner.read(MEASURED / "bench.json").rows}
-    planted = "[unseen bugs](docs/internals/testing.md#the-default-search)"
-    speed = "[performance](docs/internals/performance.md)"
-    rows = (
-        (
-            "unseen bugs in two Byzantine protocols that `explore` finds in 90 CPU seconds",
-            unseen.score(*unseen.PROTOCOLS),
-            planted,
-        ),
-        (
-            "random harmful mutants that it finds in 60 CPU seconds",
-            sampled.score(),
-            "[random mutants](docs/internals/testing.md#random-mutants)",
-        ),
-        ("CPU time per seed of `explore`, 4 validators", cost["explore"], speed),
-        ("CPU time per block, 4 validators", cost["decide-4-once"], speed),
-        ("CPU time per block, 64 validators", cost["decide-64-once"], speed),
-    )
-    return table(("measurement", "result", "details"), rows)
-
-
 def proofs() -> str:
     """Tabulates each kind of evidence with the signed messages that it needs."""
     kinds: dict[str, list[str]] = {}
@@ -269,7 +247,7 @@ def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 
 
 GENERATED: dict[str, Callable[[], str]] = {
-    "headlines": headlines,
+    "headlines": lambda: table(("measurement", "result", "details"), headlines.rows()),
     "keys": keys,
     "scenarios": shipped,
     "expected-in-vain": pbft_only_expectations,

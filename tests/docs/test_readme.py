@@ -12,13 +12,13 @@ import pytest
 
 from scenarios.loader import shipped
 from tests.cases import sized
-from tests.docs.pages import ROOT, Session
+from tests.docs.pages import ROOT, Session, blocks
 from tests.docs.test_pages import shell_lines
 from tests.live.person import Person
 from tests.unit.cli.conftest import SMALL
 
-RUN_ELSEWHERE = ("make run", "--live", "--real")
-"""The README's transcript has the first, and ``tests/live/`` the other two."""
+RUN_ELSEWHERE = ("make run", "power-cut.toml", "--chart week.svg", "--live", "--real")
+"""The manual's transcripts have the first three, and ``tests/live/`` the other two."""
 
 
 def run(command: str, session: Session) -> tuple[int, str]:
@@ -60,6 +60,8 @@ def test_every_readme_command_exits_0(tmp_path: Path) -> None:
     """Below full size, other tests run the commands in ``RUN_ELSEWHERE``."""
     (tmp_path / "small.toml").write_text(SMALL)
     short = [shortened(it) for it in commands() if not any(map(it.endswith, RUN_ELSEWHERE))]
+    [scenario] = (it for it in blocks((ROOT / "README.md").read_text()) if it.language == "toml")
+    (tmp_path / "power-cut.toml").write_text(scenario.text)
     session = Session(tmp_path)
     for command in sized(short, commands()):
         code, output = run(command, session)

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 SAVED = Path(__file__).parents[1] / "measured/unseen.json"
-PROTOCOLS = ("Jolteon", "PBFT with one slot")
+PROTOCOLS = ("Basic HotStuff", "Simplex")
 
 
 def _bugs(*places: str) -> list[dict[str, Any]]:

@@ -1,0 +1,73 @@
+"""The README's figures, from the page on validation and from the saved measurements."""
+
+from __future__ import annotations
+
+import re
+from math import ceil
+
+from chainsim.selftest.bench import runner
+from tests.docs import sampled, unseen
+from tests.docs.pages import ROOT
+
+VALIDATION = "docs/reference/validation.md"
+TESTING = "docs/internals/testing.md"
+PERFORMANCE = "[performance](docs/internals/performance.md)"
+
+
+def _largest_error(*beginnings: str) -> str:
+    """The largest error in the rows of the page on validation that begin with one of these."""
+    lines = (ROOT / VALIDATION).read_text(encoding="utf-8").splitlines()
+    rows = [it for it in lines if it.startswith(tuple(f"| {start}" for start in beginnings))]
+    errors = [float(it) for row in rows for it in re.findall(r"([0-9.]+) %", row)]
+    return f"within {ceil(max(errors))} %"
+
+
+def _rounded(seconds: float) -> str:
+    """A time to one significant digit, or two from ten seconds up."""
+    if seconds >= 90:
+        return f"{seconds / 60:.0f} min"
+    return f"{float(f'{seconds:.{1 + (seconds >= 10)}g}'):g} s"
+
+
+def rows() -> list[tuple[str, str, str]]:
+    saved = runner.read(ROOT / "tests/measured/bench.json")
+    took_s = {row.name: row.ms_each / 1000 for row in saved.rows}
+    aws = f"[validation]({VALIDATION}#bft-smart-on-aws-latency)"
+    testbed = f"[validation]({VALIDATION}#etcd-and-bft-smart-on-a-testbed)"
+    failovers = (f"etcd, {n} members: leader" for n in (3, 5))
+    return [
+        (
+            "latency, against BFT-SMaRt measured on AWS",
+            _largest_error("consensus, at the leader", "client in "),
+            aws,
+        ),
+        (
+            "latency, against etcd and BFT-SMaRt on a testbed",
+            _largest_error("etcd |", "BFT-SMaRt |"),
+            testbed,
+        ),
+        (
+            "their time to replace a killed leader",
+            _largest_error(*failovers, "BFT-SMaRt: leader"),
+            testbed,
+        ),
+        (
+            "etcd's time to recover from a lost quorum",
+            _largest_error(*(f"etcd, {n} members: after" for n in (3, 5))),
+            testbed,
+        ),
+        (
+            "unseen bugs in two Byzantine protocols that `explore` finds in 90 s each",
+            unseen.score(*unseen.PROTOCOLS),
+            f"[unseen bugs]({TESTING}#the-default-search)",
+        ),
+        (
+            "random harmful bugs in chainsim's own nodes that it finds in 60 s each",
+            sampled.score(),
+            f"[random mutants]({TESTING}#random-mutants)",
+        ),
+        ("`run sovereign-day`", _rounded(took_s["start-sovereign-day"]), PERFORMANCE),
+        ("`explore`, 100 seeds", _rounded(100 * took_s["explore-command"]), PERFORMANCE),
+        ("the stress test above", _rounded(took_s["stress-test"]), PERFORMANCE),
+        ("a ten-year bond with 1,000 holders", _rounded(took_s["ten-year-bond"]), PERFORMANCE),
+    ]
