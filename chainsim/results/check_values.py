@@ -1,0 +1,130 @@
+"""The parts of a run's summary that give the verdicts of its checks and expectations."""
+
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.checks.base import Stall
+
+Subject = Literal[
+    "safety",
+    "liveness",
+    "min_height",
+    "max_view_changes",
+    "finality_p99",
+    "obligations",
+    "culprits",
+    "sometimes",
+    "halt_alone_never",
+    "fork_alone_never",
+    "max_downtime_per_year",
+    "receipts",
+    "balance",
+    "metric",
+    "step",
+    "refusals",
+]
+"""The key of ``[expect]`` from which an expectation comes; ``step`` for an ``expect_code``."""
+OF_WORKLOAD: Final[tuple[Subject, ...]] = ("step", "refusals")
+
+IGNORED: Final = "ignore"
+"""The value of ``expect.safety`` or ``expect.liveness`` that accepts either outcome."""
+
+
+class FindingLine(msgspec.Struct, frozen=True, kw_only=True):
+    """One violation of a check; ``text`` includes its time and place."""
+
+    at_us: int
+    node: str
+    height: int
+    category: str
+    text: str
+    stall: Stall | None = None
+    """The structured details of a finding about missing progress; None for other findings."""
+
+
+class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
+    """A check's verdict. Unless ``judged``, ``ok`` is vacuously true and ``detail`` says why."""
+
+    name: str
+    kind: str
+    ok: bool
+    detail: str
+    judged: bool = True
+    categories: tuple[str, ...] = ()
+    """The categories of the check's failures, such as ``no-quorum``."""
+    applicable: bool = True
+    """False if the property means nothing for the protocol; it is then not ``judged`` either."""
+    findings: tuple[FindingLine, ...] = ()
+    """A bounded selection of the violations that prefers distinct ones."""
+    findings_omitted: int = 0
+    """The number of violations that ``findings`` leaves out."""
+    doubt: str = ""
+    """A warning that the run's closing line shows first, although the check passes."""
+    repair: str | msgspec.UnsetType = msgspec.UNSET
+    reverted: bool | msgspec.UnsetType = msgspec.UNSET
+
+    @property
+    def abstention(self) -> str:
+        """The label for a check without a verdict: not judged, or not applicable."""
+        return "not judged" if self.applicable else "not applicable"
+
+
+class Shown(msgspec.Struct, frozen=True):
+    """The two sides of an expectation as people read them, with separators and units."""
+
+    wanted: str
+    got: str
+
+
+class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
+    """One expectation of the scenario and whether it was met."""
+
+    name: str
+    ok: bool
+    wanted: str
+    got: str
+    applicable: bool = True
+    """False if the protocol doesn't show what is expected; ``ok`` is then vacuously true."""
+    subject: Subject | None = None
+    readable: Shown | msgspec.UnsetType = msgspec.UNSET
+    """Set where it differs from ``wanted`` and ``got``, which are in a scenario's notation."""
+
+    @property
+    def shown(self) -> Shown:
+        """What was wanted and what the run gave, for people."""
+        return self.readable or Shown(self.wanted, self.got)
+
+    @property
+    def asked(self) -> bool:
+        """Whether the expectation counts: False if it is ignored or not applicable."""
+        return self.applicable and self.wanted != IGNORED
+
+
+class MisbehaviourLine(msgspec.Struct, frozen=True, kw_only=True):
+    """Proven misbehaviour; ``evidence`` is a file in the run folder."""
+
+    node: str
+    kind: str
+    evidence: str
+
+
+class ClaimLine(msgspec.Struct, frozen=True):
+    """One of two claims that contradict each other; ``value`` is JSON text."""
+
+    node: str
+    at_us: int
+    key: str
+    value: str
+
+
+class FirstViolation(msgspec.Struct, frozen=True, kw_only=True):
+    """The earliest violation of a run; ``meaning`` explains it in plain words."""
+
+    check: str
+    at_us: int
+    node: str
+    height: int
+    meaning: str
+    stall: Stall | None = None
+    claims: tuple[ClaimLine, ...] = ()

@@ -1,0 +1,118 @@
+"""The parts of a run's summary that describe its nodes, and the faults that hit them."""
+
+import msgspec
+
+from chainsim.text.moments import Clock
+from chainsim.text.names import shown_node
+
+
+class Term(msgspec.Struct, frozen=True, kw_only=True):
+    """The heights during which a node was a validator; ``until_height`` is None if it still is."""
+
+    from_height: int
+    until_height: int | None = None
+
+
+class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
+    """The final state of a validator, past or present, or of a full observer."""
+
+    id: str
+    role: str
+    city: str
+    up: bool
+    height: int
+    view: int
+    active: bool = True
+    waits_for: str = ""
+    terms: tuple[Term, ...] = ()
+    untraced: bool | msgspec.UnsetType = msgspec.UNSET
+    """True if no trace shows the node's final state; ``up`` is then false, and means nothing."""
+    standing: str | msgspec.UnsetType = msgspec.UNSET
+    """Why a deployed node need not follow the chain: "stopped" or "not admitted"."""
+    name: str = ""
+    """The full name, if the scenario gives one."""
+
+    @property
+    def removed(self) -> bool:
+        return bool(self.terms) and self.terms[-1].until_height is not None
+
+    @property
+    def came_and_went(self) -> str:
+        """Text saying when the validator joined or left; empty if it did neither."""
+        words = []
+        for term in self.terms:
+            if term.from_height > 1:
+                words.append(f"joined at height {term.from_height}")
+            if term.until_height is not None:
+                words.append(f"left after height {term.until_height}")
+        return ", ".join(words)
+
+
+class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):
+    """Counts of the distinct proofs that a light observer verified up to ``height``."""
+
+    id: str
+    height: int
+    receipts: int
+    balances: int
+    committee_changes: int
+    liars: tuple[str, ...] = ()
+    """Validators that sent the observer an invalid answer."""
+    skipped: int = 0
+    """Blocks whose headers and receipts the observer did not see."""
+    stopped: str = ""
+    """The reason why the observer stopped; empty if it didn't."""
+
+
+class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
+    """One active period of a fault; ``until_us`` is None if it never ended."""
+
+    kind: str
+    nodes: tuple[str, ...]
+    from_us: int
+    until_us: int | None = None
+    index: int = 0
+    """The index in the scenario's faults."""
+    groups: tuple[tuple[str, ...], ...] = ()
+    """The sides of a partition, as the scenario names them."""
+    behaviour: str = ""
+    touched: dict[str, int] = {}
+    """Counts of the fault's effects, by kind."""
+    nothing: str = ""
+    """The reason why the fault had no effect; empty if it had one."""
+    began: bool = True
+    """False if the fault never started; both times are then the run's end."""
+    hostile: bool = False
+    """Whether the fault makes its nodes count as Byzantine."""
+    targets: tuple[str, ...] = ()
+    """The nodes as the scenario selects them, such as ``city:Manila``."""
+    note: str = ""
+    """Why the fault lasts longer than the scenario says."""
+
+    @property
+    def places(self) -> tuple[str, ...]:
+        """The cities that the fault hits, if the scenario selects its nodes by city alone."""
+        selected = [target.partition(":") for target in self.targets]
+        by_city = all(kind == "city" and city for kind, _, city in selected)
+        return tuple(city for _, _, city in selected) if by_city and not self.groups else ()
+
+    @property
+    def sides(self) -> list[list[str]]:
+        """The names of the affected nodes or cities; of each side, for a partition."""
+        return [[*map(shown_node, side)] for side in self.groups or (self.places or self.nodes,)]
+
+    @property
+    def who(self) -> str:
+        """The affected nodes: ``a, b``, or ``a, b | c`` for a partition."""
+        return " | ".join(map(", ".join, self.sides))
+
+    @property
+    def label(self) -> str:
+        """The fault's display label, such as ``crash: mof`` or ``byzantine (equivocate): sbp``."""
+        kind = f"{self.kind} ({self.behaviour})" if self.behaviour else self.kind
+        return f"{kind}: {self.who}" if self.who else kind
+
+    def period(self, clock: Clock) -> tuple[str, str]:
+        """The start and end, formatted for display."""
+        until = "the end" if self.until_us is None else clock.at(self.until_us)
+        return (clock.at(self.from_us), until) if self.began else ("never", "")
