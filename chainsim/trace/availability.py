@@ -95,8 +95,14 @@ class Availability:
 
     @property
     def is_changing(self) -> bool:
-        """Whether more than f honest validators are between views."""
-        return len(self._changing) > self.committee.f
+        """Whether the leader is being replaced: more than f honest members are between views, and
+        the others are no quorum. While a quorum works, members outside it don't count."""
+        committee = self.committee
+        if len(self._changing) <= committee.f:
+            return False
+        members = self.working or frozenset(committee.ids)
+        changing = len(members & self._changing)
+        return changing > committee.f and len(members) - changing < committee.quorum
 
     @property
     def quorum_works(self) -> bool:
