@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 from xml.etree import ElementTree
 
 from chainsim.results.expectations import tolerated
-from chainsim.results.settlements import wording
-from chainsim.results.settlements.values import Settlements
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.values import Settlements
 from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
 from chainsim.results.verdict import full_verdict
 from chainsim.text.foreign import harmless

@@ -19,9 +19,9 @@ from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row
 from chainsim.results import run_folder
 from chainsim.results.complaints import complaints
+from chainsim.results.money.summary import wording
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
-from chainsim.results.settlements import wording
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, full_verdict
 from chainsim.terminal.layout import UNICODE

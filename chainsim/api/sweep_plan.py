@@ -23,7 +23,7 @@ from chainsim.explore.sweep.journal import as_begun
 from chainsim.explore.sweep.outcome import judges
 from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORST
 from chainsim.external.commands import require_internal
-from chainsim.results.settlements.valuation import Valuation
+from chainsim.results.money.valuation import Valuation
 from chainsim.runs.baseline import is_comparison
 from scenarios.errors import did_you_mean
 from scenarios.genesis import has_assets, make_genesis

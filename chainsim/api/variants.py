@@ -12,7 +12,7 @@ from chainsim.external.commands import flag
 from chainsim.planning.ranges import expanded, is_range
 from chainsim.planning.ranking import BY_MONEY, BY_WAIT
 from chainsim.planning.variation import Point, Row, grid, require_small_grid
-from chainsim.results.settlements.values import IMPACT_FIGURES
+from chainsim.results.money.summary.values import IMPACT_FIGURES
 from chainsim.runs.baseline import BESIDE, is_comparison
 from scenarios.errors import did_you_mean
 from scenarios.genesis import has_assets

@@ -14,7 +14,7 @@ from chainsim.exit_codes import Refused
 from chainsim.explore.sweep.pools import Here
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row, measure, require_small_grid
-from chainsim.results.settlements.values import COLUMNS, IMPACT_FIGURES
+from chainsim.results.money.summary.values import COLUMNS, IMPACT_FIGURES
 from chainsim.runs.baseline import SHARED
 from chainsim.stopping import POLL_S, Abandoned, checkpoint
 from scenarios.metrics import METRICS

@@ -17,8 +17,8 @@ from chainsim.planning.setting_labels import headings
 from chainsim.planning.stress_labels import DATED, Axes, labels
 from chainsim.planning.variation import Row
 from chainsim.results.measured import lower_is_worse
-from chainsim.results.settlements import wording
-from chainsim.results.settlements.values import IMPACT_FIGURES
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.values import IMPACT_FIGURES
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural
 

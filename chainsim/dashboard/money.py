@@ -14,8 +14,8 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.results import all_receipts
+from chainsim.results.money.summary.market import DVP_STEPS, cancelled_by
 from chainsim.results.request_log import Position, refusals_in
-from chainsim.results.settlement import DVP_STEPS, cancelled_by
 from chainsim.text.amounts import amount, unit_of
 from nodes.block import Block
 from nodes.ledger.closed_days import ClosedDays

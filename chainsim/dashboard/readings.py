@@ -9,8 +9,8 @@ from msgspec.structs import replace
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.results.figures import measure
 from chainsim.results.measured import Measured, worth_showing
+from chainsim.results.money.summary.totals import overview
 from chainsim.results.service.periods import Service
-from chainsim.results.settlements.totals import overview
 from chainsim.results.tables import Tables
 from chainsim.text.moments import clock_of
 from scenarios.metrics import METRICS

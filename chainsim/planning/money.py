@@ -7,11 +7,11 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.results import verdict
-from chainsim.results.obligations.values import Obligations
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.obligations import Obligations
+from chainsim.results.money.summary.values import Column, Impact, Line, Settlements, Sum
 from chainsim.results.outcome import Concern, outcome_of
 from chainsim.results.run_result import RunResult
-from chainsim.results.settlements import wording
-from chainsim.results.settlements.values import Column, Impact, Line, Settlements, Sum
 from scenarios.units import places_of
 
 Harm = Literal["failed", "late", "changed", "open"]

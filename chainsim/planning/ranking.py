@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from chainsim.planning.variation import Point, Row
 from chainsim.results.measured import lower_is_worse
-from chainsim.results.settlements.values import IMPACT_FIGURES
+from chainsim.results.money.summary.values import IMPACT_FIGURES
 
 BY_MONEY: Final = "value_failed_or_late"
 BY_WAIT: Final = "longest_wait"

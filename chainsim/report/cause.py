@@ -14,12 +14,12 @@ from chainsim.report.names import city_name, first_few
 from chainsim.report.observed import Observed
 from chainsim.report.outages import interruptions
 from chainsim.report.plain_words import listed, refusal, sentences, spelled
-from chainsim.results.obligations.values import Obligation
-from chainsim.results.obligations.wording import LIMITS
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.obligations import Obligation
+from chainsim.results.money.summary.row_wording import LIMITS
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service import tracker
 from chainsim.results.service.periods import ClientDowntime, Outage, Period
-from chainsim.results.settlements import wording
 from chainsim.results.summary import FaultLine, NodeLine
 from chainsim.results.verdict import RESOURCES
 from chainsim.text.quantities import long_duration

@@ -8,9 +8,9 @@ from typing import Final
 
 from chainsim.report.narrative import holdings
 from chainsim.report.plain_words import listed, plain
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.values import Column
 from chainsim.results.outcome import outcome_of
-from chainsim.results.settlements import wording
-from chainsim.results.settlements.values import Column
 from chainsim.results.summary import RunSummary
 from scenarios.metrics import METRICS
 

@@ -22,8 +22,8 @@ from chainsim.report.comparison_words import has_like_money, in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.results.measured import FORMATS
-from chainsim.results.settlements import wording
-from chainsim.results.settlements.values import Line
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.values import Line
 from chainsim.results.summary import RunSummary
 from chainsim.runs.replay import Difference, milestones, record_text
 from chainsim.text.amounts import Units

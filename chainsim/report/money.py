@@ -9,10 +9,10 @@ from typing import Final, NamedTuple
 
 from chainsim.report.names import Names
 from chainsim.report.plain_words import sentences
-from chainsim.results.obligations.wording import time_scale
-from chainsim.results.settlements import wording
-from chainsim.results.settlements.sales import MISSED_OFFER
-from chainsim.results.settlements.values import COLUMNS, Column, Line, Settlements, Sum
+from chainsim.results.money.rows.sales import MISSED_OFFER
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.row_wording import time_scale
+from chainsim.results.money.summary.values import COLUMNS, Column, Line, Settlements, Sum
 from chainsim.results.summary import RunSummary
 from chainsim.text.quantities import long_duration
 from nodes.ledger.codes import E_LATE

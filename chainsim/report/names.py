@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from chainsim.report.plain_words import ROLES, listed
 from chainsim.results.changes import wording
 from chainsim.results.changes.values import Cause
-from chainsim.results.settlement_values import Auction
+from chainsim.results.money.summary.market_values import Auction
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.text.parties import labelled
 from scenarios.faults import traits_of

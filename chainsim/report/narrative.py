@@ -14,10 +14,10 @@ from msgspec.structs import astuple, replace
 
 from chainsim.report.names import MAX_NAMED, Names, city_name, first_few
 from chainsim.report.plain_words import BROKEN, DOUBTFUL, FORMAL, MISSED, STALLS, listed, sentences
-from chainsim.results.obligations.wording import still_due
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, Outcome, idle_faults, outcome_of
 from chainsim.results.requests import Requests
-from chainsim.results.settlements import wording
 from chainsim.results.summary import CheckLine, FaultLine, RunSummary
 from chainsim.results.verdict import dropped, held, recorded_losses, short_outages, while_closed
 from chainsim.text.quantities import plural, seconds

@@ -33,13 +33,13 @@ from chainsim.report.observed import Observed
 from chainsim.report.plain_words import sentences
 from chainsim.report.style import DASHES, STATES, Strokes
 from chainsim.results.changes import wording as changes_wording
-from chainsim.results.obligations import wording
-from chainsim.results.obligations.values import BREACHES
+from chainsim.results.money.summary import row_wording as wording
+from chainsim.results.money.summary import wording as money_wording
+from chainsim.results.money.summary.market_values import auction_overview
+from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.outcome import Tone, outcome_of
 from chainsim.results.run_folder import SCENARIO
 from chainsim.results.service.periods import LABELS, Service, State
-from chainsim.results.settlement_values import auction_overview
-from chainsim.results.settlements import wording as money_wording
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, notes, verdict
 from chainsim.text.foreign import harmless, harmless_json

@@ -13,8 +13,8 @@ from chainsim.exit_codes import ExitCode, decisive
 from chainsim.results import placement
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.measured import FORMATS, Measured
-from chainsim.results.obligations import wording
-from chainsim.results.obligations.values import Obligations
+from chainsim.results.money.summary import row_wording as wording
+from chainsim.results.money.summary.obligations import Obligations
 from chainsim.results.outcome import SAFETY_KINDS
 from chainsim.results.refusals import refused_steps
 from chainsim.results.requests import Requests

@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 from chainsim.checks.money.dvp import HALF, STRANDED
 from chainsim.results.measured import Measured
-from chainsim.results.obligations.totals import late_coupon_days
+from chainsim.results.money.summary.subjects import late_coupon_days
 from chainsim.results.request_log import RequestRow
 from chainsim.results.service.periods import OUTAGE_STATES, Service, State
 from chainsim.results.spans import NEVER_US

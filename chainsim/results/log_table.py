@@ -9,9 +9,9 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.obligations.batch import Batch
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.market_values import LogDelay, LogDelays
 from chainsim.results.request_log import RequestRow
-from chainsim.results.settlement_values import LogDelay, LogDelays
 from chainsim.results.tables import Tables
 from chainsim.text.receipts import Refusals
 from nodes.block import Block
@@ -164,7 +164,7 @@ def _judged(
     line: LogLine,
     steps: list[RequestRow],
     receipts: dict[bytes, tuple[int, int, str, str]],
-    batch: Batch,
+    batch: Movement,
     refusals: Refusals,
 ) -> LogLine:
     """Complete a log row from its row of the table of settlements, and from its receipts."""

@@ -21,21 +21,21 @@ from chainsim.results.expectations import Facts, evaluate, exit_code
 from chainsim.results.history import History
 from chainsim.results.log_table import log_delays, log_lines
 from chainsim.results.measures import Measures, pace
-from chainsim.results.obligations import totals
-from chainsim.results.obligations.clock import planned_openings
-from chainsim.results.obligations.deadlines import Deadlines
-from chainsim.results.obligations.register import Register
+from chainsim.results.money.baseline import Join
+from chainsim.results.money.clock import planned_openings
+from chainsim.results.money.deadlines import Deadlines
+from chainsim.results.money.impact import Targets, impacts
+from chainsim.results.money.rows.register import Register
+from chainsim.results.money.summary import subjects as totals
+from chainsim.results.money.summary.value_date import value_date
+from chainsim.results.money.table import SettlementLog, SettlementTable
+from chainsim.results.money.valuation import Valuation
 from chainsim.results.observers import Watchers
 from chainsim.results.request_log import RequestLog
 from chainsim.results.requests import Requests, read_requests
 from chainsim.results.run_result import Receipts, RunResult
 from chainsim.results.service.periods import Service
 from chainsim.results.service.tracker import ServiceTracker
-from chainsim.results.settlements.baseline import Join
-from chainsim.results.settlements.impact import Targets, impacts
-from chainsim.results.settlements.table import SettlementLog, SettlementTable
-from chainsim.results.settlements.valuation import Valuation
-from chainsim.results.settlements.value_date import value_date
 from chainsim.results.summary import Baseline, Ending
 from chainsim.results.tables import Tables
 from chainsim.results.window import window_end_us

@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from chainsim.results.figures import percentile
-from chainsim.results.settlement_values import Liquidity, QueueLine, Queues
+from chainsim.results.money.summary.market_values import Liquidity, QueueLine, Queues
 from nodes.ledger.receipts import (
     DVP_EXPIRE,
     DVP_SETTLE,

@@ -14,13 +14,13 @@ from chainsim.exit_codes import ExitCode
 from chainsim.results.changes.values import Changes
 from chainsim.results.log_table import LogLine
 from chainsim.results.measures import Measures
-from chainsim.results.obligations.batch import Batch
-from chainsim.results.obligations.clock import RealCalendar
-from chainsim.results.obligations.values import Obligations, ValueDate
+from chainsim.results.money.clock import RealCalendar
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.market_values import LogDelays
+from chainsim.results.money.summary.obligations import Obligations, ValueDate
+from chainsim.results.money.summary.totals import condense
+from chainsim.results.money.summary.values import Settlements
 from chainsim.results.service.periods import Service
-from chainsim.results.settlement_values import LogDelays
-from chainsim.results.settlements.totals import condense
-from chainsim.results.settlements.values import Settlements
 from chainsim.results.summary import (
     Baseline,
     Ending,
@@ -108,7 +108,7 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self.measures.tables.service
 
     @property
-    def owed(self) -> Sequence[Batch]:
+    def owed(self) -> Sequence[Movement]:
         """Every obligation; ``obligations`` is their summary."""
         return self.measures.tables.obligations
 

@@ -11,13 +11,13 @@ from functools import lru_cache
 from typing import Final
 
 from chainsim.results.changes.wording import cause
-from chainsim.results.obligations.batch import Batch, Leg
-from chainsim.results.obligations.values import Comparison, business_minutes, net_of
+from chainsim.results.money.movement import Leg, Movement
+from chainsim.results.money.rows.requested import PAYMENTS
+from chainsim.results.money.summary.obligations import Comparison, business_minutes, net_of
+from chainsim.results.money.summary.totals import usage
+from chainsim.results.money.summary.value_date import cut_off_outcome
+from chainsim.results.money.table import SettlementTable
 from chainsim.results.service.periods import Service
-from chainsim.results.settlements.requested import PAYMENTS
-from chainsim.results.settlements.table import SettlementTable
-from chainsim.results.settlements.totals import usage
-from chainsim.results.settlements.value_date import cut_off_outcome
 from chainsim.results.tables import Tables
 from nodes.ledger.transactions import Money
 from scenarios.plan.order import body_of
@@ -125,7 +125,7 @@ def liquidity_rows(table: SettlementTable) -> Iterator[Row]:
         yield it.date and it.date.isoformat(), it.party, it.currency, it.used, it.baseline_used
 
 
-def obligation_rows(batches: Iterable[Batch], day_us: int, stamp: Stamp) -> Iterator[Row]:
+def obligation_rows(batches: Iterable[Movement], day_us: int, stamp: Stamp) -> Iterator[Row]:
     """Yields a table row for each amount that one account owed another."""
     for batch in batches:
         hours = round(business_minutes(batch.late_us, day_us) / 60, 2)

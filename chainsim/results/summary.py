@@ -24,13 +24,13 @@ from chainsim.results.check_values import (
     Subject,
 )
 from chainsim.results.measured import Measured, worth_showing
+from chainsim.results.money.summary.market_values import Settlement
+from chainsim.results.money.summary.obligations import Obligations, ValueDate
+from chainsim.results.money.summary.values import Settlements, of_obligations
 from chainsim.results.node_values import FaultLine, NodeLine, Term, WatcherLine
-from chainsim.results.obligations.values import Obligations, ValueDate
 from chainsim.results.outcome_values import Outcome
 from chainsim.results.run_folder import FORMAT
 from chainsim.results.service.periods import OUTAGE_STATES, Service
-from chainsim.results.settlement_values import Settlement
-from chainsim.results.settlements.values import Settlements, of_obligations
 from chainsim.results.work_values import (
     MAX_CLIENTS,
     ClientLine,

@@ -10,11 +10,11 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckResult
 from chainsim.checks.context import NodeStatus
-from chainsim.results.obligations.batch import Batch
-from chainsim.results.obligations.values import ValueDate
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.obligations import ValueDate
+from chainsim.results.money.table import SettlementTable
 from chainsim.results.requests import Requests
 from chainsim.results.service.periods import Service
-from chainsim.results.settlements.table import SettlementTable
 from chainsim.results.summary import WatcherLine
 from chainsim.simulation.status import MessageCounts
 from consensus.lazy import lazy
@@ -40,7 +40,7 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self.requests.service
 
     @property
-    def obligations(self) -> Sequence[Batch]:
+    def obligations(self) -> Sequence[Movement]:
         return self.settlements.obligations
 
     @lazy

@@ -9,12 +9,12 @@ from textwrap import shorten, wrap
 from typing import Final
 
 from chainsim.exit_codes import ExitCode
-from chainsim.results.obligations.wording import still_due
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, Failure, Outcome, idle_faults, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import OUTAGE_STATES, Outage, Service
 from chainsim.results.service.saturation import WINDOWS_FULL
-from chainsim.results.settlements import wording
 from chainsim.results.summary import CheckLine, FaultLine, NodeLine, RunSummary, Transactions
 from chainsim.simulation.meter import ResourceUse
 from chainsim.text.amounts import amount

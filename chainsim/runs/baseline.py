@@ -7,8 +7,8 @@ from typing import Final, Literal
 
 from msgspec.structs import replace
 
+from chainsim.results.money.summary.values import IMPACT_FIGURES
 from chainsim.results.run_result import RunResult
-from chainsim.results.settlements.values import IMPACT_FIGURES
 from scenarios.expect_spec import Expect
 from scenarios.metrics import COMPARISON
 from scenarios.schema import Scenario

@@ -18,9 +18,9 @@ from chainsim.export.sqlite import write_chain, write_table
 from chainsim.results import run_folder, seats
 from chainsim.results.evidence import write_evidence
 from chainsim.results.fault_lines import fault_lines
+from chainsim.results.money.summary.market import settlement
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
-from chainsim.results.settlement import settlement
 from chainsim.results.stored_tables import (
     liquidity_rows,
     obligation_rows,

@@ -13,7 +13,7 @@ from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.settlement_values import (
+from chainsim.results.money.summary.market_values import (
     MAX_DETAILED_AUCTIONS,
     Auction,
     AuctionRow,

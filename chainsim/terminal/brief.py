@@ -8,12 +8,12 @@ from typing import Final
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.obligations import wording
-from chainsim.results.obligations.values import BREACHES, Obligations, Total
+from chainsim.results.money.summary import row_wording as wording
+from chainsim.results.money.summary import wording as settlements
+from chainsim.results.money.summary.market_values import Auction
+from chainsim.results.money.summary.obligations import BREACHES, Obligations, Total
+from chainsim.results.money.summary.values import Settlements
 from chainsim.results.service.periods import Service
-from chainsim.results.settlement_values import Auction
-from chainsim.results.settlements import wording as settlements
-from chainsim.results.settlements.values import Settlements
 from chainsim.results.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
 from chainsim.results.verdict import headline, lag, losses, omitted, saturation, without_effect
 from chainsim.terminal.baseline import change_lines

@@ -10,8 +10,8 @@ from typing import Final
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from chainsim.results.obligations import wording
-from chainsim.results.obligations.values import BREACHES, Obligations
+from chainsim.results.money.summary import row_wording as wording
+from chainsim.results.money.summary.obligations import BREACHES, Obligations
 from chainsim.terminal.layout import grid
 from chainsim.text.moments import Clock
 from chainsim.text.quantities import plural

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.results.settlement_values import Queues
+from chainsim.results.money.summary.market_values import Queues
 from chainsim.text.amounts import amount
 from chainsim.text.quantities import ppm_percent, seconds
 from scenarios.units import PPM, Decimals

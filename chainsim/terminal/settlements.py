@@ -9,8 +9,8 @@ from rich.console import Group, RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.settlements import wording
-from chainsim.results.settlements.values import COLUMNS, Line, Settlements
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.values import COLUMNS, Line, Settlements
 from chainsim.terminal.layout import grid
 from chainsim.terminal.obligations import STYLES, obligations_view
 from chainsim.text.moments import Clock

@@ -9,7 +9,7 @@ import msgspec
 import pytest
 from rich.console import Console
 
-from chainsim.results.settlement_values import Auction, AuctionRow, Figure, Settlement
+from chainsim.results.money.summary.market_values import Auction, AuctionRow, Figure, Settlement
 from chainsim.results.summary import (
     Baseline,
     CheckLine,

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from chainsim.checks import SPECIFICATION, CheckResult
 from chainsim.exit_codes import ExitCode
-from chainsim.results.settlements.values import Settlements
+from chainsim.results.money.summary.values import Settlements
 from chainsim.runs.build import build
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.testing.generator import ends_without_quorum

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.results.settlement_values import Auction
+from chainsim.results.money.summary.market_values import Auction
 from chainsim.results.verdict import full_verdict
 from chainsim.runs.recorded import run_recorded
 from tests.simulation.money_stories import auction, bid, story

@@ -5,7 +5,7 @@ from collections import Counter
 import pytest
 
 import chainsim
-from chainsim.results.settlements import wording
+from chainsim.results.money.summary import wording
 from chainsim.results.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
 from tests.cases import sized

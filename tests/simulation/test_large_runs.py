@@ -9,7 +9,7 @@ import pytest
 from rich.console import Console
 
 from chainsim.api.loading import load_recorded
-from chainsim.results.settlement_values import Auction, AuctionRow, Figure
+from chainsim.results.money.summary.market_values import Auction, AuctionRow, Figure
 from chainsim.runs.build import build
 from chainsim.simulation.scheduler import INSTANCES, gc_disabled
 from chainsim.terminal.auction import AuctionView

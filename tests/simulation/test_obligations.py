@@ -14,8 +14,8 @@ from chainsim.exit_codes import ExitCode
 from chainsim.export.tables import write_tables
 from chainsim.report.narrative import narrative
 from chainsim.results import run_folder
+from chainsim.results.money.summary.wording import failed
 from chainsim.results.run_result import RunResult, receipts_of
-from chainsim.results.settlements.wording import failed
 from chainsim.results.summary import from_json, to_json
 from chainsim.results.verdict import verdict
 from chainsim.runs.build import build

@@ -11,8 +11,8 @@ import pytest
 from chainsim.checks import CheckResult
 from chainsim.checks.money import auctions
 from chainsim.explore.sweep.ledger_run import run_on_ledger
-from chainsim.results.obligations import issuer, offers
-from chainsim.results.obligations.batch import Batch
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.rows import issuer, offers
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from nodes.ledger.issuance import auction_book
@@ -148,7 +148,7 @@ def interest_at_settlement(patch: pytest.MonkeyPatch) -> None:
 def unlisted_refunds(patch: pytest.MonkeyPatch) -> None:
     of_shares = offers.of_shares
 
-    def without(*arguments: Any) -> list[Batch]:
+    def without(*arguments: Any) -> list[Movement]:
         return [it for it in of_shares(*arguments) if it.kind != "refund"]
 
     patch.setattr(offers, "of_shares", without)

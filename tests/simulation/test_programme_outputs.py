@@ -5,7 +5,7 @@ from rich.console import Console
 
 import chainsim
 from chainsim.report.tables import figure_names
-from chainsim.results.obligations.wording import result
+from chainsim.results.money.summary.row_wording import result
 from chainsim.runs.recorded import run_recorded
 from chainsim.terminal.auction import auction_sections
 from chainsim.terminal.timeline import loads

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from chainsim.export.chain import read_chain
 from chainsim.results import run_folder
-from chainsim.results.settlement_values import Liquidity
+from chainsim.results.money.summary.market_values import Liquidity
 from chainsim.results.summary import from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded

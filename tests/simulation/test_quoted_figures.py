@@ -7,7 +7,7 @@ import datetime
 import pytest
 
 import chainsim
-from chainsim.results.obligations.wording import delays
+from chainsim.results.money.summary.row_wording import delays
 from chainsim.results.outcome import outcome_of
 from chainsim.results.verdict import full_verdict, verdict
 from chainsim.runs.build import build

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 import chainsim
 from chainsim.report.outages import days_with_outages
-from chainsim.results.obligations import wording
+from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.verdict import full_verdict
 from nodes.ledger.closed_days import ClosedDays
 from scenarios.genesis import make_genesis

@@ -7,7 +7,7 @@ import pytest
 
 import chainsim
 from chainsim.results.changes import wording
-from chainsim.results.settlements import requested
+from chainsim.results.money.rows import requested
 from chainsim.results.verdict import full_verdict, verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise

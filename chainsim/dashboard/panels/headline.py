@@ -16,9 +16,9 @@ from chainsim.dashboard.view_causes import causes, fault_words, why
 from chainsim.dashboard.wording import stamp, with_names
 from chainsim.results.coalitions import Coalition
 from chainsim.results.measured import Measured
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.values import Column
 from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, State
-from chainsim.results.settlements import wording
-from chainsim.results.settlements.values import Column
 from chainsim.text.quantities import plural, seconds
 
 NO_PROPOSALS: Final = "nothing is proposed until the view changes"

@@ -9,10 +9,10 @@ from chainsim.dashboard.money import LedgerStatus, SeriesStatus
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import bar
-from chainsim.results.obligations import wording
-from chainsim.results.obligations.values import BREACHES, FAILURES, Obligations, Outcome
-from chainsim.results.settlements.values import Settlements
-from chainsim.results.settlements.wording import outcomes
+from chainsim.results.money.summary import row_wording as wording
+from chainsim.results.money.summary.obligations import BREACHES, FAILURES, Obligations, Outcome
+from chainsim.results.money.summary.values import Settlements
+from chainsim.results.money.summary.wording import outcomes
 from chainsim.text.parties import labelled
 
 FREE_TO_TRADE: Final = "LICENSED"

@@ -5,9 +5,9 @@ from __future__ import annotations
 import msgspec
 
 from chainsim.results.measured import lower_is_worse
+from chainsim.results.money.summary.values import IMPACT_FIGURES
+from chainsim.results.money.summary.wording import impact_figure
 from chainsim.results.run_result import RunResult
-from chainsim.results.settlements.values import IMPACT_FIGURES
-from chainsim.results.settlements.wording import impact_figure
 
 
 class Effect(msgspec.Struct, frozen=True, kw_only=True):

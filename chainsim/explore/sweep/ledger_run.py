@@ -27,7 +27,7 @@ from chainsim.explore.sweep.coverage import Transactions
 from chainsim.explore.sweep.outcome import DETAIL, Found, Outcome, broken, unexpected
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.results.final_state import balances_of
-from chainsim.results.obligations.register import Register
+from chainsim.results.money.rows.register import Register
 from chainsim.trace.records import Executed
 from consensus.messages import Batch, Certificate, CoSignature, Request
 from consensus.protocol import Parameters

@@ -18,7 +18,7 @@ from chainsim.results.changes.values import (
     Changes,
     Cost,
 )
-from chainsim.results.settlements.baseline import Holding, Join
+from chainsim.results.money.baseline import Holding, Join
 
 Row = TypeVar("Row", ChangedBalance, Cost)
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from rich.console import Console
 
 from chainsim.cli import output
-from chainsim.results.obligations.values import Obligations, Total
+from chainsim.results.money.summary.obligations import Obligations, Total
 from chainsim.results.summary import CheckLine, ExpectationLine, FaultLine, RunSummary
 from chainsim.terminal.summary import print_summary
 from tests.golden.test_summary import GOOD

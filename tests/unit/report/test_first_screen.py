@@ -15,8 +15,8 @@ from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed, observe
 from chainsim.report.tables import figures, key_figures
 from chainsim.results.changes.values import Cause, Changes, Cost
+from chainsim.results.money.summary.values import Line, Settlements, Sum, Usage
 from chainsim.results.service.periods import ClientDowntime, Period
-from chainsim.results.settlements.values import Line, Settlements, Sum, Usage
 from chainsim.results.summary import Baseline, Pace
 from chainsim.terminal.service import service_table
 from chainsim.text.moments import Clock

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.report.narrative import longest_wait, narrative
 from chainsim.report.plain_words import BROKEN, LASTING, MISSED, STALLS, SUDDEN
-from chainsim.results.settlement_values import Settlement
+from chainsim.results.money.summary.market_values import Settlement
 from chainsim.results.summary import (
     CheckLine,
     ClientLine,

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from chainsim.report.comparison_words import in_words
 from chainsim.report.narrative import narrative
-from chainsim.results.settlement_values import Auction, AuctionRow, LateBid, Settlement
+from chainsim.results.money.summary.market_values import Auction, AuctionRow, LateBid, Settlement
 from tests.unit.report.test_narrative import FORKED, PASSED, QUIET, STUCK
 
 

@@ -10,12 +10,12 @@ from msgspec.structs import replace
 from chainsim.checks import CheckResult, Finding
 from chainsim.checks.money.dvp import STRANDED
 from chainsim.results.measures import Measures
-from chainsim.results.obligations.batch import Batch
-from chainsim.results.obligations.clock import BusinessClock, starts_of
-from chainsim.results.obligations.deadlines import Deadlines
-from chainsim.results.obligations.totals import late_coupon_days, summarise
-from chainsim.results.obligations.values import ValueDate
-from chainsim.results.settlements.value_date import value_date
+from chainsim.results.money.clock import BusinessClock, starts_of
+from chainsim.results.money.deadlines import Deadlines
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.obligations import ValueDate
+from chainsim.results.money.summary.subjects import late_coupon_days, summarise
+from chainsim.results.money.summary.value_date import value_date
 from chainsim.text.quantities import ppm_percent
 from tests.unit.results.traces import measured
 
@@ -23,8 +23,8 @@ DAY_US = 20_000_000
 FRIDAY, SATURDAY, MONDAY, TUESDAY = (date(2021, 3, day) for day in (5, 6, 8, 9))
 
 
-def page(late_us: int, amounts: dict[str, int | None] | None = None) -> Batch:
-    return Batch(
+def page(late_us: int, amounts: dict[str, int | None] | None = None) -> Movement:
+    return Movement(
         kind="coupon",
         series="s",
         reference="1",

@@ -5,8 +5,8 @@ from __future__ import annotations
 import msgspec
 import pytest
 
+from chainsim.results.money.summary.market_values import Liquidity, QueueLine, Queues
 from chainsim.results.queues import QueueMeter
-from chainsim.results.settlement_values import Liquidity, QueueLine, Queues
 from chainsim.terminal.queues import queue_rows
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text, resolved_toml

@@ -6,8 +6,8 @@ import pytest
 from rich.console import Console
 
 from chainsim.exit_codes import ExitCode
+from chainsim.results.money.summary.market import settlement
 from chainsim.results.run_result import RunResult
-from chainsim.results.settlement import settlement
 from chainsim.runs.build import build
 from chainsim.terminal.auction import AuctionView
 from scenarios.loader import load_text

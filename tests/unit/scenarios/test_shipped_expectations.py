@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from chainsim.checks import CheckResult, Kind
 from chainsim.results.expectations import Facts, evaluate
 from chainsim.results.measured import Measured
-from chainsim.results.obligations.values import Obligations
+from chainsim.results.money.summary.obligations import Obligations
 from nodes.ledger.receipts import Receipt
 from scenarios.expect_spec import Expect, ExpectMetric, ExpectReceipts
 from scenarios.faults.byzantine import ByzantineFault

@@ -11,9 +11,9 @@ from typing import Final
 
 from chainsim.checks.results import all_receipts, body_in
 from chainsim.results.auction_delays import AuctionDelays
+from chainsim.results.money.summary.market_values import Auction, AuctionRow, Figure, Settlement
 from chainsim.results.queues import QueueMeter
 from chainsim.results.requests import Requests
-from chainsim.results.settlement_values import Auction, AuctionRow, Figure, Settlement
 from chainsim.text.moments import clock_of
 from nodes.block import Block
 from nodes.ledger.issuance.auction_report import (

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final
 
 from chainsim.results.changes.wording import cause
-from chainsim.results.obligations.values import (
+from chainsim.results.money.summary.obligations import (
     MINUTES_PER_DAY,
     Delayed,
     Limit,

@@ -9,18 +9,18 @@ from msgspec.structs import replace
 from chainsim.checks.money import auctions
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Income, Trade
-from chainsim.results.obligations.batch import Batch, Leg
+from chainsim.results.money.movement import Leg, Movement
 from chainsim.text.amounts import unit_of
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Series
 
 
-def trade(books: Books, deal: Trade, agreed_us: int | None) -> Batch:
+def trade(books: Books, deal: Trade, agreed_us: int | None) -> Movement:
     """The obligation of a trade that is accepted or matched. Its ``due_us`` is on
     ``Books.clock_us``. ``agreed_us`` is None if an earlier chain recorded the agreement."""
     security, cash = books.securities.get(deal.series), deal.payment
     _, agreed_on = books.matched.get(deal.id, (0, deal.accepted_on))
-    return Batch(
+    return Movement(
         kind="trade",
         series=deal.series,
         reference=deal.id,
@@ -36,7 +36,7 @@ def trade(books: Books, deal: Trade, agreed_us: int | None) -> Batch:
     )
 
 
-def proposal(books: Books, body: tx.DvpPropose, due_us: int, proposed_us: int) -> Batch:
+def proposal(books: Books, body: tx.DvpPropose, due_us: int, proposed_us: int) -> Movement:
     """The row of a trade that is not agreed yet, and so is no obligation."""
     sold, day = body.delivery.amount, body.settlement_date or None
     deal = Trade(
@@ -50,11 +50,11 @@ def leg_of(leg: tx.Leg) -> Leg:
     return Leg(leg.source, leg.target, leg.amount.asset, leg.amount.amount)
 
 
-def claims(books: Books, deal: Trade, income: Iterable[Income]) -> Iterator[Batch]:
+def claims(books: Books, deal: Trade, income: Iterable[Income]) -> Iterator[Movement]:
     """Yields an obligation for each coupon, net of tax, that a trade's seller passes on."""
     for claim in income:
         currency, amount = books.security(deal.series).terms.currency, claim.gross - claim.tax
-        yield Batch(
+        yield Movement(
             kind="claim",
             series=deal.series,
             reference=deal.id,
@@ -64,9 +64,9 @@ def claims(books: Books, deal: Trade, income: Iterable[Income]) -> Iterator[Batc
         )
 
 
-def payment(id_: str, order: tx.PaymentQueue, due_us: int | None, requested_us: int) -> Batch:
+def payment(id_: str, order: tx.PaymentQueue, due_us: int | None, requested_us: int) -> Movement:
     """The obligation of a queued payment."""
-    return Batch(
+    return Movement(
         kind="payment",
         series="",
         reference=id_,
@@ -78,10 +78,10 @@ def payment(id_: str, order: tx.PaymentQueue, due_us: int | None, requested_us: 
     )
 
 
-def allotment(series: Series, bid: tx.Bid | tx.BidReveal, face: int, cash: int | None) -> Batch:
+def allotment(series: Series, bid: tx.Bid | tx.BidReveal, face: int, cash: int | None) -> Movement:
     """The row of a bid that buys ``face`` for ``cash``."""
     issuer = series.issuer_account
-    return Batch(
+    return Movement(
         kind="allotment",
         series=series.id,
         reference=bid.auction,
@@ -94,7 +94,7 @@ def allotment(series: Series, bid: tx.Bid | tx.BidReveal, face: int, cash: int |
     )
 
 
-def allotments(books: Books, id_: str) -> Iterator[tuple[int, Batch]]:
+def allotments(books: Books, id_: str) -> Iterator[tuple[int, Movement]]:
     """Yields (bid number, obligation) for each winning bid of an auction."""
     auction = books.auctions.get(id_)
     if auction is None:

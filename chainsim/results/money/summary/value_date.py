@@ -11,17 +11,17 @@ from collections.abc import Iterable, Sequence
 
 from msgspec import UNSET
 
-from chainsim.results.obligations.batch import Batch
-from chainsim.results.obligations.clock import BusinessClock
-from chainsim.results.obligations.totals import MAX_WORST
-from chainsim.results.obligations.values import MissedClose, Payer, ValueDate
-from chainsim.results.settlements.planned import came_too_late
-from chainsim.results.settlements.values import COLUMN_OF
+from chainsim.results.money.clock import BusinessClock
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.rows.planned import came_too_late
+from chainsim.results.money.summary.obligations import MissedClose, Payer, ValueDate
+from chainsim.results.money.summary.subjects import MAX_WORST
+from chainsim.results.money.summary.values import COLUMN_OF
 from scenarios.units import NO_DECIMALS, Decimals
 
 
 def value_date(
-    batches: Iterable[Batch], clock: BusinessClock, end_us: int, tokens: Decimals = NO_DECIMALS
+    batches: Iterable[Movement], clock: BusinessClock, end_us: int, tokens: Decimals = NO_DECIMALS
 ) -> ValueDate:
     """Count rows as on time, late, refused or unsettled on their due day. An open row is waiting if
     it was meant to settle by ``end_us``; others don't count yet."""
@@ -42,14 +42,14 @@ def value_date(
     )
 
 
-def _is_awaited(batch: Batch, clock: BusinessClock, end_us: int) -> bool:
+def _is_awaited(batch: Movement, clock: BusinessClock, end_us: int) -> bool:
     if batch.requested_us is not None:
         return True
     has_day = batch.due_date is None or clock.start_of(batch.due_date) is not None
     return has_day and batch.planned_us is not None and batch.planned_us <= end_us
 
 
-def cut_off_outcome(batch: Batch) -> str | None:
+def cut_off_outcome(batch: Movement) -> str | None:
     """A payment's ``cut_off_outcome`` in the table of requests; None for other rows."""
     if batch.requested_us is None:
         return None
@@ -58,10 +58,10 @@ def cut_off_outcome(batch: Batch) -> str | None:
     return "waiting" if batch.outcome == "open" else batch.outcome
 
 
-def _missed_close(payments: Sequence[Batch], tokens: Decimals) -> MissedClose:
+def _missed_close(payments: Sequence[Movement], tokens: Decimals) -> MissedClose:
     """Sum the payments that missed the day's close, overall and by sending party."""
     missed = [it for it in payments if cut_off_outcome(it) in ("late", "unpaid", "expired")]
-    by_sender: dict[str, list[Batch]] = defaultdict(list)
+    by_sender: dict[str, list[Movement]] = defaultdict(list)
     for batch in missed:
         if batch.origin and batch.origin.plan:
             by_sender[batch.origin.plan.party].append(batch)
@@ -78,7 +78,7 @@ def _missed_close(payments: Sequence[Batch], tokens: Decimals) -> MissedClose:
     )
 
 
-def _cash(payments: Iterable[Batch]) -> dict[str, int]:
+def _cash(payments: Iterable[Movement]) -> dict[str, int]:
     sums = Counter[str]()
     for batch in payments:
         sums[batch.currency] += sum(filter(None, batch.amounts.values()))

@@ -8,9 +8,9 @@ from typing import Final
 
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.changes.values import Changes
-from chainsim.results.obligations.values import FAILURES
-from chainsim.results.obligations.wording import subject
-from chainsim.results.settlements.values import (
+from chainsim.results.money.summary.obligations import FAILURES
+from chainsim.results.money.summary.row_wording import subject
+from chainsim.results.money.summary.values import (
     COLUMNS,
     IMPACT_FIGURES,
     Column,

@@ -8,7 +8,7 @@ from typing import Final, Literal, get_args
 import msgspec
 
 from chainsim.results.changes.values import Cause
-from chainsim.results.obligations.values import FAILURES, Obligations, Outcome
+from chainsim.results.money.summary.obligations import FAILURES, Obligations, Outcome
 
 Column = Literal["due", "on_time", "late", "failed", "open"]
 COLUMNS: Final[tuple[Column, ...]] = get_args(Column)

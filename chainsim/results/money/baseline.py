@@ -10,16 +10,16 @@ from msgspec.structs import replace
 
 from chainsim.results.changes.causes import Causes
 from chainsim.results.changes.values import Cause
-from chainsim.results.obligations.batch import Batch, Leg
-from chainsim.results.obligations.values import BREACHES, Comparison, Effect
-from chainsim.results.settlements.table import SettlementTable
+from chainsim.results.money.movement import Leg, Movement
+from chainsim.results.money.summary.obligations import BREACHES, Comparison, Effect
+from chainsim.results.money.table import SettlementTable
 
 ONLY_WITHOUT_FAULTS: Final = "owed only without the faults"
 
 Holding = tuple[str, str]
 """(party, asset)."""
-Row = tuple[Batch, str]
-"""One row of a batch, named by its key in ``Batch.amounts``."""
+Row = tuple[Movement, str]
+"""One row of a batch, named by its key in ``Movement.amounts``."""
 
 
 class Join:
@@ -50,7 +50,7 @@ class Join:
             table, batches=[*table.batches, *missing], baseline_liquidity=baseline.liquidity
         )
 
-    def _compared(self, batch: Batch, account: str, twin: Batch | None) -> Comparison | None:
+    def _compared(self, batch: Movement, account: str, twin: Movement | None) -> Comparison | None:
         """The comparison of a row with its twin; None if it is unremarkable."""
         effect = self._effect(batch, account, twin)
         if not effect and batch.outcome not in BREACHES:
@@ -63,7 +63,7 @@ class Join:
             return replace(other, cause=self._cause(batch, account, effect))
         return other
 
-    def _effect(self, batch: Batch, account: str, twin: Batch | None) -> Effect | None:
+    def _effect(self, batch: Movement, account: str, twin: Movement | None) -> Effect | None:
         """The effect of the faults on a row. Also counts what its parties received later."""
         if twin is None or twin.settled_us is None:
             return None if batch.settled_us is None else "extra"
@@ -88,7 +88,7 @@ class Join:
                     net[self._owner(account), leg.asset] += sign * leg.amount
         return net
 
-    def _cause(self, batch: Batch, account: str, effect: Effect | None) -> Cause:
+    def _cause(self, batch: Movement, account: str, effect: Effect | None) -> Cause:
         """The cause that affected the step which requests the row, or the one which settles it, or
         else one of its balances. Only the settling step explains a delay."""
         is_delay = effect in ("late", "delayed")
@@ -102,7 +102,7 @@ class Join:
         # An outage that merely delayed a step explains other amounts only if nothing else does.
         return min(known, key=lambda it: it.kind == "outage", default=Cause("unknown"))
 
-    def _missing(self, twin: Batch, account: str) -> Batch:
+    def _missing(self, twin: Movement, account: str) -> Movement:
         """A void row for one that settled without faults, such as the coupon of an unsold bond."""
         batch = replace(
             twin,

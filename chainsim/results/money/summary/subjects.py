@@ -9,8 +9,8 @@ from heapq import nsmallest
 from itertools import chain, islice, zip_longest
 from typing import Final
 
-from chainsim.results.obligations.batch import Batch
-from chainsim.results.obligations.values import (
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.obligations import (
     BREACHES,
     FAILURES,
     OUTCOMES,
@@ -32,7 +32,7 @@ MAX_WORST: Final = 20
 
 
 def summarise(
-    batches: Sequence[Batch],
+    batches: Sequence[Movement],
     day_us: int,
     decimals: Decimals = NO_DECIMALS,
     *,
@@ -42,7 +42,7 @@ def summarise(
     have the longest delay or, with ``by_value``, the largest value."""
     worst = _largest if by_value else _latest
     counts = Counter[Outcome]()
-    groups: dict[tuple[str, ...], list[Batch]] = {}
+    groups: dict[tuple[str, ...], list[Movement]] = {}
     for batch in batches:
         counts[batch.outcome] += len(batch.amounts)
         key = (batch.kind, batch.series, _shared_reference(batch), batch.currency, batch.outcome)
@@ -70,7 +70,7 @@ def summarise(
     )
 
 
-def late_coupon_days(batches: Iterable[Batch], day_us: int) -> int:
+def late_coupon_days(batches: Iterable[Movement], day_us: int) -> int:
     """Sum, over all coupons, the longest delay to any holder, in business days rounded up."""
     longest_us = Counter[tuple[str, str]]()
     for batch in batches:
@@ -81,7 +81,7 @@ def late_coupon_days(batches: Iterable[Batch], day_us: int) -> int:
     return sum(-(-us // day_us) for us in longest_us.values())
 
 
-def _largest(batches: Sequence[Batch], day_us: int) -> Iterator[Obligation]:
+def _largest(batches: Sequence[Movement], day_us: int) -> Iterator[Obligation]:
     """The rows of the largest value, taking those of each asset in turn."""
     ranks: dict[str, list[tuple[int, int, str]]] = defaultdict(list)
     for place, batch in enumerate(batches):
@@ -91,7 +91,7 @@ def _largest(batches: Sequence[Batch], day_us: int) -> Iterator[Obligation]:
         yield _row(batches[place], account, day_us)
 
 
-def _latest(batches: Sequence[Batch], day_us: int) -> Iterator[Obligation]:
+def _latest(batches: Sequence[Movement], day_us: int) -> Iterator[Obligation]:
     """The obligations that have the longest delay, then the largest amount."""
     ranks = (
         (
@@ -111,11 +111,11 @@ def _is_routine(total: Total) -> bool:
     return total.outcome not in (*BREACHES, "open") and not total.delayed
 
 
-def _shared_reference(batch: Batch) -> str:
+def _shared_reference(batch: Movement) -> str:
     return "" if batch.kind in ("trade", "payment", "claim") else batch.reference
 
 
-def _total(group: Sequence[Batch], day_us: int) -> Total:
+def _total(group: Sequence[Movement], day_us: int) -> Total:
     first = group[0]
     count, amount = _sum(group)
     tax = sum(sum(batch.taxes.values()) for batch in group)
@@ -138,13 +138,13 @@ def _total(group: Sequence[Batch], day_us: int) -> Total:
     )
 
 
-def _sum(group: Sequence[Batch]) -> tuple[int, int | None]:
+def _sum(group: Sequence[Movement]) -> tuple[int, int | None]:
     """The number of obligations, and their amount if it is known."""
     amounts = [amount for batch in group for amount in batch.amounts.values()]
     return len(amounts), None if None in amounts else sum(filter(None, amounts))
 
 
-def _delayed(group: Sequence[Batch]) -> Delayed | None:
+def _delayed(group: Sequence[Movement]) -> Delayed | None:
     if not group:
         return None
     count, amount = _sum(group)
@@ -158,7 +158,7 @@ def _delayed(group: Sequence[Batch]) -> Delayed | None:
     )
 
 
-def _row(batch: Batch, account: str, day_us: int) -> Obligation:
+def _row(batch: Movement, account: str, day_us: int) -> Obligation:
     debtor, creditor = batch.sides(account)
     tax = batch.taxes.get(account, 0)
     return Obligation(
@@ -187,7 +187,7 @@ def _row(batch: Batch, account: str, day_us: int) -> Obligation:
     )
 
 
-def _limit(batch: Batch) -> Limit | None:
+def _limit(batch: Movement) -> Limit | None:
     """The limit on issuance at which the ledger refused a batch, if it did."""
     limits: dict[details.Template, Limit] = {
         details.ISSUANCE_CAP: "programme",

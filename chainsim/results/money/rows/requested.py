@@ -7,9 +7,9 @@ from typing import Final
 
 from chainsim.checks.money.books import Books
 from chainsim.checks.results import ENVELOPE_CODES, body_in
-from chainsim.results.obligations import deals
-from chainsim.results.obligations.batch import Batch, Leg
-from chainsim.results.obligations.values import Kind
+from chainsim.results.money.movement import Leg, Movement
+from chainsim.results.money.rows import deals
+from chainsim.results.money.summary.obligations import Kind
 from chainsim.text.amounts import unit_of
 from chainsim.trace.records import Executed
 from consensus.messages import Request
@@ -26,7 +26,7 @@ REQUESTING: Final = IMMEDIATE | PAYMENTS | {"DVP_PROPOSE"}
 """The transaction types that state all accounts and amounts of a movement."""
 
 
-def row_of(books: Books, body: tx.Body | None, at_us: int) -> Batch | None:
+def row_of(books: Books, body: tx.Body | None, at_us: int) -> Movement | None:
     """The unsettled row for a transaction of a type in ``REQUESTING`` that is sent at ``at_us``."""
     if isinstance(body, tx.DvpPropose):
         return deals.proposal(books, body, body.deadline_us, at_us)
@@ -38,7 +38,7 @@ def row_of(books: Books, body: tx.Body | None, at_us: int) -> Batch | None:
         return None
     kind, leg = movement
     target, asset = intern(leg.target), intern(leg.asset)
-    batch = Batch(
+    batch = Movement(
         kind=kind,
         series="",
         debtor=intern(leg.source),
@@ -75,8 +75,8 @@ class Requested:
 
     def __init__(self, books: Books) -> None:
         self._books: Final = books
-        self.settled: Final[list[Batch]] = []
-        self.refused: Final[dict[Digest, Batch]] = {}
+        self.settled: Final[list[Movement]] = []
+        self.refused: Final[dict[Digest, Movement]] = {}
         """The first refusal of each request. A copy of the request may still have succeeded."""
 
     def on_receipt(self, record: Executed, receipt: Receipt, request: Request | None) -> None:

@@ -7,10 +7,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from chainsim.checks.money.books import Books
-from chainsim.results.obligations.batch import EXPIRED, Batch
+from chainsim.results.money.movement import EXPIRED, Movement
+from chainsim.results.money.rows.intentions import Intentions, refusal_of, void
+from chainsim.results.money.rows.requested import REQUESTING, row_of
 from chainsim.results.request_log import RequestRow
-from chainsim.results.settlements.intentions import Intentions, refusal_of, void
-from chainsim.results.settlements.requested import REQUESTING, row_of
 from consensus.types import Digest
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE
@@ -23,14 +23,17 @@ _AFTER_PROPOSAL: Final = (*_AGREEING, *_SETTLING, "DVP_CANCEL")
 
 
 def planned_rows(
-    steps: Sequence[RequestRow], known: Mapping[Digest, Batch], books: Books, intentions: Intentions
-) -> Iterator[Batch]:
+    steps: Sequence[RequestRow],
+    known: Mapping[Digest, Movement],
+    books: Books,
+    intentions: Intentions,
+) -> Iterator[Movement]:
     """Link the ``known`` rows of the ledger to their steps, and yield rows for the other steps."""
     later: dict[str, list[RequestRow]] = defaultdict(list)
     for step in steps:
         if step.type in _AFTER_PROPOSAL and step.plan:
             later[getattr(body_of(step.plan), "id", "")].append(step)
-    proposals: dict[str, list[Batch]] = defaultdict(list)
+    proposals: dict[str, list[Movement]] = defaultdict(list)
     for step in steps:
         if step.plan is None or step.plan.type not in REQUESTING:
             continue
@@ -49,7 +52,7 @@ def planned_rows(
         _follow_trade(trade, later[id_], intentions)
 
 
-def _missing_row(step: RequestRow, books: Books, intentions: Intentions) -> Batch | None:
+def _missing_row(step: RequestRow, books: Books, intentions: Intentions) -> Movement | None:
     """The row of a step that was refused, or never executed."""
     batch = row_of(books, body_of(step.plan) if step.plan else None, step.due_us)
     if batch is None:
@@ -63,13 +66,13 @@ def _missing_row(step: RequestRow, books: Books, intentions: Intentions) -> Batc
     return batch
 
 
-def came_too_late(batch: Batch) -> bool:
+def came_too_late(batch: Movement) -> bool:
     """Whether a payment failed by a deadline that had not passed when it was requested."""
     had_time = batch.due_us is None or batch.due_us >= (batch.requested_us or 0)
     return batch.reason == EXPIRED or (batch.reason in TOO_LATE and had_time)
 
 
-def _follow_trade(batch: Batch, steps: Sequence[RequestRow], intentions: Intentions) -> None:
+def _follow_trade(batch: Movement, steps: Sequence[RequestRow], intentions: Intentions) -> None:
     """Complete a trade's row from the ``steps`` that follow its proposal.
 
     A trade that both sides planned to agree is owed, even if a fault kept them from agreeing.
@@ -99,7 +102,7 @@ def _follow_trade(batch: Batch, steps: Sequence[RequestRow], intentions: Intenti
             batch.reason = "expired before it was agreed" + (f": {refusal}" if refusal else "")
 
 
-def _is_futile_cancel(batch: Batch, step: RequestRow) -> bool:
+def _is_futile_cancel(batch: Movement, step: RequestRow) -> bool:
     """Whether a step cancels a trade after its deadline, or without being one of its sides."""
     if step.type != "DVP_CANCEL" or step.plan is None:
         return False

@@ -82,7 +82,7 @@ class Comparison(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class Obligation(msgspec.Struct, frozen=True, kw_only=True):
-    """One row of the table of settlements; the fields are those of ``Batch``."""
+    """One row of the table of settlements; the fields are those of ``Movement``."""
 
     kind: Kind
     series: str

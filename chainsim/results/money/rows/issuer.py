@@ -11,14 +11,14 @@ from sortedcontainers import SortedDict
 from chainsim.checks.money import coupon_books, taxes
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import DueCoupon, Income, Security
-from chainsim.results.obligations.batch import Batch
+from chainsim.results.money.movement import Movement
 from nodes.ledger.instruments.schedule import CouponDate, redemption_day, schedule
 from nodes.ledger.receipts import Receipt
 
 
-def paid(books: Books, income: Iterable[Income]) -> Iterable[Batch]:
+def paid(books: Books, income: Iterable[Income]) -> Iterable[Movement]:
     """Groups the coupon and redemption payments of one receipt into the issuer's obligations."""
-    batches: dict[int, Batch] = {}
+    batches: dict[int, Movement] = {}
     taxed: dict[int, Counter[str]] = defaultdict(Counter)
     cash_accounts: dict[int, dict[str, str]] = defaultdict(dict)
     retained: dict[int, Counter[str]] = defaultdict(Counter)
@@ -42,12 +42,12 @@ def paid(books: Books, income: Iterable[Income]) -> Iterable[Batch]:
     return batches.values()
 
 
-def written_off(books: Books, series: str, receipt: Receipt) -> Iterator[Batch]:
+def written_off(books: Books, series: str, receipt: Receipt) -> Iterator[Movement]:
     """Yields the issuer's own holdings that a redemption destroys without paying for them."""
     security = books.securities.get(series)
     for it in receipt.postings:
         if security and it.asset == series and books.is_issuers(security, it.account):
-            yield Batch(
+            yield Movement(
                 kind="burn",
                 series=series,
                 debtor=it.account,
@@ -59,7 +59,7 @@ def written_off(books: Books, series: str, receipt: Receipt) -> Iterator[Batch]:
             )
 
 
-def outstanding(books: Books, today: date) -> Iterator[Batch]:
+def outstanding(books: Books, today: date) -> Iterator[Movement]:
     """The coupons and redemptions that are payable by ``today`` and not paid."""
     for security in books.securities.values():
         for dates in _coupons(books, security):
@@ -73,7 +73,7 @@ def outstanding(books: Books, today: date) -> Iterator[Batch]:
             yield _taxed(books, _redemption(books, security, {**_holdings(books, security)}))
 
 
-def _taxed(books: Books, batch: Batch) -> Batch:
+def _taxed(books: Books, batch: Movement) -> Movement:
     """An outstanding coupon or redemption with the tax and the cash accounts of its payment."""
     series, withheld = books.securities[batch.series].terms, {}
     for account, gross in batch.amounts.items() if series.tax else ():
@@ -118,9 +118,9 @@ def _entitlements(books: Books, security: Security, coupon: DueCoupon) -> dict[s
         return dict.fromkeys(it for it in coupon.held if not coupon.has_paid(it))
 
 
-def _coupon(security: Security, dates: CouponDate, amounts: dict[str, int | None]) -> Batch:
+def _coupon(security: Security, dates: CouponDate, amounts: dict[str, int | None]) -> Movement:
     series = security.terms
-    return Batch(
+    return Movement(
         kind="coupon",
         series=series.id,
         reference=str(dates.number),
@@ -132,9 +132,9 @@ def _coupon(security: Security, dates: CouponDate, amounts: dict[str, int | None
     )
 
 
-def _redemption(books: Books, security: Security, amounts: dict[str, int | None]) -> Batch:
+def _redemption(books: Books, security: Security, amounts: dict[str, int | None]) -> Movement:
     series = security.terms
-    return Batch(
+    return Movement(
         kind="redemption",
         series=series.id,
         debtor=series.issuer_account,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cached_property
 from typing import Final
 
-from chainsim.results.obligations.batch import Batch
+from chainsim.results.money.movement import Movement
 from chainsim.results.request_log import RequestRow
 from chainsim.results.requests import Requests
 from nodes.ledger.codes import OK
@@ -28,7 +28,7 @@ def refusal_of(step: RequestRow) -> str:
     return step.code or step.reason
 
 
-def void(batch: Batch, reason: str) -> None:
+def void(batch: Movement, reason: str) -> None:
     """Mark a row as not meant to settle, unless it has settled or is void already."""
     if batch.settled_us is None and not batch.is_void:
         batch.is_void, batch.reason = True, reason

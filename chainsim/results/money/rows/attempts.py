@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from chainsim.results.obligations.batch import Batch
-from chainsim.results.obligations.clock import BusinessClock
+from chainsim.results.money.clock import BusinessClock
+from chainsim.results.money.movement import Movement
 from chainsim.results.request_log import RequestRow
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
@@ -19,7 +19,7 @@ Subject = tuple[str, ...]
 
 
 def add_plan(
-    batches: Iterable[Batch], planned: Iterable[RequestRow], clock: BusinessClock, late_us: int
+    batches: Iterable[Movement], planned: Iterable[RequestRow], clock: BusinessClock, late_us: int
 ) -> None:
     """Sets each obligation's planned time (``planned_us``), and each row's delay (``delay_us``).
 
@@ -67,7 +67,7 @@ def _paid_by(row: RequestRow) -> Subject:
     return ()
 
 
-def _subject(batch: Batch) -> Subject:
+def _subject(batch: Movement) -> Subject:
     if batch.kind in ("coupon", "redemption"):
         return batch.kind, batch.series, batch.reference
     return batch.kind if batch.kind in ("trade", "payment") else "sale", batch.reference

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from chainsim.results.obligations.batch import Batch
-from chainsim.results.obligations.clock import BusinessClock, RealCalendar
+from chainsim.results.money.clock import BusinessClock, RealCalendar
+from chainsim.results.money.movement import Movement
 from nodes.ledger.closed_days import ClosedDays
 from scenarios.business_days import CLOCK_DAY_US
 
@@ -24,7 +24,7 @@ class Deadlines(NamedTuple):
     until_us: int
     """An unsettled row is unpaid if it is due by this time."""
 
-    def judge(self, batch: Batch) -> Batch:
+    def judge(self, batch: Movement) -> Movement:
         """Fill in the due time, outcome and lateness of ``batch``, and return it."""
         self._set_due_time(batch)
         day, due_us, ended_us = batch.due_date, batch.due_us, batch.ended_us
@@ -43,7 +43,7 @@ class Deadlines(NamedTuple):
         batch.closed_us = batch.late_us and self.clock.closed_us(end_us - batch.late_us, end_us)
         return batch
 
-    def _set_due_time(self, batch: Batch) -> None:
+    def _set_due_time(self, batch: Movement) -> None:
         clock, limits = self.clock, [batch.due_us, self._real_end_us(batch)]
         if (agreed_us := batch.agreed_us) is not None and clock.timed:
             # After the close or on a closed day, it is the next business day's trade.
@@ -59,7 +59,7 @@ class Deadlines(NamedTuple):
             limits.append(clock.cut_off(requested_us))
         batch.due_us = min([it for it in limits if it is not None and it < _NEVER_US], default=None)
 
-    def _real_end_us(self, batch: Batch) -> int | None:
+    def _real_end_us(self, batch: Movement) -> int | None:
         """The real end of a row's payment day; None if only the ledger's days count."""
         real, day = self.real, batch.due_date
         if real is None or day is None or day < real.since:

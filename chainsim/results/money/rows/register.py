@@ -18,10 +18,10 @@ from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Income, Offer, Trade
 from chainsim.checks.money.obligations import WITHOUT_OBLIGATION, Cash, SettledObligations
 from chainsim.checks.results import body_in
-from chainsim.results.obligations import deals, issuer, offers
-from chainsim.results.obligations.batch import EXPIRED, Batch
-from chainsim.results.obligations.clock import BusinessClock, RealCalendar, starts_of
-from chainsim.results.obligations.deadlines import Deadlines
+from chainsim.results.money.clock import BusinessClock, RealCalendar, starts_of
+from chainsim.results.money.deadlines import Deadlines
+from chainsim.results.money.movement import EXPIRED, Movement
+from chainsim.results.money.rows import deals, issuer, offers
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from consensus.types import Digest
@@ -62,12 +62,12 @@ class Register:
         """The request whose receipt is being handled; empty for a receipt of the ledger itself."""
         self._cash = Cash()
         """The cash movements of the obligations that the current receipt settles."""
-        self._ended: Final[list[Batch]] = []
-        self._trades: Final[dict[str, tuple[Trade, Batch]]] = {}
+        self._ended: Final[list[Movement]] = []
+        self._trades: Final[dict[str, tuple[Trade, Movement]]] = {}
         """Proposed and agreed trades by id. Until they end, ``due_us`` is on ``Books.clock_us``."""
-        self._payments: Final[dict[str, Batch]] = {}
+        self._payments: Final[dict[str, Movement]] = {}
         """Queued payments by id. Until they end, ``due_us`` is on ``Books.clock_us``."""
-        self._allotments: Final[dict[str, dict[int, Batch]]] = {}
+        self._allotments: Final[dict[str, dict[int, Movement]]] = {}
         """The open allotments, keyed by auction and bid number."""
         self._bids: Final[dict[tuple[str, int], Digest]] = {}
         """The request of each bid, keyed by auction and bid number."""
@@ -130,17 +130,17 @@ class Register:
             until_us = max(now_us, idle_until_us, clock.end_of_day_at(now_us))
         return Deadlines(clock, self.real_calendar(), self._books.closed, now_us, until_us)
 
-    def read(self, now_us: int, idle_until_us: int | None = None) -> list[Batch]:
+    def read(self, now_us: int, idle_until_us: int | None = None) -> list[Movement]:
         """The obligations on the ledger, with the outcomes that ``deadlines`` gives them."""
         judge = self.deadlines(now_us, idle_until_us).judge
         return [judge(batch) for batch in self.rows(now_us) if batch.is_owed]
 
-    def rows(self, now_us: int) -> list[Batch]:
+    def rows(self, now_us: int) -> list[Movement]:
         """Copies of all obligations and proposed trades at ``now_us``, without outcomes."""
         today = self.clock().today(now_us)
         if real := self.real_calendar():
             today = max(today or date.min, real.moment(now_us).date())
-        batches: list[Iterable[Batch]] = [
+        batches: list[Iterable[Movement]] = [
             self._ended,
             issuer.outstanding(self._books, today) if today else (),
             *(allotments.values() for allotments in self._allotments.values()),
@@ -153,7 +153,7 @@ class Register:
         ]
         return [replace(batch) for some in batches for batch in some if batch.amounts]
 
-    def _end(self, batch: Batch, reason: str = "", *, is_void: bool = False) -> None:
+    def _end(self, batch: Movement, reason: str = "", *, is_void: bool = False) -> None:
         batch.is_void |= is_void
         batch.ended_us, batch.ended_on, batch.reason = self._now_us, self._today, reason
         batch.request = self._request or batch.request
@@ -161,7 +161,7 @@ class Register:
         if batch.is_owed and not reason:
             self._count_cash(batch)
 
-    def _count_cash(self, batch: Batch) -> None:
+    def _count_cash(self, batch: Movement) -> None:
         cash, currency = self._cash, batch.currency
         cash.count += len(batch.amounts)
         for account, amount in batch.amounts.items():
@@ -277,7 +277,7 @@ class Register:
             batch.due_us = self._with_deadline(batch).due_us
             self._end(batch, reasons.get(receipt.type, ""), is_void=body is not None)
 
-    def _with_deadline(self, batch: Batch) -> Batch:
+    def _with_deadline(self, batch: Movement) -> Movement:
         """A trade or payment with its deadline extended by the time the ledger was paused."""
         if batch.due_us is None:
             return batch

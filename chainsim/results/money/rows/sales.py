@@ -15,11 +15,11 @@ from msgspec.structs import asdict, replace
 
 from chainsim.checks.money import offers, terms
 from chainsim.checks.money.books import Books, Unknown
-from chainsim.results.obligations import deals
-from chainsim.results.obligations.batch import Batch, Leg
-from chainsim.results.obligations.clock import BusinessClock
+from chainsim.results.money.clock import BusinessClock
+from chainsim.results.money.movement import Leg, Movement
+from chainsim.results.money.rows import deals
+from chainsim.results.money.rows.intentions import Intentions, refusal_of, void
 from chainsim.results.request_log import RequestRow
-from chainsim.results.settlements.intentions import Intentions, refusal_of, void
 from chainsim.text.amounts import unit_of
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
@@ -93,7 +93,7 @@ class Sales:
             getattr(body_of(it), "offer", "") != body.offer for it in earlier
         )
 
-    def unallotted(self, clock: BusinessClock) -> Iterator[Batch]:
+    def unallotted(self, clock: BusinessClock) -> Iterator[Movement]:
         """Yield a row for each auction that has allotted nothing, with the face value that the plan
         accepts, or else its target."""
         books = self._books
@@ -119,9 +119,9 @@ class Sales:
             batch.is_owed = bool(self._winners.get(id_)) and not batch.is_void
             yield batch
 
-    def _unsold(self, id_: str, series: Series, face: int) -> Batch:
+    def _unsold(self, id_: str, series: Series, face: int) -> Movement:
         auction = self._books.auctions.get(id_)
-        return Batch(
+        return Movement(
             kind="auction",
             series=series.id,
             reference=id_,
@@ -140,7 +140,7 @@ class Sales:
         opening = self._openings.get(auction)
         return self._series.get(opening[1].series) if opening else None
 
-    def bids(self, known: Mapping[Digest, Batch]) -> Iterator[Batch]:
+    def bids(self, known: Mapping[Digest, Movement]) -> Iterator[Movement]:
         """Link the ``known`` allotments to their planned bids, and yield void rows for other bids.
 
         If planned winners missed an auction, the face value that no other bid took is unsold.
@@ -173,7 +173,7 @@ class Sales:
         entry = self._books.auctions[auction].entries.get(bid)
         return entry is None or not entry.allotted
 
-    def orders(self, owed: Iterable[Batch]) -> Iterator[Batch]:
+    def orders(self, owed: Iterable[Movement]) -> Iterator[Movement]:
         """Yield a row for each planned order in an offer that has none among ``owed``."""
         filled = Counter(
             (batch.reference, account)
@@ -196,7 +196,7 @@ class Sales:
         for step, order, series in unfilled:
             yield self._judged_order(step, order, self._order(order, series, demand[order.offer]))
 
-    def _order(self, order: tx.Subscribe | tx.Tender, series: Series, demand: int) -> Batch:
+    def _order(self, order: tx.Subscribe | tx.Tender, series: Series, demand: int) -> Movement:
         """The row of an order, scaled pro rata if the planned ``demand`` exceeds the offer."""
         opening, sells = self._offers.get(order.offer), isinstance(order, tx.Tender)
         account, face, cash = order.cash_account, order.amount.amount, None
@@ -207,7 +207,7 @@ class Sales:
                 price = offers.unit_price(self._books, opening, opening.settlement_date)
                 cash = terms.rounded(series, face * price)
         ends = (order.securities_account, "") if sells else ("", order.securities_account)
-        return Batch(
+        return Movement(
             kind="buy-back" if sells else "allotment",
             series=series.id,
             reference=order.offer,
@@ -223,8 +223,8 @@ class Sales:
         )
 
     def _judged_order(
-        self, step: RequestRow, order: tx.Subscribe | tx.Tender, batch: Batch
-    ) -> Batch:
+        self, step: RequestRow, order: tx.Subscribe | tx.Tender, batch: Movement
+    ) -> Movement:
         offer = self._books.offers.get(order.offer)
         is_closed = offer is not None and offer.status != "OPEN"
         source = order.securities_account if isinstance(order, tx.Tender) else order.cash_account

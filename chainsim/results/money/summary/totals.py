@@ -14,12 +14,11 @@ from msgspec.structs import replace
 
 from chainsim.results.changes import wording
 from chainsim.results.changes.values import MAX_CAUSES, Cause
-from chainsim.results.obligations.batch import Batch
-from chainsim.results.obligations.totals import summarise
-from chainsim.results.obligations.values import BREACHES
-from chainsim.results.settlements.sales import MISSED_AUCTION
-from chainsim.results.settlements.table import SettlementTable
-from chainsim.results.settlements.values import (
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.rows.sales import MISSED_AUCTION
+from chainsim.results.money.summary.obligations import BREACHES
+from chainsim.results.money.summary.subjects import summarise
+from chainsim.results.money.summary.values import (
     COLUMN_OF,
     COLUMNS,
     Line,
@@ -28,6 +27,7 @@ from chainsim.results.settlements.values import (
     Sum,
     Usage,
 )
+from chainsim.results.money.table import SettlementTable
 from scenarios.units import PPM
 
 MAX_PARTIES: Final = 30
@@ -126,13 +126,13 @@ def _entries(table: SettlementTable) -> Iterator[_Entry]:
                 yield _Entry(leg.asset, leg.amount, leg[:2], parts, delay_us, is_second_leg=True)
 
 
-def _sides(batch: Batch, account: str) -> tuple[str, str]:
+def _sides(batch: Movement, account: str) -> tuple[str, str]:
     """A mint or burn counts for its one account on both sides; unsold securities have no payer."""
     debtor, creditor = batch.sides(account)
     return debtor or (creditor if batch.kind == "mint" else ""), creditor or debtor
 
 
-def _attribution(batch: Batch, account: str) -> Iterator[Part]:
+def _attribution(batch: Movement, account: str) -> Iterator[Part]:
     """Yield the parts that compare a row with the run without faults."""
     other = batch.comparisons.get(account)
     if other is None:

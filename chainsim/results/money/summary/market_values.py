@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.obligations.values import Obligations, ValueDate
+from chainsim.results.money.summary.obligations import Obligations, ValueDate
 from chainsim.text.names import names
 from chainsim.text.quantities import grouped, long_duration, plural
 

@@ -11,18 +11,18 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckSuite
 from chainsim.checks.money.settlements import Reconciliation
-from chainsim.results.obligations.batch import Batch
-from chainsim.results.obligations.clock import BusinessClock
-from chainsim.results.obligations.deadlines import Deadlines
-from chainsim.results.obligations.planned import add_plan
-from chainsim.results.obligations.register import Register
+from chainsim.results.money.clock import BusinessClock
+from chainsim.results.money.deadlines import Deadlines
+from chainsim.results.money.liquidity import LiquidityMeter, Peaks
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.rows.attempts import add_plan
+from chainsim.results.money.rows.intentions import Intentions, refusal_of, void
+from chainsim.results.money.rows.planned import NOT_AGREED, planned_rows
+from chainsim.results.money.rows.register import Register
+from chainsim.results.money.rows.requested import Requested
+from chainsim.results.money.rows.sales import Sales
+from chainsim.results.money.summary.values import Impact
 from chainsim.results.requests import Requests
-from chainsim.results.settlements.intentions import Intentions, refusal_of, void
-from chainsim.results.settlements.liquidity import LiquidityMeter, Peaks
-from chainsim.results.settlements.planned import NOT_AGREED, planned_rows
-from chainsim.results.settlements.requested import Requested
-from chainsim.results.settlements.sales import Sales
-from chainsim.results.settlements.values import Impact
 from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
 from consensus.lazy import lazy
@@ -34,7 +34,7 @@ from scenarios.schema import Scenario
 class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The rows of one run, with what is needed to read them."""
 
-    batches: Sequence[Batch] = ()
+    batches: Sequence[Movement] = ()
     clock: BusinessClock = BusinessClock({}, 0)
     accounts: Mapping[str, Account] = {}
     currencies: Sequence[str] = ()
@@ -53,7 +53,7 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return found.owner if found else account
 
     @lazy
-    def obligations(self) -> list[Batch]:
+    def obligations(self) -> list[Movement]:
         """The rows that were owed. An unsold auction counts as failed, and a row that only the plan
         has counts once it is overdue."""
         return [
@@ -125,8 +125,8 @@ class SettlementLog:
         )
 
     def _unplanned(
-        self, requests: Requests, known: Mapping[Digest, Batch], *, has_plan: bool
-    ) -> Iterator[Batch]:
+        self, requests: Requests, known: Mapping[Digest, Movement], *, has_plan: bool
+    ) -> Iterator[Movement]:
         """Link rows to the requests that no step plans, and yield the refusals among them. In a
         run with a plan, only an attacker sends requests that the table of requests lacks."""
         sent = {it.digest: it for it in requests.rows if it.plan is None}
@@ -150,7 +150,7 @@ class SettlementLog:
 
     def with_later_ends(
         self, table: SettlementTable, requests: Requests, deadlines: Deadlines
-    ) -> Iterator[Batch]:
+    ) -> Iterator[Movement]:
         """Yield the rows of a table, with the outcomes that payments and trades have got since."""
         rows = (*self._register.rows(requests.end_us), *self._requested.settled)
         known = {it.opened_by: it for it in rows if it.opened_by}

@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from chainsim.results.obligations.values import BREACHES, Comparison, Kind, Outcome
+from chainsim.results.money.summary.obligations import BREACHES, Comparison, Kind, Outcome
 from chainsim.results.request_log import RequestRow
 
 EXPIRED: Final = "expired"
@@ -29,7 +29,7 @@ class Leg(NamedTuple):
     amount: int
 
 
-class Batch(msgspec.Struct, kw_only=True, gc=False):
+class Movement(msgspec.Struct, kw_only=True, gc=False):
     """Rows that differ only in one account and their amounts, such as one coupon that is owed to
     many holders. Each key of ``amounts`` is a row; most batches have one."""
 

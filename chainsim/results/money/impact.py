@@ -9,11 +9,11 @@ from fractions import Fraction
 from typing import Final
 
 from chainsim.results.changes.values import Cause
-from chainsim.results.obligations.batch import Batch
-from chainsim.results.settlements.table import SettlementTable
-from chainsim.results.settlements.totals import usage
-from chainsim.results.settlements.valuation import Valuation
-from chainsim.results.settlements.values import Impact
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.totals import usage
+from chainsim.results.money.summary.values import Impact
+from chainsim.results.money.table import SettlementTable
+from chainsim.results.money.valuation import Valuation
 from chainsim.results.summary import FaultLine
 from nodes.ledger.currencies import USD
 
@@ -106,7 +106,7 @@ def impacts(table: SettlementTable, targets: Targets, valuation: Valuation) -> t
 
 
 def _amounts(
-    table: SettlementTable, batch: Batch, account: str, valuation: Valuation
+    table: SettlementTable, batch: Movement, account: str, valuation: Valuation
 ) -> Iterator[tuple[str, int | None]]:
     """Yield (asset, amount) of what the faults made fail, be late or stay open in a row. An
     exchange of two currencies counts in both only if no rate connects them."""

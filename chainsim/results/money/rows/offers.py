@@ -10,12 +10,12 @@ from fractions import Fraction
 from chainsim.checks.money import offers, terms
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Offer, Share
-from chainsim.results.obligations.batch import Batch, Leg
-from chainsim.results.obligations.values import Kind
+from chainsim.results.money.movement import Leg, Movement
+from chainsim.results.money.summary.obligations import Kind
 from chainsim.text.amounts import unit_of
 
 
-def outstanding(books: Books, offer: Offer, today: date | None) -> list[Batch]:
+def outstanding(books: Books, offer: Offer, today: date | None) -> list[Movement]:
     """The unsettled allotments and refunds of a fixed-price offer. They are owed from its close, or
     from the settlement date if the offer is still open."""
     if offer.status == "OPEN" and (today is None or today < offer.terms.settlement_date):
@@ -35,7 +35,7 @@ def buyback_price(books: Books, offer: Offer, today: date | None) -> Fraction:
 
 def of_shares(
     books: Books, offer: Offer, shares: Iterable[Share], today: date | None
-) -> list[Batch]:
+) -> list[Movement]:
     """An offer's allotments as obligations, grouped by failure reason, followed by the refunds."""
     buyback = offer.terms.buyback
     groups: dict[tuple[str, int], dict[str, Share]] = defaultdict(dict)
@@ -55,7 +55,7 @@ def of_shares(
     return [*(_filled(offer, it, failure) for (failure, _), it in groups.items()), refunds]
 
 
-def _filled(offer: Offer, shares: Mapping[str, Share], failure: str) -> Batch:
+def _filled(offer: Offer, shares: Mapping[str, Share], failure: str) -> Movement:
     """The allotments or buy-backs of ``shares``, which are keyed by their cash accounts."""
     buyback = offer.terms.buyback
     batch = _batch(offer, "buy-back" if buyback else "allotment", failure)
@@ -72,9 +72,9 @@ def _filled(offer: Offer, shares: Mapping[str, Share], failure: str) -> Batch:
     return batch
 
 
-def _batch(offer: Offer, kind: Kind, reason: str = "") -> Batch:
+def _batch(offer: Offer, kind: Kind, reason: str = "") -> Movement:
     series = offer.security.terms
-    return Batch(
+    return Movement(
         kind=kind,
         series=series.id,
         reference=offer.terms.id,
