@@ -157,8 +157,9 @@ class Claims(Check):
         return ". ".join(sentences)
 
     def _release(self, node: NodeId) -> None:
-        """Forget the claims of a node whose disk is lost: it can only return as a new node."""
-        for key in [key for key, stored in self._stored.items() if stored.node == node]:
+        """Forget what a node claimed about itself: without its disk, it can only return as a new
+        node. Its claims about the cluster still bind every node."""
+        for key in [key for key in self._stored if key[0] == node]:
             del self._stored[key]
 
     def _contradicts(self, earlier: Claimed, later: Claimed) -> bool:

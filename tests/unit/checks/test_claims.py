@@ -98,6 +98,14 @@ def test_disk_loss_clears_the_earlier_claims_of_only_the_affected_node() -> None
     assert [finding.node for finding in result.findings] == ["v1"]
 
 
+@pytest.mark.parametrize("later", ["v0", "v1"])
+def test_disk_loss_keeps_the_claims_about_the_cluster(later: str) -> None:
+    first = claimed(1, "v0", "child/b1", "b2", "same", "cluster")
+    other = claimed(3, later, "child/b1", "other", "same", "cluster")
+    result = verdict(first, VotesLost(2_000_000, "v0"), other)
+    assert [finding.node for finding in result.findings] == [later]
+
+
 def test_check_forgets_the_key_that_was_stored_longest_ago(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(claims, "MAX_KEYS", 2)
     stored = [claimed(n, "v0", key, n, "grows") for n, key in enumerate("abac", 1)]
