@@ -97,10 +97,15 @@ def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
     return Case(name, "passed" if line.asked and not is_vacuous else "skipped", message)
 
 
-def of_rows(name: str, rows: Sequence[Row]) -> Suite:
-    """A JUnit suite with a case for each run of ``run --vary``."""
+def of_rows(name: str, rows: Sequence[Row], planned: int = 0) -> Suite:
+    """A JUnit suite with a case for each run of ``run --vary``, and an error if an interruption
+    left fewer runs than were ``planned``."""
+    cases = [_row(row) for row in rows]
+    if len(rows) < planned:
+        message = f"interrupted: only {len(rows):,} of {planned:,} runs are included"
+        cases.append(Case("run", "error", message))
     harms = (f"{row.title}: {row.money.text}" for row in rows if row.money.text)
-    return Suite(name, [_row(row) for row in rows], output="\n".join(harms))
+    return Suite(name, cases, output="\n".join(harms))
 
 
 def _row(row: Row) -> Case:

@@ -93,7 +93,6 @@ def command(request: Request, suites: list[junit.Suite]) -> ExitCode:
     if request.rank is not None:
         raise Refused("--limit searches for one value: leave out --rank")
     answer = _search(request, jobs, *ranges[0])
-    suites.append(junit.of_rows(request.scenario, answer.rows))
     _print_in_order(request, answer.rows, answer)
     return answer.exit_code
 
@@ -113,7 +112,7 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
     if not (rows := runs.rows):
         raise KeyboardInterrupt
     is_interrupted = len(rows) < runs.total
-    suites.append(junit.of_rows(request.scenario, rows))
+    suites.append(junit.of_rows(request.scenario, rows, runs.total))
     if variants.figure is None:
         _print_in_order(request, rows, None, is_interrupted=is_interrupted)
     else:

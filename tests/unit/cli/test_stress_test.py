@@ -206,11 +206,14 @@ def interrupted_in_third_run(monkeypatch):
 
 
 @pytest.mark.usefixtures("interrupted_in_third_run")
-def test_ctrl_c_keeps_the_finished_rows(chainsim):
-    done = chainsim(*RUN, *PARTIES, *STARTS, "--json")
+def test_ctrl_c_keeps_the_finished_rows_and_is_an_error_in_junit(chainsim, tmp_path):
+    done = chainsim(*RUN, *PARTIES, *STARTS, "--json", "--junit", str(tmp_path / "stress.xml"))
     found = json.loads(done.stdout)
     assert (done.returncode, found["interrupted"], len(found["runs"])) == (130, True, 2)
     assert "only 2 of 8 runs" in done.stderr
+    report = (tmp_path / "stress.xml").read_text()
+    assert 'tests="3" failures="0" errors="1"' in report
+    assert '<error message="interrupted: only 2 of 8 runs are included">' in report
 
 
 @pytest.mark.usefixtures("interrupted_in_third_run")
