@@ -188,3 +188,5 @@ class RunEnd(msgspec.Struct, frozen=True, kw_only=True):
     """Deployed validators whose final state no trace shows."""
     standing: Mapping[NodeId, str] = msgspec.field(default_factory=dict)
     """Deployed validators that were "stopped" cleanly, or that run and are "not admitted"."""
+    interrupted: bool = False
+    """Whether the run was cut short. A check then reports nothing that more time could repair."""

@@ -101,6 +101,8 @@ class Sometimes(Check):
         """Fault kind -> the reason why the fault had no effect."""
         self._seen: list[str] = []
         self._unseen: tuple[str, ...] = ()
+        self._awaited: list[str] = []
+        """The events that an interrupted run had not shown yet."""
         if not names:
             self.subscribes = ()
 
@@ -121,6 +123,9 @@ class Sometimes(Check):
 
     def at_end(self, end: RunEnd) -> None:
         missing = self._missing | self._missing_names
+        if end.interrupted:
+            self._awaited = sorted(missing)
+            return
         self._unseen = tuple(name for name in self.context.sometimes if name in missing)
         for name in self._unseen:
             idle = f" (it did nothing: {self._idle[name]})" if name in self._idle else ""
@@ -133,6 +138,8 @@ class Sometimes(Check):
     def empty(self) -> str:
         if not self._is_applicable:
             return f"the protocol shows no {', '.join(self._hidden)}"
+        if self._awaited:
+            return f"the run was interrupted before any {', '.join(self._awaited)}"
         return "" if self.context.sometimes else "the scenario names no event that must happen"
 
     def held(self) -> str:

@@ -193,9 +193,7 @@ class Measurement:
         if baseline and has_assets(scenario):
             tables, changes = self._compared(tables, baseline)
             tables = replace(tables, settlements=self._with_impacts(tables.settlements))
-        checks = self._checks(
-            last.end, instead, is_concluded=world.closed and ended != "interrupted"
-        )
+        checks = self._checks(last.end, instead, is_interrupted=ended == "interrupted")
         tables = replace(
             tables,
             requests=_resumed(tables.requests),
@@ -267,10 +265,12 @@ class Measurement:
         return replace(table, impacts=impacts(table, targets, valuation))
 
     def _checks(
-        self, end: RunEnd, instead: Sequence[CheckResult], *, is_concluded: bool
+        self, end: RunEnd, instead: Sequence[CheckResult], *, is_interrupted: bool
     ) -> tuple[CheckResult, ...]:
         given = {check.name: check for check in instead}
-        verdicts = self._suite.finish(replace(end, concluded=is_concluded))
+        is_concluded = self._world.closed and not is_interrupted
+        end = replace(end, concluded=is_concluded, interrupted=is_interrupted)
+        verdicts = self._suite.finish(end)
         for violation in self._suite.violations():
             if violation.check not in given:
                 self._world.recorder.note(violation)

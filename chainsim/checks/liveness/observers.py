@@ -189,7 +189,8 @@ class ObserverProgress(Rules):
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
         now_us = end.at_us
         for (node, height), (at_us, missing) in self._unproven.items():
-            if missing:
+            may_follow = end.interrupted and self._heights.get(node) == (height, at_us)
+            if missing and not may_follow:
                 what = (
                     f"verified no balance of {names(sorted(missing))}, though no fault prevented it"
                 )

@@ -3,7 +3,8 @@
 Validators that lag behind catch up within the same bound, and light observers within a longer one.
 The run ends with a quorum and without open requests of such clients. Timers follow the protocol's
 rules, and no replica leaves a due step undone. ``expect.within`` additionally demands that
-everything is final that long after the last fault.
+everything is final that long after the last fault. An interrupted run is judged only by the
+deadlines and rules that it has already broken.
 """
 
 from __future__ import annotations
@@ -231,20 +232,26 @@ class Liveness(ClusterCheck):
         self._timeout_us = self._leader_change_us(end)
         self._flap_us = max((it.last_change_us(end.at_us) for it in cluster.flapping), default=0)
         self._find_starvation(end.at_us)
+        if not end.interrupted:  # a fault may yet end, and a wait with it
+            self._check_final_state(end)
+        for it in [it for rules in self._rules for it in rules.at_end(end)]:
+            self.fail(it.at_us, it.node, it.height, it.what, it.category)
+        if not end.interrupted:  # the last fault, from which it counts, may be still to come
+            self._check_within(end)  # last, so that its findings displace no others
+        self.findings.sort(key=lambda finding: finding.at_us)
+        if end.concluded and not self.findings and (rest := cluster.servable()):
+            self._likely = self._diagnosis.observe(self._open_wait(*rest[0], end)).cause.remark
+
+    def _check_final_state(self, end: RunEnd) -> None:
+        """Report a missing quorum, and the validators and requests that wait for good."""
         is_stuck = self._is_stuck(end.at_us)
-        is_dead = end.concluded and not cluster.connectivity.may_have_quorum()
+        is_dead = end.concluded and not self.cluster.connectivity.may_have_quorum()
         if is_dead:
             self._report_no_quorum(end)
         elif is_stuck:
             self._report_stuck_validators(end)
         if is_stuck or is_dead or self._overdue:
             self._report_open_requests(end)
-        for it in [it for rules in self._rules for it in rules.at_end(end)]:
-            self.fail(it.at_us, it.node, it.height, it.what, it.category)
-        self._check_within(end)  # last, so that its findings displace no others
-        self.findings.sort(key=lambda finding: finding.at_us)
-        if end.concluded and not self.findings and (rest := cluster.servable()):
-            self._likely = self._diagnosis.observe(self._open_wait(*rest[0], end)).cause.remark
 
     def _leader_change_us(self, end: RunEnd) -> int:
         """The longest time-out that must expire before enough validators ask for a new leader."""
