@@ -259,7 +259,8 @@ class Validator(Table, frozen=True, kw_only=True):
     city: str = DEFAULT_NODE_CITY
     """The node's location, which selects its latencies in a city matrix."""
     owner: str = ""
-    """The controlling entity; ``chainsim seats`` counts validators by owner."""
+    """The controlling entity, which may be another validator's id. Left out: the validator is its
+    own. Faults (``owner:NAME``), ``halt_alone_never`` and ``chainsim seats`` refer to it."""
     cpu: OwnCpu | None = None
     """This node's CPU, where it differs from ``[cpu]``."""
     disk: OwnDisk | None = None

@@ -16,6 +16,7 @@ from chainsim.results.downtime.wording import cause
 from chainsim.runs.failover import yearly_downtime
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from scenarios.errors import did_you_mean, join
+from scenarios.plan.owners import named_owners, owner_of
 from scenarios.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliability
 from scenarios.schema import Scenario, Validator, declared, seats
 from scenarios.table import ROLES
@@ -95,13 +96,14 @@ class Seats:
 
     def _describe(self, name: str) -> dict[str, object]:
         members, fault_model = self.sets[name], self.fault_model
+        owners = [owner_of(it) for it in members] if named_owners(members) else []
 
         def coalitions(needed: int) -> dict[str, object]:
             return {
                 "validators": needed,
                 "by_role": smallest((it.role for it in members), needed),
                 "by_city": smallest((it.city for it in members), needed),
-                "by_owner": smallest((it.owner for it in members if it.owner), needed),
+                "by_owner": smallest(owners, needed),
             }
 
         n = len(members)

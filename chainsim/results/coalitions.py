@@ -17,6 +17,7 @@ import msgspec
 from consensus.types import Committee, Tolerance, quorum_size
 from scenarios.expect_spec import Group
 from scenarios.faults.membership import CommitteeChange
+from scenarios.plan.owners import owner_of
 from scenarios.schema import Scenario, Validator, ledger_nodes, seats
 from scenarios.table import ROLES
 
@@ -102,7 +103,9 @@ def closest(
         members = [nodes.get(id_) or Validator(id=id_, city="") for id_ in ids]
         if group in ROLES:
             return Counter(it.role for it in members if it.role == group and it.id in nodes)
-        return Counter(getattr(it, group) or f"{it.id} (no {group})" for it in members)
+        if group == "owner":
+            return Counter(map(owner_of, members))
+        return Counter(it.city or f"{it.id} (no city)" for it in members)
 
     shares = (
         Share(it.epoch, it.n, counts(it.ids), needed(it.n, it.fault_model)) for it in committees

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from rich.console import Group, RenderableType
@@ -13,11 +13,10 @@ from rich.text import Text
 
 from chainsim.results.coalitions import Coalition, smallest, to_fork, to_halt
 from consensus.types import Tolerance, max_faulty, quorum_size
+from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Validator
 
 MAX_ALTERNATIVES: Final = 6
-GROUPINGS: Final = ("role", "city", "owner")
-"""Fields of a validator that several can share."""
 
 
 def committee_view(
@@ -38,10 +37,8 @@ def committee_view(
             table.add_row(f"{what} {fork}", "", "the same")
             continue
         label = f"{what} {needed}"
-        for grouping in _groupings(members):
-            groups = [getattr(member, grouping) for member in members]
-            wording = _owners if grouping == "owner" else _alternatives
-            table.add_row(label, f"by {grouping}", wording(groups, needed))
+        for grouping, coalitions in _by_grouping(members, needed):
+            table.add_row(label, f"by {grouping}", coalitions)
             label = ""
         if label:
             table.add_row(label, "", f"any {needed} of the {n}")
@@ -51,15 +48,21 @@ def committee_view(
     )
 
 
-def _groupings(members: Sequence[Validator]) -> list[str]:
-    """Which of the attributes role, city and owner differ between the validators."""
-    return [name for name in GROUPINGS if len({getattr(m, name) for m in members}) > 1]
+def _by_grouping(members: Sequence[Validator], needed: int) -> Iterator[tuple[str, str]]:
+    """The coalitions of roles and of cities if those differ, and of owners if any is named."""
+    for grouping in ("role", "city"):
+        groups = [getattr(member, grouping) for member in members]
+        if len(set(groups)) > 1:
+            yield grouping, _alternatives(groups, needed)
+    if named := named_owners(members):
+        owners = [it for it in map(owner_of, members) if it in named or needed == 1]
+        yield "owner", _owners(owners, needed)
 
 
 def _owners(owners: Sequence[str], needed: int) -> str:
     """Lists validator owners, each with how many more validators it needs to reach ``needed``."""
     words = []
-    for owner, count in Counter(filter(None, owners)).most_common(MAX_ALTERNATIVES):
+    for owner, count in Counter(owners).most_common(MAX_ALTERNATIVES):
         more = needed - count
         words.append(owner if more <= 0 else f"{owner} + any {more} other{'s' if more > 1 else ''}")
     return "; ".join(words)

@@ -1,24 +1,40 @@
-"""The selector ``owner:NAME``, which the loader replaces with the ids of an institution's nodes."""
+"""Who owns a validator, for expectations, ``seats`` and the selector ``owner:NAME``, which the
+loader replaces with the ids of an institution's nodes."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 
 from msgspec.structs import replace
 
 from scenarios.faults import Fault, NodeFault
+from scenarios.faults.membership import AddValidator
 from scenarios.plan.attackers import client_parties
-from scenarios.schema import Scenario, seats
+from scenarios.schema import Scenario, Validator, followers, seats
+from scenarios.syntax.conversion import entries
 
 OWNER: Final = "owner:"
 
 
+def owner_of(validator: Validator) -> str:
+    """A validator without an ``owner`` is its own, and so also owns those that name its id."""
+    return validator.owner or validator.id
+
+
+def named_owners(validators: Iterable[Validator]) -> set[str]:
+    """The owners that some validator names, as opposed to validators that only own themselves."""
+    return {validator.owner for validator in validators if validator.owner}
+
+
 def owners(scenario: Scenario) -> dict[str, list[str]]:
-    """Map each owner to its validators. A validator without an ``owner`` owns itself."""
-    found: dict[str, list[str]] = {}
-    for validator in seats(scenario):
-        found.setdefault(validator.owner or validator.id, []).append(validator.id)
-    return found
+    """Map each owner to its validators, including the observers that a fault makes validators."""
+    added = {fault.node for _, fault in entries("faults", scenario.faults, AddValidator)}
+    joining = (observer for observer in followers(scenario) if observer.id in added)
+    ids_of: dict[str, list[str]] = {}
+    for validator in (*seats(scenario), *joining):
+        ids_of.setdefault(owner_of(validator), []).append(validator.id)
+    return ids_of
 
 
 def with_owners_resolved(scenario: Scenario) -> Scenario:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from scenarios.errors import ScenarioError, join, unknown
+from scenarios.plan.owners import owner_of
 from scenarios.reliability_spec import ADDED_PREFIX, OVERRIDES, FailureTimes, Kind
 from scenarios.schema import Scenario, ledger_nodes
 from scenarios.syntax.conversion import whole
@@ -25,7 +26,7 @@ def reliability_problems(
     known: dict[Kind, Collection[str] | None] = {
         "validator": [node.id for node in nodes],
         "city": cities,
-        "owner": [node.owner for node in nodes if node.owner],
+        "owner": list(dict.fromkeys(map(owner_of, nodes))),
     }
     found: list[ScenarioError] = []
     for kind, plural in OVERRIDES.items():

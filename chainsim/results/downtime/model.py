@@ -16,6 +16,7 @@ from typing import Final
 
 import msgspec
 
+from scenarios.plan.owners import named_owners, owner_of
 from scenarios.reliability_spec import OVERRIDES, Kind, Reliability
 from scenarios.schema import Validator
 
@@ -47,13 +48,15 @@ class Unit(msgspec.Struct, frozen=True):
 
 
 def units_of(members: Sequence[Validator], reliability: Reliability) -> tuple[Unit, ...]:
-    """List the validators, cities and owners of ``members`` that have failure and repair times."""
+    """List the validators, cities and owners of ``members`` that have failure and repair times.
+    The default for owners doesn't apply to a validator that only owns itself."""
     units = []
+    owners = named_owners(members).union(reliability.overrides("owner"))
     for kind in OVERRIDES:
         groups: dict[str, list[str]] = {}
         for member in members:
-            name = member.id if kind == "validator" else getattr(member, kind)
-            if name or kind == "city":
+            name = {"validator": member.id, "city": member.city, "owner": owner_of(member)}[kind]
+            if kind != "owner" or name in owners:
                 groups.setdefault(name, []).append(member.id)
         for name, ids in groups.items():
             times = reliability.times(kind, name)

@@ -61,6 +61,41 @@ def test_owner_of_two_of_four_validators_is_named() -> None:
     }
 
 
+def test_validator_without_an_owner_owns_those_that_name_it_for_gates_seats_and_faults(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
+    network = NETWORK.replace('"South"', '"b"')
+    assert unmet({}, network) == {
+        "halt_alone_never owner": "2 of b",
+        "fork_alone_never owner": "2 of b",
+    }
+    (tmp_path / "placed.toml").write_text(network)
+    assert "by owner  b; North + any 1 other" in chainsim("seats", "placed.toml").stdout
+    times = {"reliability": {"owner": {"mtbf": "1y", "mttr": "8h"}}}
+    report = api.seats(network, times).report["current"]
+    assert report["halt"]["by_owner"][0] == {"groups": ("b",), "members": 2}
+    units = {it["name"]: it["validators"] for it in report["downtime"]["units"]}
+    assert units == {"North": ("a",), "b": ("b", "c")}
+    crash = {"kind": "crash", "node": "owner:b", "at": "1s"}
+    assert api.load(network, {"faults": [crash]}).faults[0].nodes == ("b", "c")
+
+
+def test_fault_on_an_owner_hits_the_observer_that_the_gate_counts_once_it_joins() -> None:
+    observers = [{"id": "e", "owner": "North"}, {"id": "f", "owner": "North"}]
+    faults = [
+        {"kind": "crash", "node": "owner:North", "at": "3s"},
+        {"kind": "add-validator", "node": "e", "at": "1s"},
+    ]
+    loaded = api.load(NETWORK, {"observers": observers, "faults": faults})
+    assert loaded.faults[0].nodes == ("a", "e")
+
+
+def test_seats_names_an_owner_of_all_validators(chainsim: Chainsim) -> None:
+    owned = ",".join(f'{{id="v{number}",owner="One"}}' for number in range(4))
+    done = chainsim("seats", "explore-protocol", "--set", f"validators=[{owned}]")
+    assert "by owner  One" in done.stdout
+
+
 def test_downtime_expectation_uses_exactly_the_figure_that_the_seats_command_reports() -> None:
     (hours,) = api.seats(NETWORK).table["downtime_hours_per_year"]
     below = int(hours * 3.6e9)
