@@ -18,7 +18,6 @@ from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Obligation
 from chainsim.results.money.summary.row_wording import LIMITS
 from chainsim.results.outcome import Outcome, outcome_of
-from chainsim.results.service import tracker
 from chainsim.results.service.periods import ClientDowntime, Outage, Period
 from chainsim.results.summary import FaultLine, NodeLine
 from chainsim.results.verdict import RESOURCES
@@ -31,7 +30,7 @@ MAX_FAULTS: Final = 20
 MAX_ABSENCES: Final = 2
 """The number of different outages of users whose times are given."""
 PAID_BY: Final = {"coupon": "COUPON_PAY", "redemption": "REDEEM"}
-SLOW_RETURNS: Final = (tracker.ROUNDS_APART, tracker.NEXT_ROUND, tracker.RECOVERING)
+SLOW_RETURNS: Final = ("rounds-apart", "next-round", "recovering")
 """The reasons for which service does not resume as soon as enough validators are back."""
 
 
@@ -190,7 +189,8 @@ class Causes:
         back_us = max(it.until_us for it in outage.periods if it.state == "no-quorum")
         after_us = outage.until_us - back_us
         if 10 * after_us >= outage.length_us:
-            why = next((f": {it.cause}" for it in outage.periods if it.cause in SLOW_RETURNS), "")
+            returns = (period for period in outage.periods if period.reason.kind in SLOW_RETURNS)
+            why = next((f": {period.cause}" for period in returns), "")
             yield f"once enough were back, there was no service for {long_duration(after_us)}{why}"
 
     def _failed_leader(self, period: Period) -> str:

@@ -4,16 +4,12 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Iterator
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from chainsim.results.outcome import LONG_OUTAGE_US
 from chainsim.results.service.periods import OUTAGE_STATES, Outage
 from chainsim.results.summary import RunSummary
 from scenarios.rng import PPM
-
-FIRST_ELECTION: Final = "first election"
-"""The cause that summaries store for the time before the first leader. If elections failed or disks
-were slow, further words follow."""
 
 
 class Day(NamedTuple):
@@ -32,12 +28,13 @@ def interruptions(summary: RunSummary) -> list[Outage]:
 
 def is_start_up(summary: RunSummary, outage: Outage) -> bool:
     """Whether an outage is a brief first election that no fault can have prolonged."""
-    causes = {it.cause for it in outage.periods}
+    reasons = [period.reason for period in outage.periods]
+    is_troubled = any(reason.elections or reason.outlasted_us for reason in reasons)
     is_disturbed = any(it.began and it.from_us < outage.until_us for it in summary.effective_faults)
     return (
         outage.length_us < LONG_OUTAGE_US
-        and all(it.startswith(FIRST_ELECTION) for it in causes)
-        and (causes == {FIRST_ELECTION} or not is_disturbed)
+        and all(reason.kind == "first-election" for reason in reasons)
+        and not (is_troubled and is_disturbed)
     )
 
 

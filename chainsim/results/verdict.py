@@ -14,7 +14,6 @@ from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, Failure, Outcome, idle_faults, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import OUTAGE_STATES, Outage, Service
-from chainsim.results.service.saturation import WINDOWS_FULL
 from chainsim.results.summary import CheckLine, FaultLine, NodeLine, RunSummary, Transactions
 from chainsim.simulation.meter import ResourceUse
 from chainsim.text.amounts import amount
@@ -263,8 +262,9 @@ def recorded_losses(summary: RunSummary) -> Iterator[str]:
 
 def full_windows(service: Service) -> Iterator[str]:
     """Say for how long the clients' request windows limited the throughput, if they did."""
-    if length_us := sum(it.length_us for it in service.periods if it.cause == WINDOWS_FULL):
-        yield f"throughput was limited for {long_duration(length_us)} because {WINDOWS_FULL}"
+    if limited := [period for period in service.periods if period.reason.kind == "windows-full"]:
+        length = long_duration(sum(period.length_us for period in limited))
+        yield f"throughput was limited for {length} because {limited[0].cause}"
 
 
 def lag(

@@ -7,7 +7,6 @@ from itertools import pairwise
 import pytest
 
 from chainsim.explore.generate.budget import Usage
-from chainsim.results.service.tracker import NEXT_ROUND, ROUNDS_APART
 from chainsim.results.verdict import concerns
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
@@ -155,7 +154,7 @@ def test_three_consecutive_failed_proposers_cost_three_doubling_timeouts(timeout
 def test_outage_lasts_until_restarted_validators_reach_the_round_of_the_others(faults):
     # Round 9 is the first to last over 300 s, and rounds 0 to 8 take 511 s.
     outage = last_outage(run(f"faults=[{faults}]"))
-    assert (outage.cause, outage.length_us) == (ROUNDS_APART, about(511))
+    assert (outage.reason.kind, outage.length_us) == ("rounds-apart", about(511))
 
 
 @pytest.mark.slow
@@ -166,7 +165,7 @@ def test_early_round_change_resumes_within_three_status_intervals():
 @pytest.mark.slow
 def test_early_round_change_without_resending_waits_for_the_end_of_the_round():
     outage = last_outage(run(f"faults=[{BOTH_RETURN}]", EARLY))
-    assert (outage.cause, outage.until_us) == (NEXT_ROUND, about(6 + 511))
+    assert (outage.reason.kind, outage.until_us) == ("next-round", about(6 + 511))
 
 
 @pytest.mark.slow
@@ -179,7 +178,7 @@ def test_outage_outlasts_a_healed_partition_until_the_next_round_begins(transpor
     )
     result = run(*settings)
     assert max(block_gaps(result)) == about(3 + 6 + 12 + 24 + 48 + 96 + 192)
-    assert last_outage(result).cause == NEXT_ROUND
+    assert last_outage(result).reason.kind == "next-round"
     assert "from 4 s (240 s of it no quorum" in next(concerns(result))
     assert max(block_gaps(run(*settings, RESEND))) < 260 * SECOND
 

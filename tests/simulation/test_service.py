@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import msgspec
 import pytest
 
 from chainsim.results.service.periods import Period, Service, overlay
+from chainsim.results.service.reasons import Reason
 from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
@@ -114,7 +116,8 @@ def test_full_disks_lose_the_quorum_and_the_attempted_rounds_are_counted():
     faults = '{ kind = "full", nodes = ["v2", "v3"], at = "5s" }'
     summary = run(faults, 'consensus.protocol = "qbft"', stop="8s", n=5)
     cause = "v2, v3 are out of disk space"
-    assert impaired(summary) == [Period("no-quorum", 5 * SECOND, 60 * SECOND, cause)]
+    reason = Reason("validators-out", ("v2", "v3"), (0,), ("out of disk space",) * 2)
+    assert impaired(summary) == [Period("no-quorum", 5 * SECOND, 60 * SECOND, cause, reason)]
     assert (summary.view_changes, summary.view_changes_attempted) == (0, 4)  # 2 + 4 + 8 + 16 s
     assert summary.settlement.market["unrecovered"]
 
@@ -128,8 +131,9 @@ def test_a_silent_validator_does_not_count_towards_the_quorum():
     faults = """{ kind = "byzantine", node = "v3", behaviour = "silent" },
         { kind = "pause", node = "v2", at = "10s", for = "5s" }"""
     cause = "v2 is paused; v3 is silent"
+    reason = Reason("validators-out", ("v2", "v3"), (0, 1), ("paused", "silent"))
     assert impaired(run(faults, stop="2s")) == [
-        Period("no-quorum", 10 * SECOND, 15 * SECOND, cause)
+        Period("no-quorum", 10 * SECOND, 15 * SECOND, cause, reason)
     ]
 
 
@@ -174,6 +178,21 @@ def test_load_of_twice_the_capacity_is_reported_as_saturation_and_not_as_an_outa
     assert (period.state, period.cause[: len(cause)]) == ("saturated", cause)
     assert period.length_us == pytest.approx(6 * SECOND, abs=2 * SECOND)
     assert summary.settlement.market["longest_recovery_us"] == 0
+
+
+@pytest.mark.parametrize(
+    ("cause", "kind"),
+    [
+        ("", "none"),
+        ("v0 is down", "recorded"),
+        ("first election, and 2 elections failed", "first-election"),
+        ("requests are sent again and validators catch up", "recovering"),
+    ],
+)
+def test_a_stored_period_without_a_reason_keeps_its_cause_and_gets_a_kind(cause, kind):
+    stored = {"state": "stalled", "from_us": 0, "until_us": 1, "cause": cause}
+    period = msgspec.convert(stored, Period)
+    assert (period.cause, period.reason.kind) == (cause, kind)
 
 
 def test_a_timeline_cell_shows_an_outage_much_shorter_than_the_cell():

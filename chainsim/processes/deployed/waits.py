@@ -18,7 +18,8 @@ from typing import Final
 from chainsim.checks.context import CheckContext
 from chainsim.results.history import History
 from chainsim.results.service.periods import OUTAGE_STATES, Period, extend, overlay, uncovered
-from chainsim.results.service.tracker import UNANSWERED, ServiceTracker
+from chainsim.results.service.reasons import Reason
+from chainsim.results.service.tracker import ServiceTracker
 from chainsim.results.spans import Spans
 from chainsim.trace import records
 from chainsim.trace.records import Executed, NodeChanged, Record, Refused, Submitted
@@ -112,10 +113,11 @@ class Waits:
             self._close(client, number, at_us)
             if number in self._unrecorded.get(client, ()):
                 due_us = self._due_us(number - self._origin_us)
-                cause = f"no trace of a request of {request.sender}"
-                self._suspected.append(Period("unknown", due_us, at_us, cause))
+                reason = Reason("unrecorded", subject=request.sender)
+                self._suspected.append(Period("unknown", due_us, at_us, reason=reason))
             elif sent_us is not None and client in self._away:
-                self._suspected.append(Period("stalled", self._due_us(sent_us), at_us, UNANSWERED))
+                span = self._due_us(sent_us), at_us
+                self._suspected.append(Period("stalled", *span, reason=Reason("unanswered")))
         if batch.requests and not self._context.block_limit(batch):
             self._served_us = at_us
 
@@ -131,7 +133,8 @@ def _leaderless(history: History, untraced: Container[NodeId], end_us: int) -> I
         for stop in () if lead.node in untraced else history.stops.get(lead.node, ()):
             span = max(stop.from_us, lead.at_us), min(stop.until_us, until_us)
             if span[0] < span[1]:
-                yield Period("changing-leader", *span, f"{lead.node} is {stop.state}")
+                reason = Reason("leader-out", (lead.node,), states=(stop.state,))
+                yield Period("changing-leader", *span, reason=reason)
 
 
 def _union(periods: Iterable[Period]) -> list[Period]:

@@ -8,7 +8,9 @@ from itertools import groupby
 from typing import Final, Literal
 
 import msgspec
+from msgspec.structs import force_setattr, replace
 
+from chainsim.results.service.reasons import NO_REASON, Reason, recorded_reason
 from chainsim.results.spans import Spans
 from chainsim.text.names import shown_node
 from chainsim.text.quantities import long_duration, seconds
@@ -37,6 +39,14 @@ class Period(msgspec.Struct, frozen=True):
     from_us: int
     until_us: int
     cause: str = ""
+    """The wording of ``reason``, as outputs show and store it."""
+    reason: Reason = NO_REASON
+
+    def __post_init__(self) -> None:
+        if self.reason.kind != "none":
+            force_setattr(self, "cause", self.cause or str(self.reason))
+        elif self.cause:
+            force_setattr(self, "reason", recorded_reason(self.cause))
 
     @property
     def length_us(self) -> int:
@@ -210,21 +220,17 @@ def uncovered(periods: Iterable[Period], cover: Sequence[Period]) -> Iterator[Pe
         from_us, index = period.from_us, first
         while index < len(cover) and cover[index].from_us < period.until_us:
             if from_us < cover[index].from_us:
-                yield Period(period.state, from_us, cover[index].from_us, period.cause)
+                yield replace(period, from_us=from_us, until_us=cover[index].from_us)
             from_us = cover[index].until_us
             index += 1
         if from_us < period.until_us:
-            yield Period(period.state, from_us, period.until_us, period.cause)
+            yield replace(period, from_us=from_us)
 
 
 def extend(periods: list[Period], period: Period) -> None:
     """Append a period unless it is empty, merging it with an equal neighbour."""
-    last = periods[-1] if periods else None
-    if last and (last.state, last.cause, last.until_us) == (
-        period.state,
-        period.cause,
-        period.from_us,
-    ):
-        periods[-1] = msgspec.structs.replace(last, until_us=period.until_us)
+    last = periods[-1] if periods and periods[-1].until_us == period.from_us else None
+    if last and (last.state, last.reason) == (period.state, period.reason):
+        periods[-1] = replace(last, until_us=period.until_us)
     elif period.length_us > 0:
         periods.append(period)

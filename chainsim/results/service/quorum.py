@@ -8,7 +8,7 @@ from itertools import chain
 from typing import Final
 
 from chainsim.results.service.periods import Period, extend
-from chainsim.text.names import names
+from chainsim.results.service.reasons import Kind, Reason
 from chainsim.trace.availability import Availability
 from chainsim.trace.quorums import Link, voters
 from chainsim.trace.records import FlappingLinks
@@ -30,8 +30,8 @@ class QuorumLoss:
         self._flapping: tuple[FlappingLinks, ...] = ()
         self._since_us = 0
         self._periods: Final[list[Period]] = []
-        self._causes: dict[tuple[bool, ...], str] = {}
-        """Caches why there is no quorum ("" if there is one) by which flapping links are down."""
+        self._reasons: dict[tuple[bool, ...], Reason | None] = {}
+        """Caches why there is no quorum (None if there is one) by which flapping links are down."""
         self.working: frozenset[NodeId] = frozenset()
         """The members that take part while all flapping links are up; empty without a quorum."""
 
@@ -41,7 +41,7 @@ class QuorumLoss:
             extend(self._periods, period)
         self._committee, self.out, self.working = now.committee, now.out, now.working
         self._cut, self._flapping = frozenset(now.links.cut), now.links.flapping
-        self._since_us, self._causes = at_us, {}
+        self._since_us, self._reasons = at_us, {}
 
     def periods(self, until_us: int) -> list[Period]:
         """All periods without a quorum up to ``until_us``, at or after the last change."""
@@ -59,30 +59,24 @@ class QuorumLoss:
     def _pending(self, until_us: int, from_us: int = 0) -> Iterator[Period]:
         at_us, flapping = max(from_us, self._since_us), self._flapping
         flaps = sum(2 * (until_us - self._since_us) // (it.down_us + it.up_us) for it in flapping)
-        is_steady = not self.working or not self._cause((True,) * len(flapping))
+        is_steady = not self.working or not self._reason((True,) * len(flapping))
         if is_steady or flaps > MAX_FLAPS:
             flapping = ()
         while at_us < until_us:
             next_us = min((until_us, *(it.next_change_us(at_us) for it in flapping)))
-            if cause := self._cause(tuple(it.is_down(at_us) for it in flapping)):
-                yield Period("no-quorum", at_us, next_us, cause)
+            if reason := self._reason(tuple(it.is_down(at_us) for it in flapping)):
+                yield Period("no-quorum", at_us, next_us, reason=reason)
             at_us = next_us
 
-    def _cause(self, down: tuple[bool, ...]) -> str:
-        if down not in self._causes:
+    def _reason(self, down: tuple[bool, ...]) -> Reason | None:
+        if down not in self._reasons:
             flapped = (it.links for it, off in zip(self._flapping, down, strict=False) if off)
-            self._causes[down] = self._explain(self._cut.union(*flapped))
-        return self._causes[down]
+            self._reasons[down] = self._explain(self._cut.union(*flapped))
+        return self._reasons[down]
 
-    def _explain(self, cut: frozenset[Link]) -> str:
+    def _explain(self, cut: frozenset[Link]) -> Reason | None:
         if voters(self._committee, self.out, cut, gossip=self._gossip):
-            return ""
-        groups: dict[str, list[NodeId]] = {}
-        for node, why in self.out.items():
-            groups.setdefault(why, []).append(node)
-        parts = [
-            f"{names(nodes)} {'are' if nodes[1:] else 'is'} {why}" for why, nodes in groups.items()
-        ]
-        if self._committee.n - len(self.out) >= self._committee.quorum:
-            parts.append("links between validators are cut")
-        return "; ".join(parts)
+            return None
+        are_enough = self._committee.n - len(self.out) >= self._committee.quorum
+        kind: Kind = "links-cut" if are_enough else "validators-out"
+        return Reason(kind, tuple(self.out), states=tuple(self.out.values()))

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from chainsim.results.service.periods import Period
+from chainsim.results.service.reasons import Reason
 from chainsim.trace.records import Delayed
 
 QUEUES: Final = {
@@ -17,7 +18,6 @@ QUEUES: Final = {
     "downlink": "downlink",
     "disk": "disk",
 }
-WINDOWS_FULL: Final = "clients' windows are full (genesis.policies.request_window)"
 DELAY_SHARE: Final = 4
 """A queue explains a request's latency if its delay is at least the latency divided by this."""
 
@@ -65,8 +65,8 @@ class Saturation:
             _add(spans, now_us - open_us + self.late_us, now_us)
         return (Period("saturated", *span) for span in spans)
 
-    def cause(self, period: Period) -> str:
-        """The resource or limit that made requests late in this period; empty if none did."""
+    def reason(self, period: Period) -> Reason | None:
+        """The resource or limit that made requests late in this period; None if none did."""
         from_us, until_us = period.from_us, period.until_us
         results = self._results[
             bisect_left(self._results, (from_us,)) : bisect_left(self._results, (until_us + 1,))
@@ -84,18 +84,20 @@ class Saturation:
         if last - first > 1:
             limits = self._limits[self._blocks[first][1] : self._blocks[last - 1][1]]
             if 2 * len(limits) >= last - first - 1:
-                return f"blocks are full (consensus.{Counter(limits).most_common(1)[0][0]})"
-        return WINDOWS_FULL if is_held_back and not is_own else ""
+                return Reason("blocks-full", subject=Counter(limits).most_common(1)[0][0])
+        return Reason("windows-full") if is_held_back and not is_own else None
 
-    def queue(self, from_us: int, until_us: int, latency_us: int, *, links: bool = True) -> str:
-        """Name the slowest queue of a period and its node, if it explains ``latency_us``."""
+    def queue(
+        self, from_us: int, until_us: int, latency_us: int, *, links: bool = True
+    ) -> Reason | None:
+        """The slowest queue of a period and its node, if it explains ``latency_us``."""
         first = bisect_left(self._delays, from_us, key=lambda it: it.at_us)
         last = bisect_right(self._delays, until_us, key=lambda it: it.at_us)
         delays = (it for it in self._delays[first:last] if links or it.queue != "link")
         worst = max(delays, key=lambda it: it.delay_us, default=None)
         if worst is None or DELAY_SHARE * worst.delay_us < latency_us:
-            return ""
-        return f"the {QUEUES[worst.queue]} of {worst.node}"
+            return None
+        return Reason("queue-full", (worst.node,), subject=QUEUES[worst.queue])
 
 
 def _add(spans: list[tuple[int, int]], from_us: int, until_us: int) -> None:

@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from msgspec import UNSET
+from msgspec.structs import replace
 
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.request_log import RequestLog, RequestRow
@@ -33,8 +34,9 @@ from chainsim.results.service.periods import (
     uncovered,
 )
 from chainsim.results.service.quorum import QuorumLoss
+from chainsim.results.service.reasons import Kind, Reason
 from chainsim.results.service.saturation import Saturation
-from chainsim.text.names import names
+from chainsim.results.spans import NEVER_US, Spans
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached
@@ -43,15 +45,6 @@ from consensus.types import NodeId
 from scenarios.faults import Fault
 from scenarios.opening_hours import OpeningHours
 from scenarios.rng import PPM
-
-RECOVERING: Final = "requests are sent again and validators catch up"
-ROUNDS_APART: Final = "validators wait for their round timers to bring them into one round"
-NEXT_ROUND: Final = "validators wait for the next round, as lost messages are not sent again"
-RECONNECTING: Final = "connections recover after a fault"
-UNKNOWN: Final = "a quorum is up, but no request becomes final"
-UNANSWERED: Final = "no request becomes final"
-UNREACHABLE: Final = "all clients are cut off from the validators"
-EMPTY: Final = "only empty blocks are decided"
 
 
 class ServiceTracker:
@@ -95,7 +88,7 @@ class ServiceTracker:
         """When the next block was due, during the current gap between results."""
         self._parent_us: int | None = None if self._context.protocol.opaque else 0
         """When the last block was proposed, if the protocol shows that."""
-        self._gap_cause = ""
+        self._gap_cause: Reason | None = None
         """Why the leader is being replaced in the current gap between results, if it is."""
         self._blocked_us = 0
         """The last time at which a request waited without a working leader or without a quorum."""
@@ -110,7 +103,7 @@ class ServiceTracker:
         """Sorted periods that ``collect`` derives from waits whose ends no client recorded."""
         self._unknown: Final[list[Period]] = []
         """The periods in which a quorum depended on untraced validators."""
-        self._unknown_since = (0, "")
+        self._unknown_since: tuple[int, Reason | None] = (0, None)
         """The start and cause of the current period in ``_unknown``; no cause if there is none."""
 
     def listen(self, recorder: Recorder) -> None:
@@ -137,14 +130,38 @@ class ServiceTracker:
         outages = overlay(gaps, self._quorum.periods(until_us))
         periods = overlay(self._saturated(now_us, outages), outages)
         since_us, cause = self._unknown_since
-        unknown = [*self._unknown, *[Period("unknown", since_us, until_us, cause)] * bool(cause)]
+        unknown = [*self._unknown]
+        if cause:
+            unknown.append(Period("unknown", since_us, until_us, reason=cause))
         periods = overlay(self.inferred, overlay(unknown, periods))
         merged: list[Period] = []
         for period in overlay([Period("serving", 0, until_us)], periods):
             extend(merged, period)
         clients = self._absences.totals(until_us, periods)
         both = self._absences.down_and_cut_off(until_us) or UNSET
-        return Service(tuple(merged), clients, hours=self.hours or UNSET, down_and_cut_off=both)
+        return Service(
+            self._with_faults(merged), clients, hours=self.hours or UNSET, down_and_cut_off=both
+        )
+
+    def _with_faults(self, periods: list[Period]) -> tuple[Period, ...]:
+        """Adds to each reason the faults that were active in its period, on its nodes if any."""
+        times: dict[tuple[int, frozenset[NodeId]], list[tuple[int, int]]] = {}
+        for line in self._history.faults:
+            span = line.from_us, NEVER_US if line.until_us is None else line.until_us
+            times.setdefault((line.index, frozenset(line.nodes)), []).append(span)
+        active = {fault: Spans(spans) for fault, spans in times.items()}
+
+        def completed(period: Period) -> Period:
+            named = period.reason.nodes
+            faults = {
+                index
+                for (index, nodes), spans in active.items()
+                if spans.within(period.from_us, period.until_us)
+                and not (named and nodes and nodes.isdisjoint(named))
+            }
+            return replace(period, reason=replace(period.reason, faults=tuple(sorted(faults))))
+
+        return tuple(each if each.state == "serving" else completed(each) for each in periods)
 
     def _saturated(self, now_us: int, outages: list[Period]) -> Iterable[Period]:
         sent = self._cluster.requests.sent.items()
@@ -153,8 +170,8 @@ class ServiceTracker:
         waits = (self._waited_us(it, now_us) for it in oldest if it and it.client not in apart)
         for period in uncovered(self._saturation.late(now_us, max(waits, default=0)), outages):
             is_long = period.length_us >= self._context.parameters.request_timeout_us
-            if is_long and (cause := self._saturation.cause(period)):
-                yield Period("saturated", period.from_us, period.until_us, cause)
+            if is_long and (cause := self._saturation.reason(period)):
+                yield Period("saturated", period.from_us, period.until_us, reason=cause)
 
     def _waited_us(self, row: RequestRow, now_us: int) -> int:
         """The time for which a request has waited, not counting its client's downtime."""
@@ -220,14 +237,14 @@ class ServiceTracker:
             return
         if self._parent_us <= since_us + self._context.parameters.block_interval_us:
             if self._context.protocol.rounds and block and not block.certificate.view:
-                self._gap_cause = ""
+                self._gap_cause = None
             if not self._gap_cause:
                 self._due_us = self._next_block_us(since_us)
 
     def _end_gap(self, at_us: int) -> None:
         if self._gap_us is not None:
             self._gaps.extend(self._outages(at_us, self._blocked_us))
-        self._gap_us, self._gap_cause, self._led_us = None, "", None
+        self._gap_us, self._gap_cause, self._led_us = None, None, None
 
     def _outages(self, until_us: int, blocked_us: int) -> list[Period]:
         """Splits the current gap between results into a leader change and a later stall."""
@@ -237,7 +254,7 @@ class ServiceTracker:
         if stall := self._stall_after_election(until_us):
             if change := self._outage(since_us, self._due_us, stall.from_us, cause, blocked_us):
                 return [change, stall]
-            cause = ""
+            cause = None
         outage = self._outage(since_us, self._due_us, until_us, cause, blocked_us)
         return [outage] if outage else []
 
@@ -256,7 +273,12 @@ class ServiceTracker:
         self._led_us = None
 
     def _outage(
-        self, since_us: int, due_us: int, until_us: int, leader_cause: str = "", blocked_us: int = 0
+        self,
+        since_us: int,
+        due_us: int,
+        until_us: int,
+        leader_cause: Reason | None = None,
+        blocked_us: int = 0,
     ) -> Period | None:
         """The outage within a gap between results; None if normal delays explain the gap."""
         parameters, bounds = self._context.parameters, self._cluster.bounds
@@ -268,14 +290,20 @@ class ServiceTracker:
             lost_us = self._quorum.first_loss_us(since_us, until_us)
             if lost_us is not None and lost_us <= due_us + parameters.request_timeout_us:
                 can_meet = conduct.joins_early or self._returned_in_one_round
-                cause = NEXT_ROUND if can_meet and not conduct.resends else ROUNDS_APART
-                return Period("stalled", max(due_us, lost_us), until_us, cause)
+                kind: Kind = "next-round" if can_meet and not conduct.resends else "rounds-apart"
+                return Period("stalled", max(due_us, lost_us), until_us, reason=Reason(kind))
         failed = length_us > self.late_us and self._history.failed_elections(since_us, until_us)
         if leader_cause or failed:
-            cause = explained(leader_cause, self._cluster, self._history, since_us, until_us)
-            return Period("changing-leader", due_us, until_us, cause)
+            cause = explained(
+                leader_cause or Reason("elections"),
+                self._cluster,
+                self._history,
+                since_us,
+                until_us,
+            )
+            return Period("changing-leader", due_us, until_us, reason=cause)
         if (lost_us := self._quorum.first_loss_us(since_us, until_us)) is not None:
-            return Period("stalled", max(due_us, lost_us), until_us, RECOVERING)
+            return Period("stalled", max(due_us, lost_us), until_us, reason=Reason("recovering"))
         # Only work that was queued early counts: retransmissions can fill queues in a deadlock.
         late_us = self.late_us
         conditions = bounds.conditions(
@@ -292,18 +320,20 @@ class ServiceTracker:
         if length_us <= limit_us:
             return None
         if self._is_unreachable:
-            return Period("stalled", due_us, until_us, UNREACHABLE)
+            return Period("stalled", due_us, until_us, reason=Reason("clients-cut-off"))
         fault_us, recovery_us = self._cluster.last_fault_us, self._context.link_recovery_us
         may_reconnect = fault_us and recovery_us and not self._were_all_blocked
         if may_reconnect and until_us <= fault_us + recovery_us + allowed_us:
-            return Period("stalled", due_us, until_us, RECONNECTING)
+            return Period("stalled", due_us, until_us, reason=Reason("reconnecting"))
         cluster = self._cluster
         is_empty = cluster.empty_blocks > 1 and cluster.filled_us <= since_us
         if is_empty and cluster.is_growing(since_us, until_us):
-            return Period("stalled", due_us, until_us, EMPTY)
+            return Period("stalled", due_us, until_us, reason=Reason("empty-blocks"))
         full = self._saturation.queue(since_us, until_us, late_us)
-        cause = UNANSWERED if self.untraced else UNKNOWN
-        return Period("stalled", due_us, until_us, f"{full} is saturated" if full else cause)
+        cause = Reason("unanswered" if self.untraced else "unexplained")
+        return Period(
+            "stalled", due_us, until_us, reason=replace(full, kind="queue-stuck") if full else cause
+        )
 
     def _blame_leader(self, leader: NodeId | None = None) -> bool:
         """If the leader is unable to work while a quorum is able, record it as the cause of the
@@ -312,9 +342,11 @@ class ServiceTracker:
         if self._gap_us is None or not self._quorum.working or not leader:
             return False
         if leader not in self._quorum.working:
-            cause = f"{leader} is {self._quorum.out.get(leader, 'cut off')}"
+            cause = Reason(
+                "leader-out", (leader,), states=(self._quorum.out.get(leader, "cut off"),)
+            )
         elif self._availability.is_changing:
-            cause = f"validators give up on {leader}"
+            cause = Reason("leader-abandoned", (leader,))
         else:
             return False
         self._gap_cause = self._gap_cause or cause
@@ -358,7 +390,7 @@ class ServiceTracker:
         self._blame_leader(before)
         self._note_blocked(record.at_us)
         if self._gap_us is not None and not self._gap_cause:
-            self._gap_cause = f"{before} lost its term" if before else "first election"
+            self._gap_cause = Reason("term-lost", (before,)) if before else Reason("first-election")
         self._led_us = None if self._gap_us is None else record.at_us
         self._update_gap(record.at_us)
 
@@ -412,8 +444,8 @@ class ServiceTracker:
     def _note_unknown(self, at_us: int) -> None:
         since_us, cause = self._unknown_since
         if cause:
-            extend(self._unknown, Period("unknown", since_us, at_us, cause))
+            extend(self._unknown, Period("unknown", since_us, at_us, reason=cause))
         working = self._quorum.working
         untraced = sorted(working & self.untraced)
         is_unknown = untraced and len(working) - len(untraced) < self._availability.committee.quorum
-        self._unknown_since = at_us, f"no trace of {names(untraced)}" if is_unknown else ""
+        self._unknown_since = at_us, Reason("untraced", tuple(untraced)) if is_unknown else None
