@@ -19,8 +19,8 @@ from scenarios.schema import Scenario
 from scenarios.workload.coupons import Coupons
 from scenarios.workload.offer import Offer
 from tests.properties.generated import Run
+from tests.properties.real_days import PARTIES
 
-PARTIES = ("alder", "birch", "cedar", "central", "treasury")
 NEW_NAMES = {
     "renamed-parties": ("zelko", "maple", "aspen", "reserve", "borrower"),
     "renamed-in-order": ("aspen", "beech", "carob", "charter", "republic"),
@@ -41,10 +41,11 @@ def with_idle_period(scenario: Scenario) -> Scenario:
 
 def with_renamed_parties(scenario: Scenario, names: tuple[str, ...]) -> Scenario:
     """Rename the parties, and with them their clients and accounts."""
-    return load_text(_renamed(resolved_toml(scenario), names))
+    return load_text(renamed_in(resolved_toml(scenario), names))
 
 
-def _renamed(text: str, names: tuple[str, ...]) -> str:
+def renamed_in(text: str, names: tuple[str, ...]) -> str:
+    """Replace the quoted ids of the parties and of their accounts."""
     new = dict(zip(PARTIES, names, strict=True))
     return re.sub(rf'(?<=")({"|".join(new)})(?=["/])', lambda it: new[it[0]], text)
 
@@ -94,7 +95,7 @@ def differences(relation: str, before: Run, after: Run) -> list[str]:
     """One phrase for each figure or amount of money that the relation wrongly changes."""
     old, new = _facts(before), _facts(after)
     if relation in NEW_NAMES:
-        old = {_renamed(name, NEW_NAMES[relation]): value for name, value in old.items()}
+        old = {renamed_in(name, NEW_NAMES[relation]): value for name, value in old.items()}
     free = OF_THE_SIMULATION if relation == "idle-period" else ()
     return [
         f"{name} {old.get(name)} becomes {new.get(name)}"

@@ -36,6 +36,8 @@ class Run(NamedTuple):
     skipped: int = 0
     """The part of ``messages`` that belongs to skipped idle time."""
     balances: object = None
+    holdings: Mapping[tuple[str, str, str], int] = {}
+    """The balances of the most advanced validator, by account, asset and partition."""
     finals_us: tuple[int | None, ...] = ()
     figures: Mapping[str, str] = {}
     """The value of each known figure, marked if it is only a lower bound."""
@@ -76,9 +78,11 @@ def run(scenario: Scenario, max_events: int = MAX_EVENTS) -> Run:
         reason = "" if liveness.judged else liveness.detail
         messages = world.progress().messages
         outcome = Run(_failed(result.checks), messages, reason, result.exit_code, result.digest)
+        latest = max(result.end.ledgers.values(), key=lambda ledger: ledger.height, default=None)
         outcome = outcome._replace(
             skipped=world.skipper.skipped_messages,
             balances={node: it.balances for node, it in result.end.ledgers.items()},
+            holdings=latest.balances if latest else {},
             finals_us=tuple(row.final_us for row in result.measures.tables.requests.rows),
             figures={
                 name: f"{'at least ' * it.at_least}{it.value}"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shlex
 import sys
+from collections.abc import Sequence
 from importlib.resources import files
 
 from chainsim.api.loading import load
@@ -23,6 +24,7 @@ from tests.properties.settlement_markets import (
 
 TENDERMINT = shlex.join([sys.executable, str(files("chainsim") / "examples" / "tendermint.py")])
 PROTOCOLS = ("pbft", "qbft", "raft", "child")
+PARTIES = (*BANKS, "central", "treasury")
 
 
 def in_real_days(seed: int) -> Scenario:
@@ -33,24 +35,25 @@ def in_real_days(seed: int) -> Scenario:
     """
     draw, protocol = Stream(seed, "real-days"), PROTOCOLS[seed % len(PROTOCOLS)]
     days = draw.pick((1, 1, 2) if protocol == "child" else (1, 2, 2, 3))
-    found = _small_market(seed, draw, days)
-    found["faults"] = [_fault(draw, days) for _ in range(draw.pick((0, 1, 1, 1, 2, 2)))]
-    if found["faults"] and not draw.below(3):
-        found["expect"]["beside"] = "undisturbed"
+    market = _small_market(seed, draw, days)
+    # The child's gossip is never skipped, so it gets few validators and long time-outs.
+    size = market["validators"] = 4 if protocol == "child" else draw.between(4, 9)
+    market["faults"] = _faults(draw, days, size)
+    if market["faults"] and draw.below(3):
+        market["expect"]["beside"] = "undisturbed"
     # Random delays depend on names and on skipped time, and figures are compared exactly.
-    found["network"] = {
+    market["network"] = {
         "jitter": 0,
         "latency": {"kind": "constant", "value": f"{draw.between(1, 80)}ms"},
     }
-    # Raft's heartbeats and the child's gossip follow the time-out, and would dominate the cost.
-    timeout = draw.pick(("2m", "10m") if protocol in ("pbft", "qbft") else ("20m", "30m"))
-    found["consensus"] |= dict.fromkeys(("request_timeout", "view_change_timeout"), timeout)
-    if days > 1 and seed % 3 == 2:
-        found = over_long_weekend(found)
     if protocol == "child":
-        return load(found, command=TENDERMINT)
-    found["consensus"]["protocol"] = protocol
-    return load(found)
+        timeout = draw.pick(("20m", "30m"))
+        market["consensus"] |= dict.fromkeys(("request_timeout", "view_change_timeout"), timeout)
+    else:
+        market["consensus"] = {"protocol": protocol, "signatures": "fast"}
+    if days > 1 and seed % 3 == 2:
+        market = over_long_weekend(market)
+    return load(market, command=TENDERMINT if protocol == "child" else None)
 
 
 def _small_market(seed: int, draw: Stream, days: int) -> Table:
@@ -66,16 +69,38 @@ def _small_market(seed: int, draw: Stream, days: int) -> Table:
     return found
 
 
-def _fault(draw: Stream, days: int) -> Table:
-    """An outage of a validator, the quorum or a party; most begin while there is traffic."""
-    ids = draw.sample(("v0", "v1", "v2", "v3"), 4)
-    kind = draw.pick(("crash", "crash", "isolate", "pause"))
-    faults: tuple[Table, ...] = (
-        {"kind": kind, "node": draw.pick(("v0", ids[0]))},
-        {"kind": kind, "nodes": ids[: draw.between(2, 4)]},
-        {"kind": kind, "node": draw.pick((*BANKS, "central", "treasury"))},
-        {"kind": "partition", "groups": [ids[:2], ids[2:]]},
-    )
-    start = draw.between(8 * HOUR, 15 * HOUR) if draw.below(3) else draw.below(days * DAY - HOUR)
-    end = min(start + draw.between(5, draw.pick((HOUR, 4 * HOUR, 12 * HOUR))), days * DAY - 2)
-    return draw.pick(faults) | {"at": f"{start}m", "for": f"{end - start}m"}
+def _faults(draw: Stream, days: int, size: int) -> list[Table]:
+    """Up to three outages. Most begin while there is traffic, and many during the one before."""
+    faults: list[Table] = []
+    start = end = 0
+    for _ in range(draw.pick((0, 1, 1, 2, 2, 2, 3, 3))):
+        if faults and draw.below(3):
+            start = draw.between(start, end - 1)
+        elif draw.below(3):
+            start = draw.between(8 * HOUR, 15 * HOUR)
+        else:
+            start = draw.below(days * DAY - HOUR)
+        length = draw.between(5, draw.pick((HOUR, 4 * HOUR, 12 * HOUR)))
+        end = min(start + length, days * DAY - 2)
+        kind = draw.pick(("crash", "crash", "isolate", "partition", "pause"))
+        outage = stopping(kind, _victims(draw, size), size)
+        faults.append(outage | {"at": f"{start}m", "for": f"{end - start}m"})
+    return faults
+
+
+def _victims(draw: Stream, size: int) -> list[str]:
+    """Some validators, often with the first leader; some parties' clients; or some of both."""
+    validators = draw.sample([f"v{number}" for number in range(size)], size)
+    one = [draw.pick(("v0", validators[0]))]
+    several = validators[: draw.between(2, draw.pick((size // 2, size)))]
+    clients = draw.sample(PARTIES, draw.pick((1, 1, 2, 4, len(PARTIES))))
+    return draw.pick((one, several, several, clients, clients, one + clients, several + clients))
+
+
+def stopping(kind: str, nodes: Sequence[str], size: int) -> Table:
+    """A fault that takes ``nodes`` out of a network of ``size`` validators. A partition keeps them
+    together unless they could be a quorum."""
+    if kind != "partition":
+        return {"kind": kind, "nodes": list(nodes)}
+    is_minority = sum(node not in PARTIES for node in nodes) <= size // 2
+    return {"kind": kind, "groups": [list(nodes)] if is_minority else [[node] for node in nodes]}

@@ -29,6 +29,7 @@ from scenarios.validation.rules import largest_round_trip_us, problems
 from scenarios.workload.transfers import Transfers
 from tests.properties.figure_relations import FIGURE_RELATIONS, applies, differences, same_elections
 from tests.properties.generated import CAPPED, Run, run
+from tests.properties.outage_relations import OUTAGE_RELATIONS, breaches
 
 
 def with_negligible_loss(scenario: Scenario) -> Scenario:
@@ -170,7 +171,7 @@ RELATIONS = {
     "longer": longer,
     "unskipped": with_idle_time,
 }
-ALL_RELATIONS = RELATIONS | FIGURE_RELATIONS
+ALL_RELATIONS = RELATIONS | FIGURE_RELATIONS | OUTAGE_RELATIONS
 
 
 def violation(relation: str, scenario: Scenario, before: Run) -> str | None:
@@ -178,6 +179,8 @@ def violation(relation: str, scenario: Scenario, before: Run) -> str | None:
     if before.not_judged == CAPPED or not applies(relation, scenario, before):
         return None
     variant = validated(ALL_RELATIONS[relation](scenario))
+    if relation in OUTAGE_RELATIONS and variant == scenario:
+        return None
     with as_if_long() if relation == "unskipped" else same_elections(before):
         after = run(variant)
     if after.not_judged == CAPPED or (relation == "loss" and after.digest != before.digest):
@@ -185,6 +188,8 @@ def violation(relation: str, scenario: Scenario, before: Run) -> str | None:
     if relation == "unskipped":
         return _skipping_changes(variant, after)
     if relation in FIGURE_RELATIONS and (changed := differences(relation, before, after)):
+        return f"relation/{relation}: {'; '.join(changed)}"
+    if relation in OUTAGE_RELATIONS and (changed := breaches(relation, variant, before, after)):
         return f"relation/{relation}: {'; '.join(changed)}"
     if relation == "loss" or relation in FIGURE_RELATIONS:
         kept = _verdict(before) == _verdict(after)

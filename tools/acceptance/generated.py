@@ -30,6 +30,7 @@ from scenarios.schema import followers, light_observers
 from scenarios.workload.market import Market
 from tests.properties.figure_relations import FIGURE_RELATIONS
 from tests.properties.generated import alarms, run
+from tests.properties.outage_relations import OUTAGE_RELATIONS
 from tests.properties.real_days import in_real_days
 from tests.properties.relations import ALL_RELATIONS, RELATIONS, violation
 from tools.acceptance.command import ROOT
@@ -55,6 +56,8 @@ ADDITIONS = {
 OF_REAL_DAYS = {
     "with opening hours": lambda it: it.calendar.hours is not None,
     "beside a run without faults": lambda it: it.expect.beside is not None,
+    "with more than four validators": lambda it: len(it.validators) > 4,
+    "with several faults": lambda it: len(it.faults) > 1,
     "under Raft": lambda it: it.consensus.protocol == "raft",
     "with a child process": lambda it: command_of(it.consensus.protocol) is not None,
 }
@@ -167,7 +170,7 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
     arguments = parser.parse_args(argv)
     if arguments.jobs < 1:
         parser.error("--jobs must be at least 1")
-    known = FIGURE_RELATIONS if arguments.family == "days" else RELATIONS
+    known = FIGURE_RELATIONS | OUTAGE_RELATIONS if arguments.family == "days" else RELATIONS
     chosen = [] if arguments.relations is None else sorted(arguments.relations or known)
     if not set(chosen) <= set(known):
         parser.error(f"the relations of these scenarios are {', '.join(known)}")
