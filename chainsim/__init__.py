@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from chainsim import _compat  # noqa: F401
 
-__version__: Final = "0.6.0"
+__version__: Final = "0.7.0"
 
 __all__ = [
     "Capacity",

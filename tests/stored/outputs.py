@@ -68,21 +68,22 @@ def fields(chainsim, command: str) -> list[str]:
     assert done.stdout, done.stderr
     if command.endswith("--csv"):
         return _columns(done.stdout)
-    return sorted(set(_keys(json.loads(done.stdout))))
+    return sorted(set(json_keys(json.loads(done.stdout))))
 
 
 def _columns(table: str) -> list[str]:
     return table.splitlines()[0].split(",")
 
 
-def _keys(value: object, prefix: str = "") -> Iterator[str]:
+def json_keys(value: object, prefix: str = "") -> Iterator[str]:
+    """Yields the path of each field of a JSON value."""
     for item in value if isinstance(value, list) else [value]:
         for key, inner in item.items() if isinstance(item, dict) else ():
             yield prefix + key
             if isinstance(inner, list):
-                yield from _keys(inner, f"{prefix}{key}[].")
+                yield from json_keys(inner, f"{prefix}{key}[].")
             elif key not in DATA_KEYS:
-                yield from _keys(inner, f"{prefix}{key}.")
+                yield from json_keys(inner, f"{prefix}{key}.")
 
 
 def _attributes(result: object) -> Iterator[str]:

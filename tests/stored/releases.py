@@ -3,8 +3,15 @@
 from pathlib import Path
 
 STORED = Path(__file__).parent
-RULES_VERSIONS = {"6f8ddc4": 1, "f4a4dff": 1, "8c7a066": 2, "835668c": 3, "560c052": 4}
-"""The version of the ledger's rules that each release gives to a new chain."""
+RULES_VERSIONS = {
+    "6f8ddc4": 1,
+    "f4a4dff": 1,
+    "8c7a066": 2,
+    "835668c": 3,
+    "560c052": 4,
+    "4401baa": 5,
+}
+"""The version of the ledger's rules that each release gives to a chain of its latest schema."""
 RELEASES = tuple(RULES_VERSIONS)
 
 

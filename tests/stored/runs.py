@@ -30,7 +30,10 @@ RAFT = "explore-protocol-1-1662dd75"
 ABSENCE = "absence-called-a-race-1-7a9b7421"
 INVESTIGATED_BESU = "besu-restart-forks-1-db51c66d"
 LATER_OVERSEAS = "overseas-investors-1-95243310"
-EXTERNALS = (EXTERNAL, PAXOS)
+TENDERMINT = "explore-protocol-1-7b7e454f"
+FRIDAY = "friday-bills-1-e09ec080"
+NAMED = "named-parties-1-9e01ba38"
+EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 
 

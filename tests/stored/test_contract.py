@@ -3,20 +3,33 @@
 from __future__ import annotations
 
 import json
+import shutil
 from importlib import import_module
 from pathlib import Path
+from pkgutil import resolve_name
 
 import pytest
 
 from tests.stored.contract import MODULES, names
-from tests.stored.documented import resolves
-from tests.stored.outputs import fields
+from tests.stored.outputs import fields, json_keys
 from tests.stored.releases import STORED, releases_with
 
 OUTPUTS = [
     json.loads((STORED / release / "outputs.json").read_bytes())
     for release in releases_with("outputs.json")
 ]
+STRESS_TEST = STORED / "4401baa/stress-test"
+LAST_DOCUMENTED = "4401baa"
+"""The last release in which a mention on any page or in an example made a name public."""
+
+
+def resolves(name: str) -> bool:
+    """Whether ``module`` or ``module:attribute`` can be imported."""
+    try:
+        resolve_name(name if ":" in name else f"{name}:")
+    except (ImportError, AttributeError):
+        return False
+    return True
 
 
 def test_released_commands_fields_and_signatures_still_exist(release: Path) -> None:
@@ -39,6 +52,10 @@ def test_names_in_released_docs_and_examples_import_at_their_old_paths(commit: s
     assert not missing, " ".join(missing)
 
 
+def test_later_releases_add_public_names_only_through_the_public_api_page() -> None:
+    assert releases_with("documented.txt")[-1] == LAST_DOCUMENTED
+
+
 @pytest.mark.parametrize(
     "package", sorted(path.parent.name for path in STORED.parents[1].glob("*/_compat.py"))
 )
@@ -54,3 +71,26 @@ def test_old_path_of_a_moved_module_imports_the_new_module(package: str) -> None
 def test_json_csv_and_api_results_keep_their_released_fields(chainsim, command: str) -> None:
     released = {field for each in OUTPUTS for field in each.get(command, "").split()}
     assert sorted(released - set(fields(chainsim, command))) == []
+
+
+def stress_test(chainsim, *options: str) -> str:
+    """Repeats the worst run of the stored stress test, up to soon after its fault."""
+    shutil.copy(STRESS_TEST / "failed-beside.toml", ".")
+    varied = ("faults[0].node=dealer-a", "faults[0].at=2027-03-01T10:00..2027-03-01T11:00/6h")
+    arguments = ("--set", "duration=2027-03-01T12:30", *(f"--vary={it}" for it in varied))
+    done = chainsim("run", "failed-beside.toml", *arguments, "--jobs", "1", *options)
+    assert done.stdout, done.stderr
+    return done.stdout
+
+
+@pytest.mark.slow
+def test_a_stress_test_keeps_its_released_csv_columns(chainsim) -> None:
+    released = (STRESS_TEST / "runs.csv").read_text("utf-8").splitlines()[0].split(",")
+    columns = stress_test(chainsim, "--csv").splitlines()[0].split(",")
+    assert [column for column in columns if column in released] == released
+
+
+@pytest.mark.slow
+def test_a_stress_test_keeps_its_released_json_fields(chainsim) -> None:
+    released = set(json_keys(json.loads((STRESS_TEST / "runs.json").read_bytes())))
+    assert sorted(released - set(json_keys(json.loads(stress_test(chainsim, "--json"))))) == []

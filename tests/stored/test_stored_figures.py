@@ -29,6 +29,14 @@ COLUMNS = {
     "balances": ("account", "asset", "partition", "amount_minor"),
     "obligations": ("kind", "debtor", "creditor", "amount_minor", "outcome", "due_us", "late_us"),
     "log": ("reference", "amount_minor", "outcome", "due_us", "settled_us", "delay_us"),
+    "settlements": (
+        *("kind", "series", "reference", "payer", "payee", "cash_from", "cash_to", "amount_minor"),
+        *("currency", "delivery_from", "delivery_to", "delivery_asset", "quantity_minor"),
+        *("tax_minor", "tax_to", "outcome", "reason", "planned_us", "due_us", "settled_us"),
+        *("late_us", "delay_us", "source", "effect", "cause", "baseline_outcome"),
+        *("baseline_value_minor", "baseline_settled_us"),
+    ),
+    "liquidity": ("party", "currency", "used_minor", "baseline_used_minor"),
 }
 """Columns of the API's tables; those of ``chain.sqlite`` have no suffix ``_minor``."""
 

@@ -46,11 +46,12 @@ def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, rele
     (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")
     stored = journal.read_bytes()
     header, *lines = map(json.loads, stored.splitlines())
-    base = journal.parent.name.removeprefix(".explore-").rpartition("-swarm-")[0]
+    base, strategy, _ = journal.parent.name.removeprefix(".explore-").rsplit("-", 2)
+    chosen = () if strategy == "swarm" else ("--strategy", strategy)
     # The base scenario of 6f8ddc4 differs, so its journal belongs to another sweep.
     resumed = 0 if release.name == "6f8ddc4" else sum(line["count"] for line in lines)
     seeds = str(resumed or 1)
-    done = chainsim("explore", base, "--seeds", seeds, "--jobs", "1", "--resume", "--json")
+    done = chainsim("explore", base, *chosen, "--seeds", seeds, "--jobs", "1", "--resume", "--json")
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout)["sweeps"][0]["resumed"] == resumed
     assert journal.read_bytes().startswith(stored)

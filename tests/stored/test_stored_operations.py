@@ -28,10 +28,13 @@ RESULT_FIELDS = {
 }
 """The fields of a result in ``submit --json``, as released by 8c7a066."""
 
+WITH_RECOVERY = releases_with("deployment-recovery.tar.xz")
 
-@pytest.fixture(params=releases_with("deployment-recovery.tar.xz"))
+
+@pytest.fixture(params=sized([WITH_RECOVERY[0], WITH_RECOVERY[-1]], WITH_RECOVERY))
 def commit(request) -> str:
-    """A release that has these formats."""
+    """A release that has these formats. All wrote their version 1, so the first and last stand for
+    those between."""
     return request.param
 
 
@@ -65,6 +68,7 @@ def rows(table: Path) -> list[dict[str, str]]:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("commit", WITH_RECOVERY)
 @pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
 def test_a_stored_queued_payment_and_offer_settle_and_a_stored_holiday_stays(
     chainsim, call, tmp_path: Path, commit: str, sample: str
@@ -140,6 +144,23 @@ def test_a_stored_taxed_coupon_exchange_of_currencies_and_sale_of_gold_keep_thei
         assert await free(call, "exchange-a/overseas", "USDC") == 0
 
     restored("835668c", "pbft", tmp_path)
+    operate(tmp_path, work)
+
+
+@pytest.mark.slow
+def test_a_stored_chain_keeps_its_friday_weekend_and_a_coupon_in_a_cash_account(
+    call, tmp_path: Path
+) -> None:
+    """Under ACT/365, 10 % of 36,500,000.00 PKR is 10,000.00 PKR for each of 181 days."""
+
+    async def work(_: Network) -> None:
+        assert await free(call, "bank-b/income") == 181 * 10_000_00
+        assert await free(call, "bank-b/actual") == 0
+        for day, code in {10: "OK", 11: "OK", 12: "E_DATE", 14: "OK"}.items():  # 12 is a Friday
+            opened = await call("sbp", "DAY_OPEN", "--body", f"date = 2021-03-{day}")
+            assert opened["code"] == code
+
+    restored("4401baa", "snapshot", tmp_path)
     operate(tmp_path, work)
 
 

@@ -5,8 +5,9 @@ coupon day in a partition. ``f4a4dff/`` has a QBFT run and a run of real process
 queues, a retail offer, a replayed log with ``inputs/``, a fork under Besu's rules and a run of an
 external protocol. ``835668c/`` has tax, gold and an exchange of currencies, a Raft run, a fork
 under Besu's rules, and the timeline of an external protocol's fork. ``560c052/`` has rules
-version 4, a fork with ``forensics.json``, and changes against the run without faults. Stored
-samples never change; each release adds a folder.
+version 4, a fork with ``forensics.json``, and changes against the run without faults. ``4401baa/``
+has schema 3, rules version 5, and the tables ``settlements``, ``liquidity`` and ``party_names``.
+Stored samples never change; each release adds a folder.
 """
 
 from __future__ import annotations
@@ -32,9 +33,11 @@ from tests.stored.runs import (
     EXTERNAL,
     EXTERNALS,
     FORK,
+    FRIDAY,
     INVESTIGATED_BESU,
     LATER_BESU,
     LATER_OVERSEAS,
+    NAMED,
     OVERSEAS,
     PAXOS,
     QUIET,
@@ -42,6 +45,7 @@ from tests.stored.runs import (
     REAL,
     RETAIL,
     RUNS,
+    TENDERMINT,
     TRADES,
     copied,
     summary_of,
@@ -51,10 +55,10 @@ from tests.unit.cli.conftest import Chainsim
 
 DIVERGING = (FORK, COUPON)
 """Runs whose replay diverges from the recording in every later release."""
-FORKED = (FORK, BESU, LATER_BESU, INVESTIGATED_BESU, *EXTERNALS)
+FORKED = (FORK, BESU, LATER_BESU, INVESTIGATED_BESU, EXTERNAL, PAXOS)
 
-LONG = sized((COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL), ())
-"""Long runs, which below full size are replayed, but neither investigated nor run anew."""
+LONG = sized((COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY), ())
+"""Long runs, which below full size are replayed, but not investigated, compared or run again."""
 
 
 @pytest.fixture(
@@ -66,7 +70,9 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "run", sized([FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE], RUNS), indirect=True
+    "run",
+    sized([FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED], RUNS),
+    indirect=True,
 )
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str
@@ -193,7 +199,9 @@ def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name in RUNS if name not in (*FORKED, RAFT, *LONG)])
+@pytest.mark.parametrize(
+    "name", [name for name in RUNS if name not in (*FORKED, *EXTERNALS, RAFT, *LONG)]
+)
 def test_forensics_reports_no_fork_for_a_stored_run_without_one(
     chainsim: Chainsim, tmp_path: Path, name: str
 ) -> None:
@@ -211,6 +219,13 @@ def test_the_saved_timeline_of_a_stored_external_run_shows_its_fork_without_the_
     assert "✗ agreement at 0.831002 s, n2: decided a no-op at index 1 in term 9" in done.stdout
     assert '✗·· n2 receive accepted from n1: {kind:"accepted", ballot:9, slot:1}' in done.stdout
     assert "→ write {chosen:1, token:null}" in done.stdout
+
+
+def test_an_export_of_a_stored_chain_shows_the_recorded_names_of_its_parties(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
+    chainsim("export", copied(NAMED, tmp_path), "--format", "beancount", "-o", "chain.beancount")
+    assert "Crédit du Nord" in Path("chain.beancount").read_text("utf-8")
 
 
 def test_stored_evidence_files_still_verify(chainsim: Chainsim, tmp_path: Path) -> None:
@@ -235,10 +250,9 @@ def test_a_stored_chain_exports_as_beancount_csv_and_goaml(
 def test_compare_accepts_stored_runs_and_finds_a_run_equal_to_itself(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
-    for name in RUNS:
-        copied(name, tmp_path)
+    runs = [copied(name, tmp_path) for name in RUNS if name not in LONG]
     assert chainsim("compare", QUIET, QUIET).returncode == 0
-    assert chainsim("compare", *RUNS).returncode == 1
+    assert chainsim("compare", *runs).returncode == 1
     chainsim("run", f"runs/{QUIET}/scenario.toml", "--out", "new")
     (new,) = Path("new").iterdir()
     done = chainsim("compare", QUIET, str(new))
@@ -272,7 +286,8 @@ def test_the_shrink_and_when_commands_refuse_a_stored_run_whose_violation_is_exp
 def test_a_stored_run_is_loaded_with_its_recorded_chain_id(chainsim: Chainsim, run: str) -> None:
     scenario = load_recorded(Path("runs", run))
     genesis = make_genesis(scenario, Keys(scenario.seed, scenario.consensus.signatures))
-    assert genesis.rules_version == RULES_VERSIONS[RUNS[run].parent.name]
+    recorded = 4 if run == TENDERMINT else RULES_VERSIONS[RUNS[run].parent.name]  # its schema is 2
+    assert genesis.rules_version == recorded
     with closing(sqlite3.connect(Path("runs", run, "chain.sqlite"))) as chain:
         assert dict(chain.execute("SELECT * FROM meta"))["chain"] == genesis.hash.hex()
 
