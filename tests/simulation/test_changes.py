@@ -4,6 +4,7 @@ import pytest
 
 from chainsim.results.changes.values import Cause
 from chainsim.results.service.periods import Period
+from chainsim.results.service.reasons import Reason
 from tests.simulation.market_day import HOUR, down, leg, outage, pay, run, script, step, trade
 
 COUPONS = """{ kind = "coupons", start = "0s", \
@@ -68,7 +69,8 @@ def test_payment_that_overtakes_its_funding_is_attributed_to_the_absent_funder()
 
 def test_payment_blocked_by_a_permanent_outage_is_reported_as_unfinished():
     changes = run(script(pay("9h", "a", "b")), outage("8h")).beside.changes
-    out = Period("no-quorum", 8 * HOUR, 23 * HOUR, "v2, v3 are down")
+    reason = Reason("validators-out", ("v2", "v3"), (0,), ("down", "down"))
+    out = Period("no-quorum", 8 * HOUR, 23 * HOUR, reason=reason)
     assert receipts(changes) == [("TRANSFER", "OK", "", Cause("unfinished", "a", "TRANSFER", out))]
     (balance,) = (it for it in changes.balances if it.party == "a")
     assert (balance.undisturbed, balance.disturbed) == (0, 10_000)
