@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import reduce
+from operator import or_
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -11,6 +13,7 @@ from chainsim.checks import CheckContext, CheckResult, CheckSuite
 from chainsim.checks.context import RunEnd
 from chainsim.results import final_state
 from chainsim.results.agreed_chain import AgreedChain
+from chainsim.results.away import AwayLog
 from chainsim.results.changes.causes import Causes
 from chainsim.results.changes.outcomes import Outcomes
 from chainsim.results.changes.totals import compare
@@ -24,7 +27,7 @@ from chainsim.results.measures import Measures, pace
 from chainsim.results.money.baseline import Join
 from chainsim.results.money.clock import planned_openings
 from chainsim.results.money.deadlines import Deadlines
-from chainsim.results.money.impact import Targets, impacts
+from chainsim.results.money.impact import impacts
 from chainsim.results.money.rows.register import Register
 from chainsim.results.money.summary import subjects as totals
 from chainsim.results.money.summary.value_date import value_date
@@ -41,12 +44,14 @@ from chainsim.results.tables import Tables
 from chainsim.results.window import window_end_us
 from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World
+from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
 from consensus.types import NodeId
 from scenarios.genesis import decimals_of, has_assets
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.openings import hours_of, real_weeks_of
+from scenarios.plan.owners import owners
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
@@ -96,6 +101,7 @@ class Measurement:
             scenario, suite, self.obligations, self.service.late_us
         )
         self._watchers: Final = Watchers(context.watchers)
+        self._away: Final = AwayLog(context.availability(world.faults.fault))
         self._chain: Final = AgreedChain()
         self._sealed: Tables | None = None
         """The tables at the end of the measured run; None unless the run continued."""
@@ -105,6 +111,7 @@ class Measurement:
         for each in (self._suite, self.history, self.log, self.service, evidence, self._watchers):
             each.listen(recorder)
         recorder.subscribe(Executed, self._keep_block)
+        Availability.subscribe(recorder, self._away.follow)
 
     def _keep_block(self, record: Executed) -> None:
         """Stores the first block that an honest validator executes at each height."""
@@ -192,7 +199,7 @@ class Measurement:
         changes = None
         if baseline and has_assets(scenario):
             tables, changes = self._compared(tables, baseline)
-            tables = replace(tables, settlements=self._with_impacts(tables.settlements))
+            tables = replace(tables, settlements=self._with_impacts(tables))
         checks = self._checks(last.end, instead, is_interrupted=ended == "interrupted")
         tables = replace(
             tables,
@@ -257,12 +264,15 @@ class Measurement:
         join = Join(tables.settlements, other.settlements, causes, self.service.late_us)
         return replace(tables, settlements=join.table), compare(*runs, self._context, causes, join)
 
-    def _with_impacts(self, table: SettlementTable) -> SettlementTable:
+    def _with_impacts(self, tables: Tables) -> SettlementTable:
         audit = self._suite.audit
         assert audit is not None
-        targets = Targets(self.history.fault_periods(), client_parties(self._scenario))
+        nodes, table = self._away.spans(), tables.settlements
+        away, owned = {}, owners(self._scenario)
+        for client, party in client_parties(self._scenario).items():
+            away[party] = reduce(or_, (nodes[it] for it in (client, party, *owned.get(party, ()))))
         valuation = Valuation(self._scenario, audit.books.genesis)
-        return replace(table, impacts=impacts(table, targets, valuation))
+        return replace(table, impacts=impacts(table, tables.requests.planned, away, valuation))
 
     def _checks(
         self, end: RunEnd, instead: Sequence[CheckResult], *, is_interrupted: bool

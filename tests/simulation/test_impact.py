@@ -12,6 +12,8 @@ from tests.cases import sized
 from tests.simulation import test_settlements
 from tests.unit.cli.stress_market import MARKET, RATE
 
+NODES = ["alder", "v1", "v2", "v3", "cb", "alder.desk", "birch", "cedar"]
+
 
 def money(*settings, text=MARKET):
     return chainsim.run(text, [BESIDE, *settings]).summary.money
@@ -70,6 +72,45 @@ def test_a_harmless_fault_does_not_take_its_target_out_of_the_others(harmful, ha
         f'{{node="birch",{harmless}}}]'
     )
     assert figures(money(faults).impacts[0]) == ("EUR", 6500_00, 3500_00, 0)
+
+
+def stopping(kind, nodes):
+    """Faults that take ``nodes`` away from 14:00 until after the close."""
+    window = 'at=2027-03-11T14:00:00,for="3h"'
+    if kind == "link":
+        faults = [f'kind="link",from="{node}",loss=1.0' for node in nodes]
+    elif kind == "partition":
+        rest = [it for it in NODES if it not in nodes]
+        faults = [f'kind="partition",groups={[nodes, rest]}']
+    else:
+        faults = [f'kind="{kind}",nodes={nodes}']
+    return "faults=[" + ",".join(f"{{{fault},{window}}}" for fault in faults) + "]"
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:idle time on unreliable links")
+@pytest.mark.parametrize("kind", ["crash", "isolate", "partition", "link"])
+@pytest.mark.parametrize(
+    ("nodes", "on_others"),
+    [
+        (["alder.desk"], 3500_00),
+        (["alder", "v1"], 3500_00),
+        (["v1", "v2"], 6500_00),
+        (["v1", "v2", "birch"], 3000_00),
+    ],
+)
+def test_a_payment_is_its_payers_own_however_its_client_or_validator_was_taken_away(
+    kind, nodes, on_others
+):
+    assert figures(money(stopping(kind, nodes)).impacts[0])[1:3] == (6500_00, on_others)
+
+
+def test_an_outage_of_a_payer_whose_payment_has_failed_already_leaves_it_on_others():
+    faults = (
+        'faults=[{kind="crash",node="alder.desk",at="14h"},{kind="crash",node="birch",at="940m"}]'
+    )
+    [impact] = money(faults, "workload[1].steps[4].tx=TRANSFER").impacts
+    assert figures(impact)[1:3] == (6500_00, 3500_00)
 
 
 def test_a_payment_that_also_fails_without_the_fault_is_not_counted():
@@ -137,6 +178,12 @@ def test_the_figures_equal_sums_over_two_separate_runs(node, at, struck):
     assert not _harmed(calm)
     for (day, party), used in _debits(run).items():
         extra[day] += max(0, used - before.get((day, party), 0))
-    others = sum(value for (_, _, payer, _), value in harmed.items() if payer not in struck)
+    others = sum(
+        value
+        for (kind, _, payer, payee), value in harmed.items()
+        if struck.isdisjoint(
+            {"trade": (payer, payee), "transfer": (payer,), "payment": (payer,)}.get(kind, ())
+        )
+    )
     [impact] = run.summary.money.impacts
     assert figures(impact) == ("PKR", harmed.total(), others, max(extra.values()))

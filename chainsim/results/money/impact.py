@@ -8,49 +8,14 @@ from datetime import date
 from fractions import Fraction
 from typing import Final
 
-from chainsim.results.changes.values import Cause
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.totals import usage
 from chainsim.results.money.summary.values import Impact
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.summary import FaultLine
+from chainsim.results.request_log import RequestRow
+from chainsim.results.spans import NEVER_US, Spans
 from nodes.ledger.currencies import USD
-
-TWO_SIDED: Final = ("trade", "auction")
-"""The rows that are also the payee's own: it delivers in a trade, or fails to sell its bonds."""
-
-
-class Targets:
-    """Finds the parties whose clients or validators were hit by the faults behind a harm."""
-
-    def __init__(self, faults: Sequence[FaultLine], parties: Mapping[str, str]) -> None:
-        """``parties`` maps the ids of clients to those of their parties."""
-        self._faults: Final = faults
-        self._parties: Final = parties
-        self._found: Final[dict[Cause | None, set[str]]] = {}
-
-    def behind(self, cause: Cause | None) -> set[str]:
-        """The targets of the faults that explain a cause; of all faults if none does."""
-        if cause not in self._found:
-            faults = self._explaining(cause) if cause else ()
-            self._found[cause] = self._hit_by(faults or self._faults)
-        return self._found[cause]
-
-    def _hit_by(self, faults: Sequence[FaultLine]) -> set[str]:
-        return {self._parties.get(node, node) for fault in faults for node in fault.nodes}
-
-    def _explaining(self, cause: Cause) -> list[FaultLine]:
-        """The faults that hit the party that a cause blames, and those behind its outage."""
-        is_blamed = cause.kind in ("absent", "clock", "fault")
-        blamed = cause.censor or cause.party
-        found = [it for it in self._faults if is_blamed and blamed in self._hit_by([it])]
-        if outage := cause.outage:
-            begun = (it for it in self._faults if it.from_us < outage.until_us)
-            active = [it for it in begun if it.until_us is None or it.until_us >= outage.from_us]
-            named = [it for it in active if outage.blames(it.nodes)]
-            found += named or [it for it in active if it.from_us <= outage.from_us]
-        return found
 
 
 class _Tally:
@@ -78,14 +43,18 @@ class _Tally:
         )
 
 
-def impacts(table: SettlementTable, targets: Targets, valuation: Valuation) -> tuple[Impact, ...]:
-    """The impact in the home currency, and in each other affected asset that has no rate to it."""
+def impacts(
+    table: SettlementTable,
+    steps: Sequence[RequestRow],
+    away: Mapping[str, Spans],
+    valuation: Valuation,
+) -> tuple[Impact, ...]:
+    """The impact in the home currency, and in each other affected asset that has no rate to it.
+    ``away`` has the times at which each party's client or validator was down or cut off."""
     tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
     for batch in table.batches:
-        for account, other in batch.comparisons.items():
-            struck = targets.behind(other.cause)
-            debtor, creditor = map(table.owner, batch.sides(account))
-            is_own = debtor in struck or (batch.kind in TWO_SIDED and creditor in struck)
+        for account in batch.comparisons:
+            is_own = _is_own(table, batch, account, steps, away)
             for asset, minor in _amounts(table, batch, account, valuation):
                 tally, worth = tallies[valuation.unit_of(asset)], valuation.worth(minor or 0, asset)
                 tally.assets.add(asset)
@@ -103,6 +72,25 @@ def impacts(table: SettlementTable, targets: Targets, valuation: Valuation) -> t
         tally.liquidity[it.date] += valuation.worth(it.extra, it.currency)
     units = sorted(tallies, key=lambda it: (it != valuation.home, it in table.units, it))
     return tuple(tallies[unit].impact(unit, valuation) for unit in units)
+
+
+def _is_own(
+    table: SettlementTable,
+    row: Movement,
+    account: str,
+    steps: Sequence[RequestRow],
+    away: Mapping[str, Spans],
+) -> bool:
+    """Whether a row's payer had to send it, and was away between its planned time and its due time
+    or earlier end. In a trade, either side counts."""
+    step = row.origin if row.step is None else steps[row.step]
+    if step is None or step.plan is None:
+        return False
+    payer, payee = map(table.owner, row.sides(account))
+    senders = {payer, payee} if row.kind == "trade" else {payer} & {step.plan.party}
+    from_us = row.planned_us or step.due_us
+    until_us = max(from_us + 1, min(row.due_us or NEVER_US, row.ended_us or NEVER_US))
+    return any(away[party].within(from_us, until_us) for party in senders & away.keys())
 
 
 def _amounts(

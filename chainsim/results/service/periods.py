@@ -52,10 +52,6 @@ class Period(msgspec.Struct, frozen=True):
     def length_us(self) -> int:
         return self.until_us - self.from_us
 
-    def blames(self, validators: Iterable[str]) -> bool:
-        """Whether the cause names any of these validators."""
-        return not {word.rstrip(",;:") for word in self.cause.split()}.isdisjoint(validators)
-
     def __str__(self) -> str:
         return LABELS[self.state] + (f": {self.cause}" if self.cause else "")
 

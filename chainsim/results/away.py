@@ -1,0 +1,54 @@
+"""Records when each client and validator was away: down, or cut off from the rest of the network.
+
+Only the effect counts, and not the fault: a partition takes away its smaller side alone.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Final
+
+from chainsim.results.spans import NEVER_US, Spans
+from chainsim.trace.availability import Availability
+from chainsim.trace.records import Record
+from consensus.types import NodeId
+
+
+class AwayLog:
+    """The times at which nodes left and returned. ``Availability.subscribe`` feeds ``follow``."""
+
+    def __init__(self, availability: Availability) -> None:
+        self._availability: Final = availability
+        self._away: set[NodeId] = set()
+        self._changes_us: Final = defaultdict[NodeId, list[int]](list)
+
+    def follow(self, record: Record) -> None:
+        now = self._availability
+        if now.follow(record):
+            away = {*now.down, *now.out, *_cut_off(now)}
+            for node in away ^ self._away:
+                self._changes_us[node].append(record.at_us)
+            self._away = away
+
+    def spans(self) -> defaultdict[NodeId, Spans]:
+        """The intervals in which each node was away."""
+        spans = defaultdict[NodeId, Spans](Spans)
+        for node, times_us in self._changes_us.items():
+            spans[node] = Spans(zip(times_us[::2], [*times_us[1::2], NEVER_US], strict=False))
+        return spans
+
+
+def _cut_off(now: Availability) -> set[NodeId]:
+    """The nodes that the working quorum doesn't reach. Without a quorum, the nodes that have lost
+    the fewest links stand for the network."""
+    if now.working:
+        return {*now.blocked, *now.committee.ids} - now.working
+    if not now.links.cut:
+        return set()
+    lost = {node: set[NodeId]() for node in (*now.committee.ids, *now.clients)}
+    for one, other in now.links.cut:
+        if one in lost and other in lost:
+            lost[one].add(other)
+            lost[other].add(one)
+    fewest = min(map(len, lost.values()))
+    return set.intersection(*(peers for peers in lost.values() if len(peers) == fewest))
