@@ -38,7 +38,7 @@ from nodes.ledger.records import (
 )
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.terms import CountryRate, Fixing, HolderRate, Tax, Terms
-from nodes.ledger.versions import LATEST_RULES, RULES_V4
+from nodes.ledger.versions import RULES_V4, RULES_V5
 from scenarios.cash_accounts import usual_cash_accounts
 from scenarios.data_files import data_names, data_text, shipped_holidays
 from scenarios.genesis_spec import (
@@ -277,21 +277,21 @@ def rules_version(scenario: Scenario) -> int:
     """The version of the ledger's rules with which the scenario's chain starts. The version is part
     of the chain id, so older schemas get version 5 only if they need it, and keep their digests."""
     genesis = scenario.genesis
-    is_new = scenario.schema == 3 or weekend_of(genesis.weekend) != USUAL_WEEKEND
+    is_new = scenario.meanings.rules_v5 or weekend_of(genesis.weekend) != USUAL_WEEKEND
     accounts = entries("accounts", genesis.accounts, AccountSpec)
     is_new |= any(it.cash_account not in (None, it.id) for _, it in accounts)
-    return genesis.rules_version or (LATEST_RULES if is_new else RULES_V4)
+    return genesis.rules_version or (RULES_V5 if is_new else RULES_V4)
 
 
 def has_new_defaults(scenario: Scenario) -> bool:
     """Whether the genesis gets the defaults of schema 3, which need rules version 5."""
-    return scenario.schema == 3 and RuleSet(rules_version(scenario)).cash_accounts
+    return scenario.meanings.market_defaults and RuleSet(rules_version(scenario)).cash_accounts
 
 
 def new_defaults_setting(scenario: Scenario) -> str:
     """The settings that a scenario lacks for ``has_new_defaults``, for a warning's remedy."""
     version = RuleSet.cash_accounts.since
-    settings = ["schema = 3"] if scenario.schema != 3 else []
+    settings = [] if scenario.meanings.market_defaults else ["schema = 3"]
     if (scenario.genesis.rules_version or version) < version:
         settings.append(f"genesis.rules_version = {version}")
     return " and ".join(settings)

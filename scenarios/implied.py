@@ -29,13 +29,14 @@ from scenarios.workload import Workload
 
 def with_implied(scenario: Scenario) -> tuple[Scenario, list[ScenarioError]]:
     """Add cash accounts and the rates of opening holdings to a valid scenario; with any errors."""
-    if scenario.schema != 3:
+    meanings = scenario.meanings
+    if not (meanings.market_defaults or meanings.opening_holdings_count):
         return scenario, []
     own, keys = scenario.genesis, cheap_keys(scenario)
     if has_new_defaults(scenario):
         own = replace(own, accounts=by_key(own.accounts, _cash_accounts(scenario), "id"))
     errors, rated = [], []
-    if uncounted := uncounted_series(scenario):
+    if meanings.opening_holdings_count and (uncounted := uncounted_series(scenario)):
         genesis = make_genesis(scenario, keys)
         for series in (it for it in genesis.series if it.id in uncounted):
             if rate_e4 := _opening_rate(scenario, genesis, series):

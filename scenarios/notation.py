@@ -30,6 +30,7 @@ from scenarios.genesis import (
     first_business_day,
     merged,
 )
+from scenarios.meanings import Meanings
 from scenarios.raw_genesis import Raw, RawGenesis
 from scenarios.real_weeks import RealWeeks
 from scenarios.schema import Scenario
@@ -233,7 +234,7 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
     steps = [it for _, it in _steps(document) if it.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")]
     tables = (it for _, it in _tables(document, "workload") if it.get("kind") in ("days", "market"))
     part = {"name": "days", "duration": "0s", "validators": [], "genesis": genesis}
-    part["schema"] = 3 if document.get("schema") == 3 else 1
+    part["schema"] = Meanings.of(document).version
     given = document.get("calendar", {})  # wrong opening hours don't keep dates from being placed
     part["calendar"] = (
         given | {"hours": default_times.ALL_DAY} if isinstance(given, dict) else given

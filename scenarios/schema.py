@@ -23,6 +23,7 @@ from scenarios.expect_spec import Expect
 from scenarios.explore_spec import Explore
 from scenarios.faults import Fault
 from scenarios.genesis_spec import GenesisSpec
+from scenarios.meanings import Meanings, Schema
 from scenarios.qbft_spec import Besu, Qbft
 from scenarios.reliability_spec import Reliability
 from scenarios.syntax.conversion import entries, whole
@@ -296,7 +297,7 @@ class ClientSettings(Clients, frozen=True, kw_only=True):
 class Scenario(Table, frozen=True, kw_only=True):
     """A complete scenario file."""
 
-    schema: Literal[1, 2, 3] = 1
+    schema: Schema = 1
     """The version of this format; write 3 in new files. Under 3, the weekend follows the calendar,
     and real days run through it. From 2 on, a data file is refused unless every column is accounted
     for. An earlier version keeps its results, and warns where the latest would differ."""
@@ -351,6 +352,11 @@ class Scenario(Table, frozen=True, kw_only=True):
     """Failure and repair times, from which ``chainsim seats`` computes the downtime per year."""
     warnings: tuple[str, ...] | None = None
     """Doubts about the data files. The loader fills them in, and closing lines repeat them."""
+
+    @property
+    def meanings(self) -> Meanings:
+        """What the scenario's schema means."""
+        return Meanings(self.schema)
 
 
 def declared(scenario: Scenario) -> Declaration:

@@ -7,11 +7,16 @@ class, a flag gives the version that introduced it: ``RuleSet.banks_subscribe.si
 
 from __future__ import annotations
 
-from typing import Final, overload
+from typing import Final, Protocol, overload
+
+
+class _Versioned(Protocol):
+    @property
+    def version(self) -> int: ...
 
 
 class Rule:
-    """A flag of ``RuleSet`` that is true from the version ``since`` on."""
+    """A flag of a table such as ``RuleSet`` that is true from the version ``since`` on."""
 
     def __init__(self, since: int) -> None:
         self.since: Final = since
@@ -19,8 +24,8 @@ class Rule:
     @overload
     def __get__(self, rules: None, owner: type) -> Rule: ...
     @overload
-    def __get__(self, rules: RuleSet, owner: type) -> bool: ...
-    def __get__(self, rules: RuleSet | None, owner: type) -> Rule | bool:
+    def __get__(self, rules: _Versioned, owner: type) -> bool: ...
+    def __get__(self, rules: _Versioned | None, owner: type) -> Rule | bool:
         return self if rules is None else rules.version >= self.since
 
 

@@ -181,7 +181,7 @@ def _doubt_point(found: Table, cell: Entry, options: Reading) -> None:
         numbers = found.numbers(cell.column)
         if numbers.ambiguous and not numbers.mark:
             cause = f'the point in "{numbers.ambiguous}" may mark thousands'
-            options.doubt(cause, 'for decimals write "."; if so', cell.line, since=3, decimal=",")
+            options.doubt_unit(cause, 'for decimals write "."; if so', cell.line, decimal=",")
 
 
 def _asset_and_scale(
@@ -293,7 +293,7 @@ def _format_unit(
             raise OptionNeeded(
                 f"{cause}; {question}", cell.line, cell.column, units=remedy
             ) from None
-        options.doubt(cause, question, cell.line, since=3, units=remedy)
+        options.doubt_unit(cause, question, cell.line, units=remedy)
         return _NO_UNIT
     if not (stated and shown.currency) or {*stated} & {*shown.currency}:
         return shown

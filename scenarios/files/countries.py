@@ -25,6 +25,7 @@ from scenarios.files.holidays import extent
 from scenarios.files.sheets import FileError
 from scenarios.files.summary import FileSummary, listed
 from scenarios.files.weekends import Weekends, weekly_closures
+from scenarios.meanings import Meanings
 
 YEARS_AHEAD: Final = 30
 """The years after the first business day that a calendar covers: the life of a long bond."""
@@ -36,7 +37,7 @@ def named_holidays(
     name: str,
     first_year: int,
     summary: FileSummary,
-    schema: int = 1,
+    meanings: Meanings,
     weekends: Weekends | None = None,
 ) -> list[date]:
     """The holidays of ``country:CODE[-REGION]`` or ``market:CODE``, from the year before
@@ -51,7 +52,7 @@ def named_holidays(
         further = further_bank_holidays(calendar) if is_country else {}
         possible = possible_bank_holidays(calendar) if is_country else {}
         estimated = [it for it in estimates(calendar).items() if it[0].year >= first_year]
-    days = sorted(whole_days(calendar) | (further if schema >= 3 else {}))
+    days = sorted(whole_days(calendar) | (further if meanings.bank_holidays else {}))
     if not any(day.year == first_year for day in days):
         known = f"{calendar.start_year} to {calendar.end_year}"
         raise FileError(f"{name} has no holidays in {first_year}; it covers {known}")
@@ -69,7 +70,7 @@ def named_holidays(
     for warning in caught:
         if warning.category is UserWarning:
             summary.note(f"warning: {warning.message}")
-    if schema < 3 and (example := _example(further, first_year)):
+    if not meanings.bank_holidays and (example := _example(further, first_year)):
         text = f"banks also close on days that stay open here, such as {example}"
         summary.note(f"warning: {text}; to close on them, set schema = 3{_or_market(calendar)}")
     if example := _example(possible, first_year):

@@ -197,7 +197,7 @@ class _Reader:
         if not PERCENT.issuperset(words(beside).split()):
             cause = f'the unit "{beside}" beside a price is not understood'
             question = "remove it and state units.price or, to leave the row out"
-            options.doubt(cause, question, cell.line, since=3, skip=[cell.line])
+            options.doubt_unit(cause, question, cell.line, skip=[cell.line])
         if price <= 0:
             raise FileError("expected a price above zero", cell.line, cell.column)
         if factor is None:

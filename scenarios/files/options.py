@@ -112,18 +112,22 @@ class Reading(FileTable, frozen=True, kw_only=True):
     earlier: EarlierReading = msgspec.field(default_factory=lambda: EarlierReading({}))
     is_strict: bool = False
     """Whether ambiguities in the file are errors (from schema 2 on) rather than warnings."""
-    schema: int = 1
-    """The scenario's schema."""
+    has_strict_units: bool = False
+    """Whether ambiguous units and scales are errors too (from schema 3 on)."""
     is_trial: bool = False
     """Whether this is a repeated read of a refused file, to find all the options that it needs."""
     weekend: Weekend = USUAL_WEEKEND
     """The weekend of the scenario's market."""
 
-    def doubt(
-        self, cause: str, question: str, line: int = 0, since: int = 2, **remedy: Any
-    ) -> None:
-        """Report an ambiguity in the file: warn, or from schema ``since`` on raise a question."""
-        if self.schema >= since or (self.is_strict and since == 2):
+    def doubt(self, cause: str, question: str, line: int = 0, **remedy: Any) -> None:
+        """Report an ambiguity in the file: raise a question if it ``is_strict``, or else warn."""
+        if self.is_strict:
+            raise OptionNeeded(f"{cause}; {question}", line, **remedy)
+        self.summary.warn(cause)
+
+    def doubt_unit(self, cause: str, question: str, line: int, **remedy: Any) -> None:
+        """Like ``doubt``, for the unit or scale of a number; only ``has_strict_units`` raises."""
+        if self.has_strict_units:
             raise OptionNeeded(f"{cause}; {question}", line, **remedy)
         self.summary.warn(cause)
 

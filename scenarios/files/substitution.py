@@ -35,6 +35,7 @@ from scenarios.files.sheets import WORKBOOK, FileError, Remedy, Sheet, decoded, 
 from scenarios.files.summary import FileSummary, Report
 from scenarios.files.weekends import Weekends
 from scenarios.genesis import USUAL_START
+from scenarios.meanings import Meanings
 from scenarios.party_names import matches_note
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading
@@ -135,8 +136,8 @@ def fill(
         series_places=directory.genesis.series_places(),
         directory=directory,
         earlier=earlier,
-        is_strict=document.get("schema") in (2, 3),
-        schema=stated if isinstance(stated := document.get("schema"), int) else 1,
+        is_strict=Meanings.of(document).strict_files,
+        has_strict_units=Meanings.of(document).strict_units,
     )
 
     def content(named: Any, path: str, use: str, parent: dict[str, Any]) -> Content:
@@ -197,9 +198,8 @@ def _days(
         return list(shipped_holidays(item))
     if not is_country_or_market(item):
         return [item]
-    schema = stated if isinstance(stated := document.get("schema"), int) else 1
     try:
-        days = named_holidays(item, _first_year(document), summary, schema, weekends)
+        days = named_holidays(item, _first_year(document), summary, Meanings.of(document), weekends)
     except FileError as error:
         errors.append(ScenarioError(summary.field, error.message))
         return []

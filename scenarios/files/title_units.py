@@ -28,12 +28,12 @@ def title_scale(found: Table, key: str, options: Reading) -> int | None:
     if (row := told.unreadable) and not rows:
         cause = f'"{row.text[:80]}" is not understood, and may give a scale for units.{key}'
         question = 'name the scale, like "million"; if there is none'
-        options.doubt(cause, question, row.line, since=3, units={key: "ones"})
+        options.doubt_unit(cause, question, row.line, units={key: "ones"})
     own, other = (found.headers.get(it, "") for it in (key, _OTHER_COLUMN.get(key, "")))
     if rows and other and _names_only(rows[0].text, other, own):
         cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{own}"'
         question = 'name that column\'s scale, like "million"; if it has none'
-        options.doubt(cause, question, rows[0].line, since=3, units={key: "ones"})
+        options.doubt_unit(cause, question, rows[0].line, units={key: "ones"})
     return next(iter(told.scales), None)
 
 

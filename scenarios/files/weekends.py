@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays
 from scenarios.files.summary import FileSummary
+from scenarios.meanings import Meanings
 from scenarios.weekdays import WEEKDAYS, show_days
 
 
@@ -29,7 +30,7 @@ class Weekends:
 
     def __init__(self, document: dict[str, Any]) -> None:
         self._genesis: Final = document.get("genesis", {})
-        self._follows_calendar: Final = document.get("schema") == 3
+        self._follows_calendar: Final = Meanings.of(document).calendar_weekend
         self._found: Final[list[ClosedDays]] = []
 
     def add(

@@ -20,7 +20,7 @@ from scenarios.workload.script import Script
 
 def has_real_weeks(scenario: Scenario) -> bool:
     """Whether the scenario's clock runs through weekends and holidays."""
-    return scenario.schema == 3 and scenario.calendar.day == CLOCK_DAY_US
+    return scenario.meanings.real_weeks and scenario.calendar.day == CLOCK_DAY_US
 
 
 def real_weeks_of(scenario: Scenario) -> RealWeeks | None:

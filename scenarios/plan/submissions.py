@@ -87,7 +87,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
         attackers=frozenset(name.removesuffix(".desk") for name in nodes),
         hours=hours_of(valid),
         real_weeks=real_weeks_of(valid),
-        schema=scenario.schema,
+        meanings=scenario.meanings,
     )
 
 

@@ -15,6 +15,7 @@ from typing import Any, Final
 from nodes.ledger.currencies import CURRENCIES
 from nodes.ledger.versions import RULES_V1, RULES_V4
 from scenarios.data_files import data_text
+from scenarios.meanings import Meanings
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.units import Amount, UnitError, parse_amount, show_amount
 
@@ -38,7 +39,7 @@ class EarlierReading:
         named = set(map(str, codes)) if isinstance(codes, list) else set()
         self._codes: Final = LATER_CODES & named
         self._changed = ""
-        self.loaded = bool(named) and document.get("schema", 1) == 1
+        self.loaded = bool(named) and not Meanings.of(document).major_units
         """Whether release 0.2.0 could load everything so far, and the scenario lists currencies."""
         for path, value in _values(document, "") if self.loaded else ():
             known = _fields().get(path)

@@ -17,7 +17,7 @@ from scenarios.workload.script import Script
 def scripted_rate_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield a warning for the first rate of each ``days`` workload that a script also fixes."""
     steps = (step for it in scenario.workload if isinstance(it, Script) for step in it.steps)
-    if scenario.schema >= 3 or all(step.tx != "FX_FIX" for step in steps):
+    if scenario.meanings.scripted_rates or all(step.tx != "FX_FIX" for step in steps):
         return
     keys = cheap_keys(scenario)
     context = context_of(scenario, make_genesis(scenario, keys), keys)

@@ -19,6 +19,7 @@ from nodes.ledger.versions import LATEST_RULES
 from scenarios.business_days import Timetable
 from scenarios.errors import ScenarioError, unknown
 from scenarios.keys import Keys
+from scenarios.meanings import Meanings
 from scenarios.opening_hours import OpeningHours
 from scenarios.real_weeks import RealWeeks
 from scenarios.rng import Stream
@@ -53,8 +54,8 @@ class Context(msgspec.Struct, frozen=True):
     hours: OpeningHours | None = None
     real_weeks: RealWeeks | None = None
     """The scenario's timetable if closed days take time."""
-    schema: int = 1
-    """The version of the scenario's format."""
+    meanings: Meanings = Meanings(1)
+    """What the scenario's schema means."""
 
     def stream(self, purpose: str) -> Stream:
         """The random stream of this workload for one purpose."""

@@ -57,7 +57,7 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender("sbp")
-        scripted = self.scripted_rates(context) if context.schema >= 3 else {}
+        scripted = self.scripted_rates(context) if context.meanings.scripted_rates else {}
         daily = self._daily_rates(scripted, context)
         for at_us, date in islice(context.days(self.start), self.count):
             yield Submission.of(at_us, sbp, DayOpen(date=date))

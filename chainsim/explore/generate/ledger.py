@@ -138,6 +138,6 @@ def as_script(scenario: Scenario, plan: list[Submission] | None = None) -> Scena
 def _explicit(scenario: Scenario) -> GenesisSpec:
     """State the rates of opening holdings that schema 3 would otherwise take from a script."""
     own = scenario.genesis
-    unrated = uncounted_series(scenario) if scenario.schema == 3 else ()
+    unrated = uncounted_series(scenario) if scenario.meanings.opening_holdings_count else ()
     rates = (SeriesSpec(id=it, per_usd=Decimal(0)) for it in unrated)
     return replace(own, series=by_key(own.series, rates, "id"))

@@ -66,7 +66,8 @@ majority from a half."""
 def table_of(scenario: Scenario) -> FaultModel | None:
     """Return a scenario's ``[explore]`` table, or None. An old file (schema 1) without one gets the
     table of the shipped base scenario with the same name."""
-    return scenario.explore or (MODELS.get(scenario.name) if scenario.schema == 1 else None)
+    implied = None if scenario.meanings.own_fault_model else MODELS.get(scenario.name)
+    return scenario.explore or implied
 
 
 def model_of(scenario: Scenario) -> FaultModel:

@@ -1,0 +1,41 @@
+"""Named flags for what each schema of scenario files changed.
+
+Code asks for a flag, as in ``scenario.meanings.real_weeks``, and does not compare schemas. On the
+class, a flag gives the schema that introduced it: ``Meanings.real_weeks.since``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final, Literal, get_args
+
+from nodes.ledger.rules import Rule
+
+Schema = Literal[1, 2, 3]
+SCHEMAS: Final[tuple[Schema, ...]] = get_args(Schema)
+"""The schemas that this release reads, oldest first."""
+
+
+class Meanings:
+    """The meanings of one schema. The rows of a released schema must never change."""
+
+    def __init__(self, version: Schema) -> None:
+        self.version: Final = version
+
+    @classmethod
+    def of(cls, document: Mapping[str, Any]) -> Meanings:
+        """The meanings of an unvalidated scenario; the oldest if it states no known schema."""
+        return cls(next((it for it in SCHEMAS if it == document.get("schema")), SCHEMAS[0]))
+
+    strict_files = Rule(2)  # A doubt about a data file is a question instead of a warning.
+    major_units = Rule(2)  # "100 EUR" never meant minor units, so it needs no warning.
+    own_fault_model = Rule(2)  # The name of a shipped base implies no [explore] table.
+
+    strict_units = Rule(3)  # A doubt about the unit or scale of a number is a question too.
+    real_weeks = Rule(3)  # With days of 24 hours, the clock runs through closed days.
+    calendar_weekend = Rule(3)  # The weekend is that of the calendar's countries and markets.
+    bank_holidays = Rule(3)  # A country's calendar also closes on its further bank holidays.
+    scripted_rates = Rule(3)  # A script's FX_FIX replaces the rate of the days workload.
+    rules_v5 = Rule(3)  # A chain starts with rules version 5, even if it needs none of them.
+    market_defaults = Rule(3)  # Income goes to cash accounts, and an empty genesis is neutral.
+    opening_holdings_count = Rule(3)  # A stated cap counts opening holdings without per_usd.
