@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Mapping
-from typing import ClassVar, Final, Literal
+from dataclasses import dataclass
+from typing import ClassVar, Final, Literal, TypeAlias
 
 import msgspec
 
@@ -28,9 +28,43 @@ FINDINGS_SHOWN: Final = 10
 """Maximum number of findings of one check that a summary lists."""
 FILLED_TO: Final = 3
 
-_FIGURES: Final = re.compile(r"\b[0-9a-f]{8}\b|[0-9][0-9,.]*")
-
 NOBODY_HONEST: Final = "no validator is honest throughout the run"
+
+
+@dataclass(init=False, unsafe_hash=True)
+class Text:
+    """A template for ``str.format`` with its arguments, which may be texts too.
+
+    Ids and other words from outside are always arguments, so that nothing which reads or
+    translates templates depends on them. ``str`` renders the text.
+    """
+
+    template: str
+    arguments: tuple[object, ...]
+
+    def __init__(self, template: str, *arguments: object) -> None:
+        self.template, self.arguments = template, arguments
+
+    def __str__(self) -> str:
+        return self.template.format(*self.arguments)
+
+    def __add__(self, more: Words) -> Text:
+        return Text("{}{}", self, more)
+
+    @property
+    def templates(self) -> tuple[str, ...]:
+        """All templates within the text; equal for texts that differ only in their values."""
+        parts = (part for part in self.arguments if isinstance(part, Text))
+        return self.template, *(template for part in parts for template in part.templates)
+
+    def translated(self, say: Callable[[str], str]) -> Text:
+        """The text with ``say`` applied to each of its templates, and to no value."""
+        parts = (it.translated(say) if isinstance(it, Text) else it for it in self.arguments)
+        return Text(say(self.template), *parts)
+
+
+Words: TypeAlias = Text | str
+"""A text, or a finished string that is shown as it is."""
 
 
 class Stall(msgspec.Struct, frozen=True, kw_only=True):
@@ -70,6 +104,8 @@ class Finding(msgspec.Struct, frozen=True):
     claims: tuple[Claimed, ...] = ()
     """The earlier and the later claim, if the finding is about two that contradict each other;
     or the one claim that lacks a quorum."""
+    text: Text | None = None
+    """The template and arguments of ``what``, unless the check gave a string or a stall."""
 
     def __str__(self) -> str:
         place = f"at {self.when or seconds(self.at_us)}"
@@ -110,10 +146,13 @@ class CheckResult(msgspec.Struct, frozen=True):
 
     def selection(self) -> list[Finding]:
         """Select up to ``FINDINGS_SHOWN`` findings to show, in their original order. Those that
-        differ from another only in numbers or digests just pad the list to ``FILLED_TO``."""
-        first: dict[tuple[str, str], Finding] = {}
+        have the templates of an earlier one, or the cause of its stall, only pad the list."""
+        first: dict[object, Finding] = {}
         for finding in self.findings:
-            first.setdefault((finding.category, _FIGURES.sub("", finding.what)), finding)
+            sort = finding.stall.cause if finding.stall else finding.what
+            first.setdefault(
+                (finding.category, finding.text.templates if finding.text else sort), finding
+            )
         ranked = list(dict.fromkeys((*first.values(), *self.findings)))
         count = min(FINDINGS_SHOWN, max(FILLED_TO, len(first)))
         return sorted(ranked[:count], key=self.findings.index)
@@ -213,28 +252,33 @@ class Check:
         return "" if self._breaches else self.empty()
 
     def fail(
-        self, at_us: int, node: NodeId, height: Sequence, what: str | Stall, category: str = ""
+        self, at_us: int, node: NodeId, height: Sequence, what: Words | Stall, category: str = ""
     ) -> None:
         self._breaches += 1
         if len(self.findings) < FINDINGS_KEPT:
-            stall, when = None if isinstance(what, str) else what, moment(self.context.clock, at_us)
-            words = (
-                self.context.protocol.say(what)
-                if isinstance(what, str)
-                else " ".join(what.sentences)
+            stall, when = (
+                what if isinstance(what, Stall) else None,
+                moment(self.context.clock, at_us),
             )
-            self.findings.append(Finding(at_us, node, height, words, str(category), when, stall))
+            text = what.translated(self.context.protocol.say) if isinstance(what, Text) else None
+            words = " ".join(stall.sentences) if stall else str(text or what)
+            self.findings.append(
+                Finding(at_us, node, height, words, str(category), when, stall, (), text)
+            )
 
-    def fail_at(self, record: AtHeight, what: str, category: str = "") -> None:
+    def say(self, template: str, *arguments: object) -> str:
+        """Render a text in the protocol's own terms; templates use those of PBFT."""
+        return str(Text(template, *arguments).translated(self.context.protocol.say))
+
+    def fail_at(self, record: AtHeight, what: Words, category: str = "") -> None:
         """Records a violation at the time, node and height of ``record``."""
         self.fail(record.at_us, record.node, record.sequence, what, category)
 
     def result(self) -> CheckResult:
-        reason, say = self.unjudged(), self.context.protocol.say
-        if reason:
-            return CheckResult(self.name, self.kind, True, say(reason), judged=False)
+        if reason := self.unjudged():
+            return CheckResult(self.name, self.kind, True, reason, judged=False)
         if not self._breaches:
-            return CheckResult(self.name, self.kind, True, say(self.held()))
+            return CheckResult(self.name, self.kind, True, self.held())
         detail = str(self.findings[0])
         if self._breaches > 1:
             detail += f" (and {self._breaches - 1:,} more)"

@@ -105,11 +105,10 @@ class Causes:
 
     def sentence(self, cause: Cause) -> str:
         """The cause as a sentence that names its setting and quotes its faults."""
-        clause = self._context.protocol.say(cause.clause)
         if cause is UNKNOWN:
-            return f"The cause is unknown: {clause}."
+            return f"The cause is unknown: {cause.clause}."
         places = filter(None, (cause.setting, *map(self._quote, cause.faults[:FAULTS_QUOTED])))
-        return f"The likely cause is that {clause}; see {' and '.join(places) or 'faults'}."
+        return f"The likely cause is that {cause.clause}; see {' and '.join(places) or 'faults'}."
 
     def _quote(self, index: int) -> str:
         if index >= len(self._context.faults):  # injected while the run was watched
@@ -190,7 +189,8 @@ class Causes:
             return None
         if overload := self._overload(wait):  # the views failed for this reason
             return overload._replace(clause=f"{overload.clause}, so that time-outs expired")
-        clause = f"the time-out had doubled with each failed view, up to {long_duration(grown_us)}"
+        clause = self._context.protocol.say("the time-out had doubled with each failed view")
+        clause += f", up to {long_duration(grown_us)}"
         setting = self.GROWTH_SETTING or self._timeout.setting
         return Cause("grown-timer", f"{clause}, and validators waited for it to expire", setting)
 

@@ -66,6 +66,7 @@ class Diagnosis:
         self._context: Final = cluster.context
         self._connectivity: Final = cluster.connectivity
         self._causes: Final = causes(cluster)
+        self._say: Final = self._context.protocol.say
         self.statuses: Callable[[], Statuses] = self._context.statuses
         """Reads the current state of the validators."""
         self._seen: Final[dict[NodeId, Observation]] = {}
@@ -105,21 +106,22 @@ class Diagnosis:
                 self._outage_us = record.at_us - since_us
                 length = long_duration(self._outage_us)
                 if since_us and since_us == quorums[0].since_us:
-                    self.outage = (
-                        f"service resumed {length} after the repair because view timers had doubled"
-                    )
+                    why = self._say("because view timers had doubled")
+                    self.outage = f"service resumed {length} after the repair {why}"
                 else:
-                    self.outage = f"service stopped for {length} while view timers doubled"
+                    self.outage = f"service stopped for {length} " + self._say(
+                        "while view timers doubled"
+                    )
                     self.outage += self._causes.likely(Wait("", 0, since_us, record.at_us)).remark
         self._views.clear()
         self._block_view = record.block.certificate.view if record.block else 0
 
     def stall(self, stuck: str, since_us: int, seen: Observation) -> Stall:
         """Build the explanation of a stall from its first sentence and the diagnosis ``seen``."""
-        say, cause = self._context.protocol.say, seen.cause
+        cause = seen.cause
         return Stall(
-            stuck=say(f"{stuck}."),
-            activity=say(f"At {self._context.clock.at(seen.at_us)}, {seen.activity}."),
+            stuck=f"{stuck}.",
+            activity=f"At {self._context.clock.at(seen.at_us)}, {seen.activity}.",
             explanation=self._causes.sentence(cause),
             since_us=since_us,
             seen_us=seen.at_us,
@@ -188,10 +190,8 @@ class Diagnosis:
         if cluster.requests.ordered_us > drained_us:
             return Failure.STARVATION, "other requests were being decided"
         if wait.attempts >= 2:
-            return (
-                Failure.LIVELOCK,
-                f"{no_block}, although {wait.attempts:,} views had begun (a livelock)",
-            )
+            begun = self._say("{:,} views had begun (a livelock)").format(wait.attempts)
+            return Failure.LIVELOCK, f"{no_block}, although {begun}"
         if cluster.is_growing(drained_us, max(wait.now_us, drained_us)):
             if cluster.filled_us > drained_us:
                 return Failure.STARVATION, "blocks were being decided without the waiting requests"
@@ -242,8 +242,8 @@ class Diagnosis:
             return 3, "Byzantine"
         if status.waits_for and not status.idle:
             return 0, f"waiting for {status.waits_for}"
-        view = f"in view {status.view}" if status.active else f"changing to view {status.view}"
-        return 1, f"{'idle ' * status.idle}at height {status.executed} {view}"
+        view = self._say("in view" if status.active else "changing to view")
+        return 1, f"{'idle ' * status.idle}at height {status.executed} {view} {status.view}"
 
 
 class TermDiagnosis(Diagnosis):

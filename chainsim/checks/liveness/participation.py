@@ -161,7 +161,7 @@ class Participation(ClusterCheck):
 
     def result(self) -> CheckResult:
         found = super().result()
-        return replace(found, doubt=self.context.protocol.say(self._doubt())) if found.ok else found
+        return replace(found, doubt=self._doubt()) if found.ok else found
 
     def _was_offered_to_all(self, record: Executed) -> bool:
         """Whether all validators were offered the block; a Byzantine proposer may skip some."""
@@ -238,7 +238,8 @@ class Participation(ClusterCheck):
                 seen = self._diagnosis.observe(Wait(node, 0, absence.since_us, end.at_us))
                 what, category = "did not finish its state transfer", Failure.MUTE
                 if not end.nodes[node].fetching:
-                    what, category = f"did not enter view {self._newest[1]}", Failure.OLD_VIEW
+                    what = self.say("did not enter view {}", self._newest[1])
+                    category = Failure.OLD_VIEW
                 self._report(node, what, absence, seen, category)
         self.findings.sort(key=lambda finding: finding.at_us)
 
@@ -255,9 +256,10 @@ class Participation(ClusterCheck):
             yield f"{node} never votes again: {cause}"
         for node in self._members():
             if self._able_since(node, with_leader=True) is None:
-                yield f"a fault affects {node} or its primary"
+                yield self.say("a fault affects {} or its primary", node)
             elif self._view_of(node) > self._newest:
-                yield f"{node} waits alone for view {self._view_of(node)[1]} (PBFT rule 12)"
+                _, view = self._view_of(node)
+                yield self.say("{} waits alone for view {} (PBFT rule 12)", node, view)
 
     def _expected_voters(self) -> dict[NodeId, int]:
         """The validators that are expected to vote, each with the time since which it could."""
@@ -280,7 +282,7 @@ class Participation(ClusterCheck):
             more = f", nor had {len(silent) - 1} others" if silent[1:] else ""
             since = moment(self.context.clock, voters[silent[0]])
             return f"{silent[0]} had nothing to vote for since {since}{more}"
-        return "" if voters else "faults affect every quorum, or its primary"
+        return "" if voters else self.say("faults affect every quorum, or its primary")
 
     def held(self) -> str:
         count = len(self._expected_voters())

@@ -235,7 +235,7 @@ class Liveness(ClusterCheck):
         if not end.interrupted:  # a fault may yet end, and a wait with it
             self._check_final_state(end)
         for it in [it for rules in self._rules for it in rules.at_end(end)]:
-            self.fail(it.at_us, it.node, it.height, it.what, it.category)
+            self.fail(it.at_us, it.node, it.height, it.text or it.what, it.category)
         if not end.interrupted:  # the last fault, from which it counts, may be still to come
             self._check_within(end)  # last, so that its findings displace no others
         self.findings.sort(key=lambda finding: finding.at_us)
@@ -311,7 +311,9 @@ class Liveness(ClusterCheck):
             if len(nodes) > connectivity.committee.f:
                 since_us = max(cluster.validators[node].view_us for node in nodes)
                 since = self.context.clock.at(since_us)
-                stuck = f"From {since} on, {names(nodes)} stayed between views {TO_THE_END}"
+                stuck = self.say(
+                    "From {} on, {} stayed between views {}", since, names(nodes), TO_THE_END
+                )
                 seen = self._diagnosis.observe(Wait("", 0, since_us, end.at_us))
                 stall = self._diagnosis.stall(stuck, since_us, seen)
                 self.fail(
@@ -335,14 +337,14 @@ class Liveness(ClusterCheck):
 
     def result(self) -> CheckResult:
         result = super().result()
-        result = replace(result, detail=result.detail + self.context.protocol.say(self._likely))
+        result = replace(result, detail=result.detail + self._likely)
         notes = []
         if any(it.category == Failure.NO_QUORUM and not it.node for it in self.findings):
             notes.append("the run ends without a quorum")
         elif not result.judged and self.cluster.servable():
             notes.append(f"liveness is not judged: {result.detail}")
         if result.ok and self._diagnosis.outage:
-            notes.append(self.context.protocol.say(self._diagnosis.outage))
+            notes.append(self._diagnosis.outage)
         if lost := self._diagnosis.lost_clients():
             notes.append(lost)
         epochs = self.cluster.epochs

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.checks.base import moment, seconds
+from chainsim.checks.base import Text, Words, moment, seconds
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.pending_work import PendingWork
 from chainsim.checks.liveness.progress_bound import ProgressBound
 from chainsim.checks.liveness.rules import ChangeRules
+from chainsim.checks.liveness.view_causes import SERVED
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Record, TimerExpired
 from consensus.common.timeouts import MAX_DOUBLINGS
@@ -45,7 +46,7 @@ class RoundChanges(ChangeRules):
     def _on_accepted(self, record: Reached) -> None:
         self._accepted[record.node] = max(record.sequence, self._accepted.get(record.node, 0))
 
-    def objection(self, record: Reached, last: Record | None) -> str:
+    def objection(self, record: Reached, last: Record | None) -> Words:
         node, height = record.node, record.sequence + 1
         left_for = self._left_for.setdefault(height, {})
         others = sum(id_ != node and view >= record.view for id_, view in left_for.items())
@@ -76,7 +77,7 @@ class RoundChanges(ChangeRules):
         due_us = self._made_us + interval_us - context.clock_error_us
         return view > 1 or at_us >= due_us or not context.lossless
 
-    def _early_timer(self, timer: TimerExpired, view: View) -> str:
+    def _early_timer(self, timer: TimerExpired, view: View) -> Words:
         """Describe a timer that expired before round ``view - 1`` had lasted its time-out."""
         cluster, node = self._cluster, timer.node
         state = cluster.validators[node]
@@ -90,13 +91,12 @@ class RoundChanges(ChangeRules):
             and cluster.connectivity.since_us(node) <= max(0, earliest_us)
             and node not in cluster.wrong_clocks
         ):
-            return (
-                f"its timer expired {seconds(timer.at_us - start_us)} after view {state.view} "
-                f"began for it, and view {view - 1} has {seconds(timeout_us)}"
-            )
+            what = "its timer expired {} after view {} began for it, and view {} has {}"
+            ran, allowed = seconds(timer.at_us - start_us), seconds(timeout_us)
+            return Text(what, ran, state.view, view - 1, allowed)
         return ""
 
-    def _working_proposer(self, timer: TimerExpired, height: Sequence) -> str:
+    def _working_proposer(self, timer: TimerExpired, height: Sequence) -> Words:
         """Describe a round-0 time-out that fired despite a working proposer and quorum; else "".
 
         A validator's time counts from when it had the previous block. Even without loss that can be
@@ -122,8 +122,5 @@ class RoundChanges(ChangeRules):
                 and all(it.height == cluster.top and it.height_us <= ready_us for it in states)
                 and bounds.is_timely(members, since_us)
             ):
-                return (
-                    f"its primary {leader} is honest and had time to serve it, with no fault or "
-                    f"loss since {moment(self._context.clock, since_us)}"
-                )
+                return Text(SERVED, leader, moment(self._context.clock, since_us))
         return ""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from chainsim.checks.base import Finding
+from chainsim.checks.base import Finding, Words
 from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
@@ -41,7 +41,7 @@ class ChangeRules(Rules):
         super().__init__(cluster, bound)
         self._pending: Final = pending
 
-    def objection(self, record: Reached, last: Record | None) -> str:
+    def objection(self, record: Reached, last: Record | None) -> Words:
         """Explain why a view change has no valid cause; empty if it has one. ``last`` is the
         validator's preceding event."""
         raise NotImplementedError

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.checks.base import Finding, moment, seconds
+from chainsim.checks.base import Finding, Text, moment, seconds
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
@@ -118,11 +118,10 @@ class ViewsSettle(Rules):
             if since_us > healed_us and cluster.bounds.is_timely(
                 quorums[-1].members, since_us, self._bound.blocks_per_turn
             ):
-                what = (
-                    f"still changing views (to {record.view}: {record.cause or 'no cause given'})"
-                )
-                what += f" {seconds(record.at_us - healed_us)} after the last fault"
-                yield Finding(record.at_us, node, height, what, Failure.LIVELOCK)
+                cause, after = record.cause or "no cause given", seconds(record.at_us - healed_us)
+                what = Text("still changing views (to {}: {}) ", record.view, cause)
+                what += Text("{} after the last fault", after)
+                yield Finding(record.at_us, node, height, str(what), Failure.LIVELOCK, text=what)
 
 
 class RoundsSettle(ViewsSettle):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from typing import Final
 
-from chainsim.checks.base import moment, seconds
+from chainsim.checks.base import Text, Words, moment, seconds
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.pending_work import PendingWork
 from chainsim.checks.liveness.progress_bound import ProgressBound
@@ -17,6 +17,8 @@ from scenarios.rng import PPM
 
 HOUSEKEEPING_TIMERS: Final = ("status", "batch", "pace", "held", "forward", "transfer")
 """Timers that never justify a view change. Unknown timers of custom protocols always do."""
+
+SERVED: Final = "its primary {} is honest and had time to serve it, with no fault or loss since {}"
 
 
 class ViewChanges(ChangeRules):
@@ -49,7 +51,7 @@ class ViewChanges(ChangeRules):
                 return
         self._misbehaviour.add((record.node, epoch, view))
 
-    def objection(self, record: Reached, last: Record | None) -> str:
+    def objection(self, record: Reached, last: Record | None) -> Words:
         node, view, epoch = record.node, record.view, self._cluster.validators[record.node].epoch
         left_for = self._left_for.setdefault(epoch, {})
         left_for[node] = max(view, left_for.get(node, 0))
@@ -60,8 +62,9 @@ class ViewChanges(ChangeRules):
                 return ""
             return self._stale_timer(last) or self._unfounded_timer(last)
         if isinstance(last, Accused):
-            return f"it accused {last.culprit} of {last.kind}, which isn't about view {view - 1}"
-        return (
+            what = "it accused {} of {}, which isn't about view {}"
+            return Text(what, last.culprit, last.kind, view - 1)
+        return Text(
             "none of its timers had expired, it had seen no misbehaviour of that view's primary, "
             "and fewer than f+1 others had left (rules 15, 18 to 20)"
         )
@@ -74,7 +77,7 @@ class ViewChanges(ChangeRules):
         others = sum(other != node and wanted >= view for other, wanted in left_for.items())
         return others >= max(1, committee.weak_quorum - byzantine)
 
-    def _stale_timer(self, timer: TimerExpired) -> str:
+    def _stale_timer(self, timer: TimerExpired) -> Words:
         """Describe an expired timer that was started in an earlier view; else ""."""
         cluster, node, parameters = self._cluster, timer.node, self._context.parameters
         state, healthy_us = cluster.validators[node], cluster.connectivity.since_us(node)
@@ -83,7 +86,7 @@ class ViewChanges(ChangeRules):
         elif state.entered_us is not None:
             start_us, timeout_us = state.entered_us, parameters.request_timeout_us
         elif healthy_us < state.view_us:
-            return f"its request timer is of a view before {state.view} (rule 18)"
+            return Text("its request timer is of a view before {} (rule 18)", state.view)
         else:
             return ""  # after a restart, its disk may hold a NEW-VIEW that the trace lacks
         earliest_us = start_us - cluster.bounds.record_lag_us(node, start_us - timeout_us)
@@ -93,14 +96,12 @@ class ViewChanges(ChangeRules):
             and healthy_us <= max(0, earliest_us)
             and node not in cluster.wrong_clocks
         ):
-            return (
-                f"its {timer.key} timer of {seconds(timeout_us)} expired "
-                f"{seconds(timer.at_us - start_us)} after view {state.view} began for it: it was "
-                "of an earlier view (rules 18 and 20)"
-            )
+            expired = Text("its {} timer of {} expired ", timer.key, seconds(timeout_us))
+            began = "{} after view {} began for it: it was of an earlier view (rules 18 and 20)"
+            return expired + Text(began, seconds(timer.at_us - start_us), state.view)
         return ""
 
-    def _unfounded_timer(self, timer: TimerExpired) -> str:
+    def _unfounded_timer(self, timer: TimerExpired) -> Words:
         """Describe a timer that expired with no work pending or under a working primary."""
         cluster, node, now_us = self._cluster, timer.node, timer.at_us
         state = cluster.validators[node]
@@ -118,10 +119,7 @@ class ViewChanges(ChangeRules):
                 "(rule 18: a request that is refused or executed has no deadline)"
             )
         if stable_us is not None and state.entered_us < stable_us and self._context.lossless:
-            return (
-                f"its primary {leader} is honest and had time to serve it, with no fault or loss "
-                f"since {moment(self._context.clock, stable_us)} (rule 20)"
-            )
+            return Text(SERVED + " (rule 20)", leader, moment(self._context.clock, stable_us))
         return ""
 
     def _stable_since(self, node: NodeId, arrived_us: int, now_us: int) -> int | None:

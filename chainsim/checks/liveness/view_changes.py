@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
@@ -67,7 +68,8 @@ class NeedlessViewChanges(ClusterCheck):
         assert self._judge
         self._changes += 1
         if why := self._judge.objection(record, self._last.pop(record.node, None)):
-            what = f"left for view {record.view} ({record.cause or 'no cause given'}) though {why}"
+            cause = record.cause or "no cause given"
+            what = Text("left for view {} ({}) though {}", record.view, cause, why)
             height = self.cluster.validators[record.node].height
             self.fail(record.at_us, record.node, height, what, Failure.SPURIOUS_VIEW_CHANGE)
 
@@ -76,12 +78,13 @@ class NeedlessViewChanges(ClusterCheck):
             self._judge.forget(last)
 
     def unjudged(self) -> str:
-        return super().unjudged() if self._judge else "views of this protocol end with each block"
+        reason = self.say("views of this protocol end with each block")
+        return super().unjudged() if self._judge else reason
 
     def empty(self) -> str:
         return "" if self.cluster.top or self._changes else "nothing was executed"
 
     def held(self) -> str:
         if not self._changes:
-            return "no validator left a view"
-        return f"views were left {self._changes:,} times, always for a reason"
+            return self.say("no validator left a view")
+        return self.say("views were left {:,} times, always for a reason", self._changes)

@@ -79,7 +79,7 @@ def _close(step: Step, body: AuctionClose) -> Objections:
     yield from eligibility.whole_units(step.books, auction.security.terms.id, body.amount)
     if body.amount > auction.target:
         target = step.books.shown(auction.target, auction.security.terms.id)
-        yield Objection(AUCTIONS, f"accepts more than the target of {target}")
+        yield Objection(AUCTIONS, "accepts more than the target of {}", target)
     if body.amount and not _demand(better) <= body.amount <= _demand(better + marginal):
         yield Objection(AUCTIONS, "the amount doesn't fit the bids at this cut-off")
     if body.amount and by_yield(auction) and not is_valid_yield(auction, body.cutoff_e4):
@@ -139,7 +139,7 @@ def _allot(step: Step, body: AuctionAllot) -> Objections:
         yield Objection(AUCTIONS, "the allotment doesn't follow from the bids and the cut-off")
     sets_rental = auction.by_rate and not by_yield(auction) and bool(competitive)
     if sets_rental and security.terms.coupon_e4:
-        yield Objection(AUCTIONS, f"changes the rental rate of {security.terms.id}")
+        yield Objection(AUCTIONS, "changes the rental rate of {}", security.terms.id)
     if sets_rental and step.books.rules.recorded_rental_stays:
         is_due = any(not coupon.is_over for coupon in security.coupons.values())
         if is_due and step.books.ever_issued[security.terms.id]:
@@ -159,8 +159,8 @@ def _allot(step: Step, body: AuctionAllot) -> Objections:
         price = _average_price(auction, competitive)
         if abs(auction.average_e4 - price) > PRICE_TOLERANCE_E4:
             given, exact = (Decimal(it).scaleb(-4) for it in (auction.average_e4, round(price)))
-            what = f"non-competitive bids pay {given} per 100, and {exact} is right"
-            yield Objection(AUCTIONS, what)
+            what = "non-competitive bids pay {} per 100, and {} is right"
+            yield Objection(AUCTIONS, what, given, exact)
 
 
 def _price_e4(auction: Auction, entry: Entry) -> Fraction | int:
@@ -199,9 +199,9 @@ def _settle(step: Step, body: AuctionSettle) -> Objections:
     if step.succeeded:
         auction.status = "settled"
     if books.day() < auction.due:
-        yield Objection(AUCTIONS, f"settles before {auction.due}")
+        yield Objection(AUCTIONS, "settles before {}", auction.due)
     if security.redeemed:
-        yield Objection(AUCTIONS, f"{series.id} is redeemed")
+        yield Objection(AUCTIONS, "{} is redeemed", series.id)
     step.unit_cents = securities.unit_cents(books, books.security(series.id))
     issued = paid = 0
     for entry in (entry for entry in _ranked(auction) if entry.allotted):

@@ -7,6 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.checks.base import Text
 from chainsim.checks.context import BalanceKey, CheckContext
 from chainsim.checks.money import (
     auctions,
@@ -126,7 +127,7 @@ class Audit:
         if books.payments or books.matched or block.system_receipts:
             self._judge_cycle(record, block)
         for what in authority.committee_problems(books, block):
-            self._report(record, f"block {record.sequence}", Objection(AUTHORITY, what))
+            self._report(record, f"block {record.sequence}", Objection(AUTHORITY, "{}", what))
 
     def _expire(self, record: Executed, block: Block) -> None:
         """Check that a block's opening system receipts release exactly the expired trades."""
@@ -171,8 +172,8 @@ class Audit:
             is_repeat = receipt.code == "E_DUP" and receipt.detail.startswith("repeats request ")
             books.counts["refusals"] += not is_repeat
             if next(objections, None) is None:
-                what = f"refused with {receipt.code}, though no rule forbids it"
-                self._report(record, label(receipt), Objection(REFUSALS, what))
+                what = "refused with {}, though no rule forbids it"
+                self._report(record, label(receipt), Objection(REFUSALS, what, receipt.code))
             step, check = Step(books, receipt, step.body), CONSENT
         if numbering is not None:
             if transaction is not None and transaction.reference:
@@ -191,12 +192,12 @@ class Audit:
         if request.chain != self._chain:
             yield Objection(AUTHORITY, "signed for another chain")
         if 0 < transaction.expiry_height < step.receipt.height:
-            yield Objection(AUTHORITY, f"signed only up to height {transaction.expiry_height}")
+            yield Objection(AUTHORITY, "signed only up to height {}", transaction.expiry_height)
         if (
             transaction.reference
             and (request.sender, transaction.reference) in step.books.references
         ):
-            yield Objection(CONSENT, f"repeats the reference {transaction.reference}")
+            yield Objection(CONSENT, "repeats the reference {}", transaction.reference)
         if transaction.approvals:
             yield from authority.approved(step, request, transaction, self._verifier)
         yield from authority.permitted(step, request)
@@ -207,13 +208,13 @@ class Audit:
         if step.succeeded and isinstance(transaction.body, Evidence):
             culprit = dict(step.receipt.data).get("culprit")
             if culprit in self._honest:
-                yield Objection(AUTHORITY, f"flags {culprit}, which is honest")
+                yield Objection(AUTHORITY, "flags {}, which is honest", culprit)
         yield from securities.in_its_units(step, transaction.units or ())
         check, rule = RULES[type(transaction.body)]
         try:
             yield from rule(step, transaction.body)
         except Unknown as missing:
-            yield Objection(check, str(missing))
+            yield Objection(check, "{}", str(missing))
 
     def _is_stale(self, request: Request) -> bool:
         numbering = self._books.numbering[request.sender]
@@ -240,18 +241,18 @@ class Audit:
             self._books.post(receipt)
             for invariant in self._invariants:
                 for what in invariant.on_postings(step):
-                    invariant.fail_at(record, f"{label(receipt)}: {what}")
+                    invariant.fail_at(record, Text("{}: {}", label(receipt), what))
         if self._books.payments or self._books.matched:
             queues.wake(step)
 
     def _report(self, record: Executed, subject: str, objection: Objection) -> None:
         if check := self._checks.get(objection.check):
-            check.fail_at(record, f"{subject}: {objection.what}", objection.category)
+            check.fail_at(record, Text("{}: {}", subject, objection), objection.category)
 
 
 def _wrong_postings(step: Step, check: str, excess: dict[BalanceKey, int]) -> Objections:
     """Yield one objection for each money check that the unexpected postings violate."""
-    found: dict[tuple[str, str], str] = {}
+    found: dict[tuple[str, str], Text] = {}
     category = {DVP: dvp.HALF, ENTITLEMENTS: entitlements.AMOUNT}.get(check, "")
     if step.receipt.type == DVP_EXPIRE:
         category = ""
@@ -263,8 +264,10 @@ def _wrong_postings(step: Step, check: str, excess: dict[BalanceKey, int]) -> Ob
             continue
         account, asset, partition = key
         right = step.expected.get(key, 0)
-        what = f"posts {step.books.shown(right + excess[key], asset)} to the {partition} balance"
-        what += f" of {account}, and {step.books.shown(right, asset)} is right"
+        posted, due = (step.books.shown(it, asset) for it in (right + excess[key], right))
+        what = Text(
+            "posts {} to the {} balance of {}, and {} is right", posted, partition, account, due
+        )
         found.setdefault((check, category), what)
         if partition == "frozen" and check != RESTRAINTS:
             found.setdefault((RESTRAINTS, ""), what)
@@ -272,7 +275,7 @@ def _wrong_postings(step: Step, check: str, excess: dict[BalanceKey, int]) -> Ob
             found.setdefault((DVP, dvp.STRANDED), what)
         if right >= 0 > right + excess[key]:
             found.setdefault((CONSENT, ""), what)
-    return (Objection(name, what, category) for (name, category), what in found.items())
+    return (Objection(name, "{}", what, category=kind) for (name, kind), what in found.items())
 
 
 def _wrong_results(step: Step, check: str) -> Objections:
@@ -285,4 +288,4 @@ def _wrong_results(step: Step, check: str) -> Objections:
             )
             if isinstance(right, Amount) and found.isdecimal():
                 found = step.books.shown(int(found), right.asset)
-            yield Objection(check, f"reports {name} as {found}, and {wanted} is right")
+            yield Objection(check, "reports {} as {}, and {} is right", name, found, wanted)

@@ -102,7 +102,7 @@ def approved(
         if each.party == request.sender:
             key = body.new_public_key if isinstance(body, KeyRotate) else None
         if each.public_key != key or not verifier.verify(each.public_key, digest, each.signature):
-            yield Objection(AUTHORITY, f"the approval of {each.party} is not valid")
+            yield Objection(AUTHORITY, "the approval of {} is not valid", each.party)
         elif each.party not in on_request:
             step.signers += (each.party,)
 
@@ -121,7 +121,7 @@ def permitted(step: Step, request: Request) -> Objections:
         if party is sender:
             key = step.body.new_public_key if isinstance(step.body, KeyRotate) else None
         if cosignature.public_key != key or cosignature.party in step.signers:
-            yield Objection(AUTHORITY, f"the co-signature of {cosignature.party} is not valid")
+            yield Objection(AUTHORITY, "the co-signature of {} is not valid", cosignature.party)
         else:
             step.signers += (cosignature.party,)
     row = rows.get((type_name, sender.role)) or rows.get((type_name, "any"))
@@ -130,7 +130,7 @@ def permitted(step: Step, request: Request) -> Objections:
     if row is None and books.minters.get(sender.id):
         row = rows.get((type_name, "minter"))
     if row is None or books.rules_version < row.since:
-        yield Objection(AUTHORITY, f"a {sender.role} may not")
+        yield Objection(AUTHORITY, "a {} may not", sender.role)
         return
     if books.paused_since_us is not None and not row.while_paused:
         exempt = "pause" in books.policies.forced_transfer_exceeds
@@ -138,9 +138,9 @@ def permitted(step: Step, request: Request) -> Objections:
             yield Objection(AUTHORITY, "not allowed while the ledger is paused")
     firm = books.exchange_of(sender) if row.licences else None
     if firm is not None and firm.licence not in row.licences:
-        yield Objection(AUTHORITY, f"not allowed with a licence that is {firm.licence}")
+        yield Objection(AUTHORITY, "not allowed with a licence that is {}", firm.licence)
     if row.co_signers and not _is_cosigned(step, row.co_signers, sender.role):
-        yield Objection(AUTHORITY, f"{row.co_signers} didn't co-sign")
+        yield Objection(AUTHORITY, "{} didn't co-sign", row.co_signers)
 
 
 def _is_cosigned(step: Step, wanted: str, own_role: str) -> bool:
@@ -172,17 +172,17 @@ def _update_validators(step: Step, body: ValidatorUpdate) -> Objections:
     if books.next_members is not None:
         yield Objection(AUTHORITY, "another change of validators is pending")
     if (id_ in members) == (body.change == "add") or bool(key) == (body.change == "remove"):
-        yield Objection(AUTHORITY, f"can't {body.change} validator {id_} as stated")
+        yield Objection(AUTHORITY, "can't {} validator {} as stated", body.change, id_)
     if body.change == "remove":
         members.pop(id_, None)
     else:
         if books.party(id_).licence == "REVOKED" and body.change == "add":
-            yield Objection(AUTHORITY, f"the licence of {id_} is revoked")
+            yield Objection(AUTHORITY, "the licence of {} is revoked", id_)
         if key in books.voting_keys:
             yield Objection(AUTHORITY, "the key was a validator's before")
         members[id_] = key
     if len(members) < MIN_VALIDATORS:
-        yield Objection(AUTHORITY, f"fewer than {MIN_VALIDATORS} would remain")
+        yield Objection(AUTHORITY, "fewer than {} would remain", MIN_VALIDATORS)
     if step.succeeded:
         books.voting_keys.update(members.values())
         _schedule(books, step.receipt, members)

@@ -32,7 +32,7 @@ def _open(step: Step, body: AuctionOpen) -> Objections:
     security, due = books.security(body.series), books.day(days)
     series = security.terms
     if body.id in books.auctions:
-        yield Objection(AUCTIONS, f"auction {body.id} exists")
+        yield Objection(AUCTIONS, "auction {} exists", body.id)
     if series.metal or not series.issue_date <= due < series.maturity_date:
         raise Unknown(f"{series.id} can't be auctioned for {due}")
     if series.sealed and body.closes_at_us is None:
@@ -57,7 +57,7 @@ def _has_closed(books: Books, auction: Auction) -> bool:
 
 def _in_time(books: Books, auction: Auction, *, sealed: bool) -> Objections:
     if auction.security.terms.sealed != sealed:
-        yield Objection(AUCTIONS, f"bids must be {'open' if sealed else 'sealed'}")
+        yield Objection(AUCTIONS, "bids must be {}", "open" if sealed else "sealed")
     if books.today != auction.day or _has_closed(books, auction):
         yield Objection(AUCTIONS, "the bid is late")
 
@@ -72,7 +72,7 @@ def _commit(step: Step, body: BidCommit) -> Objections:
     auction = auction_in(step.books, body.auction, "open")
     yield from _in_time(step.books, auction, sealed=True)
     if (step.sender, body.reference) in auction.commitments:
-        yield Objection(AUCTIONS, f"sealed bid {body.reference} exists")
+        yield Objection(AUCTIONS, "sealed bid {} exists", body.reference)
     if step.succeeded:
         auction.commitments[step.sender, body.reference] = body.commitment
 
@@ -93,20 +93,20 @@ def _enter(step: Step, auction: Auction, bid: Bid | BidReveal) -> Objections:
     investor = accounts[0].owner
     worth = bid.price_e4 if bid.rate_e4 is None else -bid.rate_e4
     if name in auction.entries:
-        yield Objection(AUCTIONS, f"bid {bid.reference} exists")
+        yield Objection(AUCTIONS, "bid {} exists", bid.reference)
     yield from eligibility.whole_units(books, auction.security.terms.id, bid.amount)
     yield from eligibility.verified(books, *accounts)
     for account in accounts:
         bidder = account.custodian if worth is None else account.owner
         if bidder != step.sender or account.owner != investor:
-            yield Objection(CONSENT, f"bids with {account.id}, which the sender may not use")
+            yield Objection(CONSENT, "bids with {}, which the sender may not use", account.id)
     if worth is None:
         if books.party(investor).role not in ("investor", "vasp"):
-            yield Objection(AUCTIONS, f"{investor} may not bid non-competitively")
+            yield Objection(AUCTIONS, "{} may not bid non-competitively", investor)
         if bid.amount > _ceiling(books, auction):
             yield Objection(AUCTIONS, "the non-competitive bid is above the ceiling")
     elif not _is_valid_quote(auction, bid):
-        yield Objection(AUCTIONS, f"the bid has no valid {'rate' if auction.by_rate else 'price'}")
+        yield Objection(AUCTIONS, "the bid has no valid {}", "rate" if auction.by_rate else "price")
     number = len(auction.entries) + 1
     step.results["number"] = number
     if step.succeeded:

@@ -43,7 +43,7 @@ def _transfer(step: Step, body: Transfer) -> Objections:
     books, asset, amount = step.books, body.amount.asset, body.amount.amount
     source, target = books.account(body.source), books.account(body.target)
     if source.owner != step.sender:
-        yield Objection(CONSENT, f"debits {source.id} without the consent of {source.owner}")
+        yield Objection(CONSENT, "debits {} without the consent of {}", source.id, source.owner)
     yield from eligibility.verified(books, source, target)
     yield from eligibility.may_receive(books, target)
     yield from eligibility.may_spend(step, CONSENT, source.id, asset, amount)
@@ -64,9 +64,9 @@ def _mint(step: Step, body: CashMint) -> Objections:
     books, asset, amount = step.books, body.amount.asset, body.amount.amount
     account = books.account(body.account)
     if asset not in books.genesis.currencies:
-        yield Objection(CONSENT, f"mints {asset}, which is not a currency")
+        yield Objection(CONSENT, "mints {}, which is not a currency", asset)
     if books.ever_issued[asset] + amount > MAX_SUPPLY:
-        yield Objection(CONSENT, f"mints more {asset} than a balance can hold")
+        yield Objection(CONSENT, "mints more {} than a balance can hold", asset)
     yield from _may_issue(step, asset, amount)
     yield from eligibility.verified(books, account)
     if account.custodian:
@@ -78,9 +78,9 @@ def _burn(step: Step, body: CashBurn) -> Objections:
     asset, amount = body.amount.asset, body.amount.amount
     owner = step.books.account(body.account).owner
     if owner not in (step.sender, *step.signers):
-        yield Objection(CONSENT, f"debits {body.account} without the consent of {owner}")
+        yield Objection(CONSENT, "debits {} without the consent of {}", body.account, owner)
     if asset not in step.books.genesis.currencies:
-        yield Objection(CONSENT, f"burns {asset}, which is not a currency")
+        yield Objection(CONSENT, "burns {}, which is not a currency", asset)
     yield from _may_issue(step, asset, 0)
     yield from eligibility.may_spend(step, CONSENT, body.account, asset, amount)
     step.post(body.account, asset, -amount)
@@ -91,25 +91,25 @@ def _may_issue(step: Step, token: str, minted: int) -> Objections:
     if books.party(step.sender).role != "sbp":
         limit = books.minters[step.sender].get(token, 0)
         if not limit or step.sender in books.barred:
-            yield Objection(AUTHORITY, f"{step.sender} is not an authorised issuer of {token}")
+            yield Objection(AUTHORITY, "{} is not an authorised issuer of {}", step.sender, token)
         elif minted and minted > limit - books.supply[token]:
-            what = f"mints beyond the issuer's limit of {books.shown(limit, token)}"
-            yield Objection(AUTHORITY, what)
+            what = "mints beyond the issuer's limit of {}"
+            yield Objection(AUTHORITY, what, books.shown(limit, token))
 
 
 def _authorise(step: Step, body: MinterAuthorise) -> Objections:
     books, token = step.books, body.limit.asset
     if books.party(body.party).role not in ("vasp", "dealer"):
-        yield Objection(AUTHORITY, f"{body.party} can't be an issuer of tokens")
+        yield Objection(AUTHORITY, "{} can't be an issuer of tokens", body.party)
     if token not in books.genesis.currencies:
-        yield Objection(AUTHORITY, f"{token} is no currency")
+        yield Objection(AUTHORITY, "{} is no currency", token)
     if step.succeeded:
         books.minters[body.party][token] = body.limit.amount
 
 
 def _revoke(step: Step, body: MinterRevoke) -> Objections:
     if body.currency not in step.books.minters[body.party]:
-        yield Objection(AUTHORITY, f"{body.party} has no authority over {body.currency}")
+        yield Objection(AUTHORITY, "{} has no authority over {}", body.party, body.currency)
     elif step.succeeded:
         del step.books.minters[body.party][body.currency]
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from itertools import chain
 
+from chainsim.checks.base import Text
 from chainsim.checks.context import BalanceKey, CheckContext, LedgerStatus, RunEnd
 from chainsim.checks.results import ChainProperty, all_receipts, label
 from chainsim.trace.records import Executed
@@ -61,22 +62,22 @@ class Conservation(ChainProperty):
             key = (posting.account, posting.asset, posting.partition)
             if self._balances.get(key, 0) < 0:
                 left = self.shown(self._balances[key], posting.asset)
-                self._wrong(record, receipt, f"overdraws {'/'.join(key)} to {left}")
+                self._wrong(record, receipt, "overdraws {} to {}", "/".join(key), left)
         minted: dict[str, int] = {}
         for asset, amount in receipt.minted:
             minted[asset] = minted.get(asset, 0) + amount
         for asset in {**sums, **minted}:
             moved, made = sums.get(asset, 0), minted.get(asset, 0)
             if moved != made:
-                what = f"posts {self.shown(moved, asset)} but minted {self.shown(made, asset)}"
-                self._wrong(record, receipt, what)
+                amounts = self.shown(moved, asset), self.shown(made, asset)
+                self._wrong(record, receipt, "posts {} but minted {}", *amounts)
             self._supply[asset] = self._supply.get(asset, 0) + made
             if self._supply[asset] < 0:
                 left = self.shown(self._supply[asset], asset)
-                self._wrong(record, receipt, f"leaves a supply of {left}")
+                self._wrong(record, receipt, "leaves a supply of {}", left)
 
-    def _wrong(self, record: Executed, receipt: Receipt, what: str) -> None:
-        self.fail_at(record, f"{label(receipt)} {what}")
+    def _wrong(self, record: Executed, receipt: Receipt, what: str, *amounts: str) -> None:
+        self.fail_at(record, Text("{} {}", label(receipt), Text(what, *amounts)))
 
     def forget(self, last: Sequence) -> None:
         self._past = {height: undo for height, undo in self._past.items() if height > last}
@@ -99,7 +100,7 @@ class Conservation(ChainProperty):
         if wrong:
             key = min(wrong)
             found, right = (self.shown(it.get(key, 0), key[1]) for it in (held, rebuilt))
-            what = f"holds {found} in {'/'.join(key)}, but its postings sum to {right}"
+            what = Text("holds {} in {}, but its postings sum to {}", found, "/".join(key), right)
             self.fail(at_us, node, ledger.height, what)
 
     def _balances_at(self, height: Sequence) -> dict[BalanceKey, int]:

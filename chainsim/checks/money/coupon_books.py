@@ -243,6 +243,6 @@ def seize(step: Step, security: Security, body: ForcedTransfer) -> Objections:
         amount = min(_attached(step, security, coupon, body.source, body.amount.amount))
         if amount > 0:
             if coupon.has_paid(body.target):
-                yield Objection(ENTITLEMENTS, f"coupon {coupon.number} has passed {body.target}")
+                yield Objection(ENTITLEMENTS, "coupon {} has passed {}", coupon.number, body.target)
             _adjust(step, coupon, body.source, -amount)
             _adjust(step, coupon, body.target, amount)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
+from chainsim.checks.base import Text, Words
 from chainsim.checks.context import CheckContext
 from chainsim.checks.money.step import COUPONS, MoneyProperty, Step
 from nodes.ledger.transactions import CouponPay
@@ -24,7 +25,7 @@ class Coupons(MoneyProperty):
         super().__init__(context)
         self._paid: dict[tuple[str, int], set[str]] = {}
 
-    def on_postings(self, step: Step) -> Iterator[str]:
+    def on_postings(self, step: Step) -> Iterator[Words]:
         body = step.body
         if not isinstance(body, CouponPay) or body.series not in self.books.securities:
             return
@@ -36,10 +37,11 @@ class Coupons(MoneyProperty):
             elif (posting.account, posting.partition) == (series.issuer_account, "free"):
                 debit -= posting.delta
             else:
-                yield f"took {self.shown(-posting.delta, posting.asset)} from {posting.account}"
+                what = "took {} from {}"
+                yield Text(what, self.shown(-posting.delta, posting.asset), posting.account)
         if debit != credited.total():
             taken, given = (self.shown(it, series.currency) for it in (debit, credited.total()))
-            yield f"debits the issuer by {taken} and pays {given}"
+            yield Text("debits the issuer by {} and pays {}", taken, given)
         if series.tax:
             credited -= Counter({series.tax.account: sum(it.tax for it in step.income)})
         for it in step.income:  # several holdings may share a cash account
@@ -49,7 +51,7 @@ class Coupons(MoneyProperty):
         credited = +credited
         paid = self._paid.setdefault((body.series, body.number), set())
         for account in sorted(paid.intersection(credited)):
-            yield f"coupon {body.number} of {body.series} pays {account} again"
+            yield Text("coupon {} of {} pays {} again", body.number, body.series, account)
         paid.update(credited)
 
     def empty(self) -> str:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Final
 
+from chainsim.checks.base import Text
 from chainsim.checks.context import RunEnd
 from chainsim.checks.money import coupon_books, eligibility
 from chainsim.checks.money.books import Books, Unknown
@@ -59,7 +60,7 @@ class DeliveryVersusPayment(MoneyProperty):
             for key in sorted({*held, *expected}):
                 if held.get(key, 0) != expected[key]:
                     found, right = (self.shown(it.get(key, 0), key[1]) for it in (held, expected))
-                    what = f"ends with {found} reserved in {key[0]}, but "
+                    what = Text("ends with {} reserved in {}, but ", found, key[0])
                     what += f"live instructions hold {right}: stranded"
                     self.fail(end.at_us, node, ledger.height, what, STRANDED)
 
@@ -97,7 +98,7 @@ def _accounts(books: Books, trade: Trade) -> list[Account]:
 
 def _by_a_side(step: Step, trade: Trade) -> Objections:
     if step.sender not in (trade.proposer, trade.counterparty):
-        yield Objection(CONSENT, f"the sender is not a side of {trade.id}")
+        yield Objection(CONSENT, "the sender is not a side of {}", trade.id)
 
 
 def may_agree(step: Step, trade: Trade) -> Objections:
@@ -123,7 +124,7 @@ def _propose(step: Step, body: DvpPropose) -> Objections:
     if trade.due and sold.asset in books.securities:
         trade.cum = books.cum(books.securities[sold.asset].terms, trade.due)
     if body.id in books.trade_ids:
-        yield Objection(DVP, f"instruction {body.id} exists")
+        yield Objection(DVP, "instruction {} exists", body.id)
     if step.succeeded:
         books.open_trade(trade)
     if body.deadline_us < books.now_us:
@@ -150,15 +151,15 @@ def _accept(step: Step, body: DvpAccept) -> Objections:
     books = step.books
     trade = _live(books, body.id)
     if trade.accepted or trade.id in books.matched:
-        yield Objection(DVP, f"{trade.id} is accepted already")
+        yield Objection(DVP, "{} is accepted already", trade.id)
     yield from may_agree(step, trade)
     if step.succeeded:
         trade.accepted, trade.accepted_on = True, books.today
     for leg in trade.legs:
         source, asset, amount = books.account(leg.source), leg.amount.asset, leg.amount.amount
         if step.sender != trade.counterparty and source.owner != trade.proposer:
-            what = f"reserves {books.shown(amount, asset)} in {source.id}"
-            yield Objection(CONSENT, f"{what} without the consent of {source.owner}")
+            what = "reserves {} in {} without the consent of {}"
+            yield Objection(CONSENT, what, books.shown(amount, asset), source.id, source.owner)
     yield from reserve(step, trade)
 
 
@@ -180,7 +181,7 @@ def _settle(step: Step, body: DvpSettle) -> Objections:
     books = step.books
     trade = _live(books, body.id)
     if not trade.accepted:
-        yield Objection(CONSENT, f"{trade.counterparty} has not accepted {trade.id}")
+        yield Objection(CONSENT, "{} has not accepted {}", trade.counterparty, trade.id)
         raise Unknown(f"succeeded without a live instruction {trade.id} that is accepted")
     if step.succeeded:
         books.end_trade(trade)
@@ -193,7 +194,7 @@ def deliver(step: Step, trade: Trade) -> Objections:
     """Expect postings that exchange a trade's bonds and cash; yield any rule that forbids it."""
     books = step.books
     if trade.due and books.day() < trade.due:
-        yield Objection(DVP, f"{trade.id} is not due before {trade.due}")
+        yield Objection(DVP, "{} is not due before {}", trade.id, trade.due)
     may_settle = {"LICENSED"}
     if books.policies.suspended_settlement == "settle":
         may_settle.add("SUSPENDED")
@@ -201,12 +202,12 @@ def deliver(step: Step, trade: Trade) -> Objections:
         yield from eligibility.verified(books, account)
         firm = books.keeper_of(account)
         if firm is not None and firm.licence not in may_settle:
-            yield Objection(RESTRAINTS, f"settles at {firm.id}, which is {firm.licence}")
+            yield Objection(RESTRAINTS, "settles at {}, which is {}", firm.id, firm.licence)
     for leg in trade.legs:
         asset, amount = leg.amount.asset, leg.amount.amount
         if books.is_frozen(leg.source):
             source = f"{leg.source}, which is {books.describe_freeze(leg.source)}"
-            yield Objection(RESTRAINTS, f"settles {books.shown(amount, asset)} out of {source}")
+            yield Objection(RESTRAINTS, "settles {} out of {}", books.shown(amount, asset), source)
         owners = books.account(leg.source).owner, books.account(leg.target).owner
         yield from eligibility.may_transfer(step, asset, amount, *owners)
         step.post(leg.source, asset, -amount, "reserved")

@@ -19,7 +19,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.checks.base import CheckResult
+from chainsim.checks.base import CheckResult, Words
 from chainsim.checks.context import CheckContext
 from chainsim.checks.money import coupon_books, terms
 from chainsim.checks.money.entries import DueCoupon, Security
@@ -59,7 +59,7 @@ class Economics(MoneyProperty):
         """The first finding that earlier rules versions allowed; it is reported only as a note."""
         self._deals = 0
 
-    def on_postings(self, step: Step) -> Iterator[str]:
+    def on_postings(self, step: Step) -> Iterator[Words]:
         touched = defaultdict[tuple[str, int], set[str]](set)
         for delivery in step.deliveries:
             for key in self._deliver(delivery):

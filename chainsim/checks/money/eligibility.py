@@ -55,7 +55,7 @@ def verified(books: Books, *accounts: Account) -> Objections:
     """Yield an objection for each account that is unverified, or whose owner is."""
     for account in accounts:
         if not account.verified or not is_verified(books, books.party(account.owner)):
-            yield Objection(ELIGIBILITY, f"{account.id} or its owner is not verified")
+            yield Objection(ELIGIBILITY, "{} or its owner is not verified", account.id)
 
 
 def may_receive(books: Books, account: Account) -> Objections:
@@ -66,7 +66,8 @@ def may_receive(books: Books, account: Account) -> Objections:
         firm.licence not in books.policies.custody_states
         or (firm.licence == "NOC_GRANTED" and not firm.goaml)
     ):
-        yield Objection(RESTRAINTS, f"{account.id} is kept by {firm.id}, which is {firm.licence}")
+        what = "{} is kept by {}, which is {}"
+        yield Objection(RESTRAINTS, what, account.id, firm.id, firm.licence)
 
 
 def may_spend(step: Step, check: str, account: str, asset: str, amount: int) -> Objections:
@@ -74,13 +75,13 @@ def may_spend(step: Step, check: str, account: str, asset: str, amount: int) -> 
     if step.books.is_frozen(account):
         frozen = step.books.describe_freeze(account)
         if amount:
-            what = f"takes {step.books.shown(amount, asset)} out of {account}"
-            yield Objection(RESTRAINTS, f"{what}, which is {frozen}")
+            what = "takes {} out of {}, which is {}"
+            yield Objection(RESTRAINTS, what, step.books.shown(amount, asset), account, frozen)
         else:
-            what = f"must be refused while the paying account {account} is {frozen}"
-            yield Objection(RESTRAINTS, f"{what}, even though 0 {asset} is due")
+            what = "must be refused while the paying account {} is {}, even though 0 {} is due"
+            yield Objection(RESTRAINTS, what, account, frozen, asset)
     if step.balance(account, asset) < amount:
-        yield Objection(check, f"{account} doesn't have {step.books.shown(amount, asset)} free")
+        yield Objection(check, "{} doesn't have {} free", account, step.books.shown(amount, asset))
 
 
 def whole_units(books: Books, asset: str, amount: int) -> Objections:
@@ -88,23 +89,24 @@ def whole_units(books: Books, asset: str, amount: int) -> Objections:
     if asset in books.securities:
         unit = books.securities[asset].terms.denomination
         if amount % unit:
-            what = f"{books.shown(amount, asset)} is no multiple of {books.shown(unit, asset)}"
-            yield Objection(SECURITIES, what)
+            what = "{} is no multiple of {}"
+            yield Objection(SECURITIES, what, books.shown(amount, asset), books.shown(unit, asset))
 
 
 def may_hold(step: Step, series: Series, owner: str, amount: int) -> Objections:
     """Yield an objection if the series' rules don't let ``owner`` receive ``amount`` more."""
     books, rules = step.books, series.rules
     if rules.countries and books.party(owner).country not in rules.countries:
-        yield Objection(ELIGIBILITY, f"{series.id} is not for holders from the country of {owner}")
+        what = "{} is not for holders from the country of {}"
+        yield Objection(ELIGIBILITY, what, series.id, owner)
     for topic in rules.topics:
         if not _valid_claims(books, owner, topic):
-            yield Objection(ELIGIBILITY, f"{owner} has no valid claim of the topic {topic}")
+            yield Objection(ELIGIBILITY, "{} has no valid claim of the topic {}", owner, topic)
     if rules.max_balance:
         total = amount + sum(step.held(id_, series.id) for id_ in books.accounts_of[owner])
         if total > rules.max_balance:
-            what = f"{owner} holds {books.shown(total, series.id)}, above the limit"
-            yield Objection(ELIGIBILITY, what)
+            what = "{} holds {}, above the limit"
+            yield Objection(ELIGIBILITY, what, owner, books.shown(total, series.id))
 
 
 def may_transfer(
@@ -123,15 +125,15 @@ def may_transfer(
         if (today - start).days >= series.rules.window_days:
             start, sent = today, 0
         if sent + amount > series.rules.window_limit:
-            yield Objection(ELIGIBILITY, f"{seller} exceeds its transfer limit since {start}")
+            yield Objection(ELIGIBILITY, "{} exceeds its transfer limit since {}", seller, start)
         if final and step.succeeded:
             books.windows[seller, asset] = (start, sent + amount)
     if series.rules.approval:
         approvals = _valid_claims(books, seller, "approval", asset)
         fitting = [it for it in approvals if it.amount >= amount and (it.buyer or buyer) == buyer]
         if not fitting:
-            what = f"{seller} has no approval to send {books.shown(amount, asset)} to {buyer}"
-            yield Objection(ELIGIBILITY, what)
+            what = "{} has no approval to send {} to {}"
+            yield Objection(ELIGIBILITY, what, seller, books.shown(amount, asset), buyer)
         elif final and step.succeeded:
             narrowest = min(fitting, key=lambda it: (not it.buyer, it.amount))
             books.claims[seller, "approval", asset].remove(narrowest)
@@ -142,7 +144,7 @@ def _add_claim(step: Step, body: ClaimAdd) -> Objections:
     names = {step.sender, books.party(step.sender).role}
     topics = books.policies.claim_topics
     if not any(it.topic == body.topic and names.intersection(it.issuers) for it in topics):
-        yield Objection(ELIGIBILITY, f"the sender is not trusted for {body.topic}")
+        yield Objection(ELIGIBILITY, "the sender is not trusted for {}", body.topic)
     books.party(body.subject)
     if body.buyer:
         books.party(body.buyer)

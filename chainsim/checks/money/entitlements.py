@@ -74,11 +74,12 @@ def _is_next(books: Books, security: Security, number: int) -> Objections:
     name = f"coupon {number} of {security.terms.id}"
     if number not in security.coupons or not _is_due(books, security, number):
         for check in (COUPONS, ENTITLEMENTS):
-            yield Objection(check, f"the payment day of {name} has not been opened", EARLY)
+            what = "the payment day of {} has not been opened"
+            yield Objection(check, what, name, category=EARLY)
     elif security.coupons[number].is_over:
-        yield Objection(COUPONS, f"{name} has been paid")
+        yield Objection(COUPONS, "{} has been paid", name)
     elif any(it.number < number and not it.is_over for it in security.coupons.values()):
-        yield Objection(COUPONS, f"{name} overtakes an unpaid coupon")
+        yield Objection(COUPONS, "{} overtakes an unpaid coupon", name)
 
 
 def _declare(step: Step, body: CouponDeclare) -> Objections:
@@ -122,7 +123,8 @@ def _pay(step: Step, body: CouponPay) -> Objections:
             due = terms.periods(security.terms)[coupon.number]
             step.results[PAID_IN_FULL] = books.days_late(security.terms, due)
         if coupon.is_over != (PAID_IN_FULL in dict(step.receipt.data)):
-            yield Objection(ENTITLEMENTS, "misreports whether all holders are paid", AMOUNT)
+            what = "misreports whether all holders are paid"
+            yield Objection(ENTITLEMENTS, what, category=AMOUNT)
 
 
 def _fix_rate(step: Step, body: RateFixing) -> Objections:
@@ -133,10 +135,10 @@ def _fix_rate(step: Step, body: RateFixing) -> Objections:
         raise Unknown(f"{series.id} has no floating coupon {body.number}")
     rates = {it.number: it.rate_e4 for it in series.terms.fixings or ()}
     if body.number in rates:
-        yield Objection(ENTITLEMENTS, f"coupon {body.number} is fixed already")
+        yield Objection(ENTITLEMENTS, "coupon {} is fixed already", body.number)
     earliest = dates[body.number - 1] - timedelta(days=31)
     if not earliest <= books.day() <= terms.record_day(series, body.number, books.closed):
-        yield Objection(ENTITLEMENTS, f"coupon {body.number} can't be fixed on {books.day()}")
+        yield Objection(ENTITLEMENTS, "coupon {} can't be fixed on {}", body.number, books.day())
     if step.succeeded:
         fixings = tuple(Fixing(*it) for it in sorted({**rates, body.number: body.rate_e4}.items()))
         security.terms = replace(series, terms=replace(series.terms, fixings=fixings))

@@ -15,7 +15,7 @@ from typing import Final, TypeAlias
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import CheckResult
+from chainsim.checks.base import CheckResult, Text
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.money import terms
 from chainsim.checks.money.step import MoneyProperty
@@ -83,7 +83,7 @@ class SettledObligations(MoneyProperty):
     def _judge(self, record: Executed, receipt: Receipt, cash: Cash) -> None:
         if what := next(self._differences(receipt, cash), ""):
             if self.books.rules.strict_outcomes and not cash.is_legacy:
-                self.fail_at(record, f"{label(receipt)} {what}")
+                self.fail_at(record, Text("{} {}", label(receipt), what))
             else:
                 self.excused.append(f"{label(receipt)} {what}")
 

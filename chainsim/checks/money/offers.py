@@ -78,13 +78,13 @@ def _open(step: Step, body: OfferOpen) -> Objections:
     security = books.security(body.amount.asset)
     series, treasury = security.terms, books.account(security.terms.issuer_account)
     if body.id in books.offers:
-        yield Objection(OFFERS, f"offer {body.id} exists")
+        yield Objection(OFFERS, "offer {} exists", body.id)
     if treasury.owner != step.sender:
-        yield Objection(CONSENT, f"offers {series.id} without the consent of {treasury.owner}")
+        yield Objection(CONSENT, "offers {} without the consent of {}", series.id, treasury.owner)
     yield from eligibility.verified(books, treasury)
     is_unset = terms.term(series, "coupon_type") == "fixed" and not series.coupon_e4
     if is_unset or (not books.rules.metal_offers if series.metal else body.price_e4 > MAX_PRICE_E4):
-        yield Objection(OFFERS, f"{series.id} has no terms on which to offer it")
+        yield Objection(OFFERS, "{} has no terms on which to offer it", series.id)
     due = body.settlement_date
     if due <= books.day() or due < series.issue_date or due >= series.maturity_date:
         raise Unknown(f"{series.id} can't settle on {due}")
@@ -100,7 +100,7 @@ def _open(step: Step, body: OfferOpen) -> Objections:
     if not body.buyback:
         yield from securities.backed(books, security, books.supply[series.id] + size)
         if 0 < series.rules.supply_limit < books.supply[series.id] + size:
-            yield Objection(OFFERS, f"offers more {series.id} than its supply limit")
+            yield Objection(OFFERS, "offers more {} than its supply limit", series.id)
     if step.succeeded:
         price, cum = unit_price(books, body, due), books.cum(series, due)
         books.offers[body.id] = Offer(body, security, price, series, cum)
@@ -113,7 +113,7 @@ def _order(step: Step, body: Subscribe | Tender) -> Objections:
     series, due = offer.security.terms, offer.terms.settlement_date
     cash, holding = books.account(body.cash_account), books.account(body.securities_account)
     if sells != offer.terms.buyback or body.amount.asset != series.id:
-        yield Objection(OFFERS, f"the order doesn't fit offer {body.offer}")
+        yield Objection(OFFERS, "the order doesn't fit offer {}", body.offer)
     if offer.status != "OPEN" or books.day() >= due:
         yield Objection(OFFERS, "the order is late")
     if face > min(offer.terms.amount.amount, MAX_SUPPLY - offer.demand):
@@ -125,12 +125,12 @@ def _order(step: Step, body: Subscribe | Tender) -> Objections:
     yield from eligibility.verified(books, cash, holding)
     is_keeper = step.sender == cash.custodian == holding.custodian
     if cash.owner != holding.owner or not (is_keeper or step.sender == cash.owner):
-        yield Objection(CONSENT, f"{cash.owner} and {holding.owner} didn't both place the order")
+        yield Objection(CONSENT, "{} and {} didn't both place the order", cash.owner, holding.owner)
     if books.is_issuers(offer.security, cash.id):
         yield Objection(OFFERS, "the issuer takes part in its own offer")
     through = holding.custodian or (holding.owner if books.rules.banks_subscribe else "")
     if through not in (offer.terms.exchanges or (through,)):
-        yield Objection(OFFERS, f"{holding.id} is not kept by a distributor of the offer")
+        yield Objection(OFFERS, "{} is not kept by a distributor of the offer", holding.id)
     if sells:
         source, placed = holding.id, Placed(face, series.id, face, cash.id)
         yield from eligibility.may_receive(books, cash)
@@ -141,10 +141,10 @@ def _order(step: Step, body: Subscribe | Tender) -> Objections:
         is_licensed = keeper is not None and (keeper.role, keeper.licence) == ("vasp", "LICENSED")
         banks_may = books.rules.banks_subscribe
         if not is_licensed and not (banks_may and books.party(through).role == "dealer"):
-            yield Objection(RESTRAINTS, f"no licensed exchange or bank keeps {holding.id}")
+            yield Objection(RESTRAINTS, "no licensed exchange or bank keeps {}", holding.id)
         yield from eligibility.may_hold(step, series, holding.owner, face)
     if source in offer.orders:
-        yield Objection(OFFERS, f"{source} has an order already")
+        yield Objection(OFFERS, "{} has an order already", source)
     yield from eligibility.may_spend(step, OFFERS, source, placed.asset, placed.reserved)
     step.shift(source, placed.asset, placed.reserved, "free", "reserved")
     if step.succeeded:
@@ -156,7 +156,7 @@ def _order(step: Step, body: Subscribe | Tender) -> Objections:
 def _close(step: Step, body: OfferClose) -> Objections:
     offer = _offer(step.books, body.offer)
     if offer.status != "OPEN" and not (body.cancel and offer.status == "CLOSED"):
-        yield Objection(OFFERS, f"the offer is {offer.status}")
+        yield Objection(OFFERS, "the offer is {}", offer.status)
     step.results["demand"] = Amount(offer.demand, offer.security.terms.id)
     if step.succeeded:
         offer.status = "CANCELLED" if body.cancel else "CLOSED"
@@ -230,7 +230,7 @@ def _settle(step: Step, body: OfferSettle) -> Objections:
     offer = _offer(books, body.offer)
     security, series, due = offer.security, offer.security.terms, offer.terms.settlement_date
     if offer.status != "CANCELLED" and (offer.status != "CLOSED" or books.day() < due):
-        yield Objection(OFFERS, f"the offer is {offer.status}, and settles on {due}")
+        yield Objection(OFFERS, "the offer is {}, and settles on {}", offer.status, due)
     page, treasury = list(islice(offer.orders, body.limit)), series.issuer_account
     settled = paid = 0
     price: Fraction | None = None

@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Iterator
 from fractions import Fraction
 
+from chainsim.checks.base import Words
 from chainsim.checks.context import CheckContext
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.step import (
@@ -56,7 +57,7 @@ class ProgrammeCap(MoneyProperty):
         named = ", ".join(series) if len(series) <= 3 else f"{len(series)} series"
         return f"; opening holdings of {named} don't count without per_usd" if series else ""
 
-    def on_postings(self, step: Step) -> Iterator[str]:
+    def on_postings(self, step: Step) -> Iterator[Words]:
         books = self.books
         changes: dict[str, Counter[str]] = {}
         for posting in step.receipt.postings:
@@ -111,7 +112,7 @@ def fits(step: Step, quantity: int, issues: int) -> Objections:
     if cap is None:
         return
     if quantity and cents > cap:
-        what = f"leaves {_dollars(cents)} outstanding, the programme's cap is {_dollars(cap)}"
-        yield Objection(PROGRAMME_CAP, what)
+        what = "leaves {} outstanding, the programme's cap is {}"
+        yield Objection(PROGRAMME_CAP, what, _dollars(cents), _dollars(cap))
     elif cents + books.roundings + issues > cap:
         yield UNDECIDED

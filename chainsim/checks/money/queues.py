@@ -66,7 +66,7 @@ def _take_place(step: Step) -> Objections:
 def _licensed(books: Books, party: str) -> Objections:
     firm = books.exchange_of(books.party(party))
     if firm is not None and firm.licence != "LICENSED":
-        yield Objection(RESTRAINTS, f"settles for {party}, though {firm.id} is {firm.licence}")
+        yield Objection(RESTRAINTS, "settles for {}, though {} is {}", party, firm.id, firm.licence)
 
 
 def _restraints(books: Books, order: PaymentQueue | Leg) -> Objections:
@@ -75,8 +75,9 @@ def _restraints(books: Books, order: PaymentQueue | Leg) -> Objections:
     yield from eligibility.may_receive(books, target)
     yield from _licensed(books, source.owner)
     if books.is_frozen(source.id):
-        what = f"pays {books.shown(order.amount.amount, order.amount.asset)} out of {source.id}"
-        yield Objection(RESTRAINTS, f"{what}, which is {books.describe_freeze(source.id)}")
+        paid = books.shown(order.amount.amount, order.amount.asset)
+        frozen = books.describe_freeze(source.id)
+        yield Objection(RESTRAINTS, "pays {} out of {}, which is {}", paid, source.id, frozen)
 
 
 def _names(books: Books, order: PaymentQueue | Leg) -> Iterator[str]:
@@ -109,11 +110,11 @@ def _queue(step: Step, body: PaymentQueue) -> Objections:
     source, target = books.account(body.source), books.account(body.target)
     id_ = body.id or f"{step.sender}#{books.entered[step.sender] + 1}"
     if source.owner != step.sender:
-        yield Objection(CONSENT, f"debits {source.id} without the consent of {source.owner}")
+        yield Objection(CONSENT, "debits {} without the consent of {}", source.id, source.owner)
     if body.amount.asset not in books.genesis.currencies or source.id == target.id:
         yield Objection(CONSENT, "is not a payment of cash to another account")
     if id_ in books.payment_ids:
-        yield Objection(CONSENT, f"payment {id_} exists")
+        yield Objection(CONSENT, "payment {} exists", id_)
     if body.deadline_us is not None and body.deadline_us < books.now_us:
         yield Objection(CONSENT, "the deadline has passed")
     yield from _restraints(books, body)
@@ -153,7 +154,7 @@ def _remove(step: Step, id_: str) -> QueuedPayment:
 def _cancel(step: Step, body: PaymentCancel) -> Objections:
     payment = _remove(step, body.id)
     if payment.payer != step.sender:
-        yield Objection(CONSENT, f"cancels a payment of {payment.payer}")
+        yield Objection(CONSENT, "cancels a payment of {}", payment.payer)
     if _is_overdue(step.books, payment):
         yield Objection(CONSENT, "the deadline has passed")
 
@@ -164,7 +165,8 @@ def _match(step: Step, body: DvpMatch) -> Objections:
     if trade is None or trade.accepted or trade.id in books.matched:
         raise Unknown(f"there is no open proposal {body.id}")
     if step.sender != trade.counterparty:
-        yield Objection(CONSENT, f"matches {trade.id} without the consent of {trade.counterparty}")
+        what = "matches {} without the consent of {}"
+        yield Objection(CONSENT, what, trade.id, trade.counterparty)
     yield from dvp.may_agree(step, trade)
     for leg in trade.legs:
         yield from eligibility.verified(books, books.account(leg.source), books.account(leg.target))
@@ -281,10 +283,10 @@ class Cycle:
             else:
                 payment = _remove(step, id_ := data.get("payment", ""))
                 if type_name == PAYMENT_EXPIRE and not _is_overdue(books, payment):
-                    yield Objection(REFUSALS, f"{id_} expires before its deadline")
+                    yield Objection(REFUSALS, "{} expires before its deadline", id_)
                 if type_name == PAYMENT_SETTLE and id_ not in self._netted:
                     yield from _restraints(books, payment.order)
-                    yield Objection(CONSENT, f"settles {id_} unfunded, out of turn or out of time")
+                    yield Objection(CONSENT, "settles {} unfunded, out of turn or out of time", id_)
                 self._netted.discard(id_)
         except Unknown as missing:
             yield Objection(step.judged_by, str(missing))
@@ -301,12 +303,12 @@ class Cycle:
         """Yield objections for payments and trades that the block failed to settle or expire."""
         books = self._books
         for id_ in sorted(self._netted):
-            yield Objection(CONSENT, f"payment {id_} was due for netting, and stays queued")
+            yield Objection(CONSENT, "payment {} was due for netting, and stays queued", id_)
         for id_ in books.overdue(books.payment_deadlines):
-            yield Objection(CONSENT, f"payment {id_} stays queued past its deadline")
+            yield Objection(CONSENT, "payment {} stays queued past its deadline", id_)
         if self._passes < MAX_PASSES:
             for id_ in (*_settleable(books), *self._ready_trades()):
-                yield Objection(REFUSALS, f"{id_} waits, though no rule forbids its settlement")
+                yield Objection(REFUSALS, "{} waits, though no rule forbids its settlement", id_)
 
     def _ready_trades(self) -> Iterator[str]:
         books = self._books

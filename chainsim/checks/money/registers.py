@@ -85,12 +85,12 @@ def _register(step: Step, body: PartyRegister) -> Objections:
     books = step.books
     by_custodian = books.party(step.sender).role in CUSTODIANS
     if by_custodian != (body.role == "investor"):
-        yield Objection(AUTHORITY, f"the sender may not register a party of role {body.role}")
+        yield Objection(AUTHORITY, "the sender may not register a party of role {}", body.role)
     is_known_entity = bool(body.lei) and body.lei in books.leis
     if body.id in books.parties or body.public_key in books.keys or is_known_entity:
-        yield Objection(REGISTERS, f"{body.id}, its key or its LEI is registered already")
+        yield Objection(REGISTERS, "{}, its key or its LEI is registered already", body.id)
     if body.lei and not (re.fullmatch(LEI, body.lei) and int(terms.digits(body.lei)) % 97 == 1):
-        yield Objection(REGISTERS, f"{body.lei} is not a valid LEI")
+        yield Objection(REGISTERS, "{} is not a valid LEI", body.lei)
     if step.succeeded:
         custodian = step.sender if by_custodian else ""
         books.parties[body.id] = Party(**asdict(body), custodian=custodian)
@@ -116,7 +116,7 @@ def _rotate_key(step: Step, body: KeyRotate) -> Objections:
 def _recover_key(step: Step, body: KeyRecover) -> Objections:
     books, party = step.books, step.books.party(body.party)
     if books.party(step.sender).role in CUSTODIANS and party.custodian != step.sender:
-        yield Objection(AUTHORITY, f"{party.id} is not a client of the sender")
+        yield Objection(AUTHORITY, "{} is not a client of the sender", party.id)
     yield from _change_key(step, party, body.public_key)
     if step.succeeded:
         earlier = books.old_numbering.get((party.id, body.public_key))
@@ -126,15 +126,15 @@ def _recover_key(step: Step, body: KeyRecover) -> Objections:
 def _open_account(step: Step, body: AccountOpen) -> Objections:
     books, owner = step.books, step.books.party(body.owner)
     if body.id in books.accounts:
-        yield Objection(REGISTERS, f"account {body.id} exists")
+        yield Objection(REGISTERS, "account {} exists", body.id)
     if not eligibility.is_verified(books, owner):
-        yield Objection(REGISTERS, f"{owner.id} is not verified")
+        yield Objection(REGISTERS, "{} is not verified", owner.id)
     if books.party(step.sender).role == "mof" and not books.rules.ministry_accounts:
         yield Objection(AUTHORITY, "the ministry may not open an account under these rules")
     if step.sender not in (owner.id, owner.custodian):
         may_move = owner.role == "investor" and books.party(step.sender).role in CUSTODIANS
         if not may_move or owner.id not in step.signers:
-            yield Objection(REGISTERS, f"{owner.id} has not made the sender its custodian")
+            yield Objection(REGISTERS, "{} has not made the sender its custodian", owner.id)
         if step.succeeded:
             books.parties[owner.id] = replace(owner, custodian=step.sender)
     if step.succeeded:
@@ -152,7 +152,7 @@ def _commence(step: Step, body: RegulationsCommence) -> Objections:
 def _set_licence(step: Step, body: LicenceSet) -> Objections:
     books, firm = step.books, step.books.party(body.party)
     if firm.role != "vasp" or firm.licence not in LICENCE_BEFORE.get(body.state, ()):
-        yield Objection(REGISTERS, f"{firm.id} can't go from {firm.licence} to {body.state}")
+        yield Objection(REGISTERS, "{} can't go from {} to {}", firm.id, firm.licence, body.state)
     if body.state == "APPLIED" and not (books.regulated and firm.goaml and firm.incorporated):
         yield Objection(REGISTERS, "applying needs regulations, goAML and incorporation")
     if step.succeeded:
@@ -164,7 +164,7 @@ def _set_licence(step: Step, body: LicenceSet) -> Objections:
 def _prepare_licence(step: Step, body: GoamlAttest | SecpIncorporate) -> Objections:
     firm = step.books.party(body.party)
     if firm.licence != "NOC_GRANTED":
-        yield Objection(REGISTERS, f"{firm.id} holds no no-objection certificate")
+        yield Objection(REGISTERS, "{} holds no no-objection certificate", firm.id)
     if step.succeeded:
         done = "goaml" if isinstance(body, GoamlAttest) else "incorporated"
         step.books.parties[firm.id] = replace(firm, **{done: True})
@@ -190,9 +190,10 @@ def _open_day(step: Step, body: DayOpen) -> Objections:
     books = step.books
     following = books.day(1) if books.today else books.genesis.first_business_day
     if body.date != following:
-        yield Objection(REGISTERS, f"opens {body.date}, but the next business day is {following}")
+        what = "opens {}, but the next business day is {}"
+        yield Objection(REGISTERS, what, body.date, following)
     if books.genesis.holidays and all(day.year != following.year for day in books.closed.holidays):
-        yield Objection(REGISTERS, f"the calendar doesn't cover {following.year}")
+        yield Objection(REGISTERS, "the calendar doesn't cover {}", following.year)
     if not step.succeeded:
         return
     for entry in list(books.record_days.irange(maximum=(body.date,))):
@@ -211,7 +212,7 @@ def _add_holidays(step: Step, body: HolidaysAdd) -> Objections:
         yield Objection(REGISTERS, "adds no holiday")
     for day in sorted(new):
         if day <= today or day.year > LAST_YEAR:
-            yield Objection(REGISTERS, f"{day} can't become a holiday on {today}")
+            yield Objection(REGISTERS, "{} can't become a holiday on {}", day, today)
     calendars = books.closed, books.closed.union(new)
     for series in (
         security.terms for security in books.securities.values() if security.terms.terms
@@ -219,7 +220,7 @@ def _add_holidays(step: Step, body: HolidaysAdd) -> Objections:
         for number in range(1, len(terms.periods(series))):
             before, after = (terms.record_day(series, number, it) for it in calendars)
             if before != after and min(before, after) < today:
-                yield Objection(REGISTERS, f"moves the record date {before} of {series.id}")
+                yield Objection(REGISTERS, "moves the record date {} of {}", before, series.id)
     step.results["added"] = len(new)
     if step.succeeded:
         books.closed = books.closed.union(new)
@@ -233,13 +234,13 @@ def _fix(step: Step, body: FxFixing | PriceFixing) -> Objections:
         currency = body.currency or books.genesis.currency
         metal, value = books.rate_name(currency), body.rate_e4
         if currency == "USD" or currency not in (*CURRENCIES, *books.genesis.currencies):
-            yield Objection(REGISTERS, f"{currency} has no rate against the dollar")
+            yield Objection(REGISTERS, "{} has no rate against the dollar", currency)
     else:
         metal, value = body.metal, body.price_e4
     if body.date != books.day():
-        yield Objection(REGISTERS, f"fixes a rate for {body.date} on {books.day()}")
+        yield Objection(REGISTERS, "fixes a rate for {} on {}", body.date, books.day())
     if (metal, body.date) in books.fixings:
-        yield Objection(REGISTERS, f"the rate of {body.date} is fixed already")
+        yield Objection(REGISTERS, "the rate of {} is fixed already", body.date)
     if step.succeeded:
         books.fixings[metal, body.date] = value
         books.latest_fixing[metal] = body.date

@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from chainsim.checks.base import Text, Words
 from chainsim.checks.money import coupon_books, dvp, eligibility, offers
 from chainsim.checks.money.step import (
     CONSENT,
@@ -49,7 +50,7 @@ class Restraints(MoneyProperty):
     name = RESTRAINTS
     phrase = "frozen or protected assets moved"
 
-    def on_postings(self, step: Step) -> Iterator[str]:
+    def on_postings(self, step: Step) -> Iterator[Words]:
         books, type_name = self.books, step.receipt.type
         redeemed = step.body.series if isinstance(step.body, Redeem) else None
         changes: dict[tuple[str, str], int] = {}
@@ -59,7 +60,8 @@ class Restraints(MoneyProperty):
             if posting.partition == "frozen" and posting.delta < 0:
                 books.counts["unfrozen"] += 1
                 if type_name not in UNFREEZES or redeemed not in (None, asset):
-                    yield f"takes {books.shown(-posting.delta, asset)} that is frozen in {account}"
+                    what = "takes {} that is frozen in {}"
+                    yield Text(what, books.shown(-posting.delta, asset), account)
         for income in step.income:  # the tax authority gets its due like any holder
             series = books.securities[income.series].terms
             if series.tax and type_name != "DVP_SETTLE" and income.tax:
@@ -69,18 +71,20 @@ class Restraints(MoneyProperty):
             ordered = type_name in TAKES_OUT and redeemed in (None, asset)
             if change < 0 and not ordered and books.is_frozen(account):
                 frozen = books.describe_freeze(account)
-                yield f"takes {books.shown(-change, asset)} out of {account}, which is {frozen}"
+                what = "takes {} out of {}, which is {}"
+                yield Text(what, books.shown(-change, asset), account, frozen)
             known = books.accounts.get(account)
             if known is None or not change:
                 continue
             if known.owner in books.barred and type_name not in OUTSIDE_THE_MARKET:
-                yield f"moves {books.shown(change, asset)} in {account}, whose owner is barred"
+                what = "moves {} in {}, whose owner is barred"
+                yield Text(what, books.shown(change, asset), account)
             firm = books.parties.get(known.custodian)
             if change > 0 and firm is not None and firm.role == "vasp":
                 books.counts["inflows"] += 1
                 if not self._may_take_in(firm.licence, type_name):
                     where = f"{account} at {firm.id}, which is {firm.licence}"
-                    yield f"brings {books.shown(change, asset)} to {where}"
+                    yield Text("brings {} to {}", books.shown(change, asset), where)
 
     def _may_take_in(self, licence: str, type_name: str) -> bool:
         policies = self.books.policies
@@ -114,7 +118,7 @@ def _reach(step: Step, account: str, asset: str, amount: int, frozen: int = 0) -
             dvp.release(step, trade)
     offers.withdraw(step, account, asset, amount - frozen)
     if step.balance(account, asset) + frozen < amount:
-        yield Objection(RESTRAINTS, f"{account} doesn't have {step.books.shown(amount, asset)}")
+        yield Objection(RESTRAINTS, "{} doesn't have {}", account, step.books.shown(amount, asset))
     yield from eligibility.whole_units(step.books, asset, amount)
 
 
@@ -143,7 +147,7 @@ def _unfreeze(step: Step, body: UnfreezeOrder) -> Objections:
         frozen = books.orders.get((body.account, asset), {}).get(order, 0)
         if amount > frozen:
             freed, ordered = books.shown(amount, asset), books.shown(frozen, asset)
-            yield Objection(RESTRAINTS, f"frees {freed}, but its order froze {ordered}")
+            yield Objection(RESTRAINTS, "frees {}, but its order froze {}", freed, ordered)
         yield from eligibility.whole_units(books, asset, amount)
         step.shift(body.account, asset, amount, "frozen", "free")
         if step.succeeded:
@@ -184,11 +188,11 @@ def _force(step: Step, body: ForcedTransfer) -> Objections:
 def _bar(step: Step, body: PartyBar | PartyReadmit) -> Objections:
     books, bars = step.books, isinstance(body, PartyBar)
     if books.party(body.party).role in ("mof", "sbp", "pvara", "secp"):
-        yield Objection(RESTRAINTS, f"{body.party} supervises the market")
+        yield Objection(RESTRAINTS, "{} supervises the market", body.party)
     if not body.order:
         yield Objection(RESTRAINTS, _NO_REFERENCE)
     if (body.party in books.barred) == bars:
-        yield Objection(RESTRAINTS, f"{body.party} is {'already' if bars else 'not'} barred")
+        yield Objection(RESTRAINTS, "{} is {} barred", body.party, "already" if bars else "not")
     if step.succeeded:
         (books.barred.add if bars else books.barred.discard)(body.party)
         books.counts["restrained"] += bars

@@ -16,6 +16,7 @@ from typing import Final
 
 from msgspec.structs import asdict, replace
 
+from chainsim.checks.base import Text, Words
 from chainsim.checks.money import coupon_books, dvp, eligibility, programme_cap, taxes, terms
 from chainsim.checks.money.books import PARTITIONS, Books, Unknown
 from chainsim.checks.money.entries import Security
@@ -50,19 +51,17 @@ class Securities(MoneyProperty):
     name = SECURITIES
     phrase = "securities were issued or redeemed against their terms"
 
-    def on_postings(self, step: Step) -> Iterator[str]:
+    def on_postings(self, step: Step) -> Iterator[Words]:
         books = self.books
         for posting in step.receipt.postings:
             if posting.asset in books.securities:
-                yield from (
-                    it.what for it in eligibility.whole_units(books, posting.asset, posting.delta)
-                )
+                yield from eligibility.whole_units(books, posting.asset, posting.delta)
         for asset, _ in step.receipt.minted:
             if security := books.securities.get(asset):
                 supply = books.supply[asset]
                 if security.redeemed and supply:
-                    yield f"leaves {books.shown(supply, asset)}, which is redeemed"
-                yield from (it.what for it in backed(books, security, supply))
+                    yield Text("leaves {}, which is redeemed", books.shown(supply, asset))
+                yield from backed(books, security, supply)
 
     def empty(self) -> str:
         return "" if self.books.securities else "no series of securities exists"
@@ -78,7 +77,7 @@ def backed(books: Books, security: Security, supply: int) -> Objections:
     backing = security.metal if series.metal else books.asset_values.get(series.underlying, 0)
     if (series.metal or series.underlying) and supply > backing:
         left, cover = books.shown(supply, series.id), books.shown(backing, series.id)
-        yield Objection(SECURITIES, f"leaves {left}, but there is backing for {cover}")
+        yield Objection(SECURITIES, "leaves {}, but there is backing for {}", left, cover)
 
 
 def may_issue(step: Step, security: Security, id_: str, amount: int, issued: int) -> Objections:
@@ -96,8 +95,8 @@ def may_grow(step: Step, security: Security, id_: str, amount: int, issued: int)
     yield from eligibility.may_hold(step, series, account.owner, amount)
     yield from backed(books, security, supply)
     if 0 < series.rules.supply_limit < supply:
-        what = f"leaves {books.shown(supply, series.id)}, above its supply limit"
-        yield Objection(SECURITIES, what)
+        what = "leaves {}, above its supply limit"
+        yield Objection(SECURITIES, what, books.shown(supply, series.id))
 
 
 def unit_cents(books: Books, security: Security) -> Fraction:
@@ -118,10 +117,10 @@ def unit_cents(books: Books, security: Security) -> Fraction:
 def _register_asset(step: Step, body: AssetRegister) -> Objections:
     books = step.books
     if body.id in books.asset_values or body.title in books.titles:
-        yield Objection(SECURITIES, f"asset {body.id} or its title is registered already")
+        yield Objection(SECURITIES, "asset {} or its title is registered already", body.id)
     allowed = books.genesis.currencies if books.rules.any_currency else ("PKR",)
     if body.value.asset not in allowed:
-        yield Objection(SECURITIES, f"the asset is not valued in {' or '.join(allowed)}")
+        yield Objection(SECURITIES, "the asset is not valued in {}", " or ".join(allowed))
     if step.succeeded:
         books.asset_values[body.id] = body.value.amount
         books.asset_currencies[body.id] = body.value.asset
@@ -131,25 +130,26 @@ def _register_asset(step: Step, body: AssetRegister) -> Objections:
 def _define(step: Step, body: SeriesDefine) -> Objections:
     books, series = step.books, Series(**asdict(body))
     if body.id in books.securities or body.id in books.genesis.currencies:
-        yield Objection(SECURITIES, f"{body.id} exists")
+        yield Objection(SECURITIES, "{} exists", body.id)
     if books.account(body.issuer_account).owner != step.sender:
-        yield Objection(CONSENT, f"makes {body.issuer_account} pay for another party's series")
+        yield Objection(CONSENT, "makes {} pay for another party's series", body.issuer_account)
     invalid = list(terms.invalid_terms(series, books.rules))
     if invalid or body.currency not in books.genesis.currencies:
-        yield Objection(SECURITIES, f"{body.id} has an invalid {', '.join(invalid) or 'currency'}")
+        what = "{} has an invalid {}"
+        yield Objection(SECURITIES, what, body.id, ", ".join(invalid) or "currency")
     if body.underlying and body.underlying not in books.asset_values:
-        yield Objection(SECURITIES, f"there is no asset {body.underlying}")
+        yield Objection(SECURITIES, "there is no asset {}", body.underlying)
     elif books.asset_currencies.get(body.underlying, body.currency) != body.currency:
-        yield Objection(SECURITIES, f"{body.underlying} is not valued in {body.currency}")
+        yield Objection(SECURITIES, "{} is not valued in {}", body.underlying, body.currency)
     if series.tax:
         books.account(series.tax.account)
         for holder in series.tax.holders or ():
             books.party(holder.party)
     user = books.backs.get(body.underlying)
     if user and not (books.securities[user].redeemed and books.rules.reusable_assets):
-        yield Objection(SECURITIES, f"{body.underlying} backs {user} already")
+        yield Objection(SECURITIES, "{} backs {} already", body.underlying, user)
     if body.isin and body.isin in books.isins:
-        yield Objection(SECURITIES, f"{body.isin} is the ISIN of {books.isins[body.isin]}")
+        yield Objection(SECURITIES, "{} is the ISIN of {}", body.isin, books.isins[body.isin])
     if step.succeeded and not invalid:
         security = books.securities.setdefault(body.id, Security(series))
         books.isins.setdefault(body.isin, body.id)
@@ -165,14 +165,14 @@ def _redeem(step: Step, body: Redeem) -> Objections:
     security = books.security(body.series)
     series = security.terms
     if security.redeemed:
-        yield Objection(SECURITIES, f"{series.id} is redeemed already")
+        yield Objection(SECURITIES, "{} is redeemed already", series.id)
     if books.day() < terms.payment_day(series, series.maturity_date, books.closed):
-        yield Objection(SECURITIES, f"{series.id} doesn't mature before {series.maturity_date}")
+        yield Objection(SECURITIES, "{} doesn't mature before {}", series.id, series.maturity_date)
     if not all(coupon.is_over for coupon in security.coupons.values()):
-        yield Objection(SECURITIES, f"a coupon of {series.id} is unpaid")
+        yield Objection(SECURITIES, "a coupon of {} is unpaid", series.id)
     for id_ in security.buybacks:
         if books.offers[id_].status != "SETTLED":
-            yield Objection(SECURITIES, f"buy-back {id_} is not over")
+            yield Objection(SECURITIES, "buy-back {} is not over", id_)
     page = dict.fromkeys(islice(security.holders, body.limit))
     total = sum(books.held(it, series.id) for it in page if not books.is_issuers(security, it))
     issuer = series.issuer_account
@@ -219,7 +219,8 @@ def _convert(step: Step, security: Security, account: str) -> None:
 def _cancel(step: Step, body: SecuritiesCancel) -> Objections:
     books, asset, amount = step.books, body.amount.asset, body.amount.amount
     if not books.is_issuers(books.security(asset), body.account):
-        yield Objection(CONSENT, f"destroys securities in {body.account}, which isn't the issuer's")
+        what = "destroys securities in {}, which isn't the issuer's"
+        yield Objection(CONSENT, what, body.account)
     yield from eligibility.whole_units(books, asset, amount)
     yield from eligibility.may_spend(step, SECURITIES, body.account, asset, amount)
     step.post(body.account, asset, -amount)
@@ -235,12 +236,12 @@ def _attest(step: Step, body: VaultAttest) -> Objections:
     books = step.books
     security, today = _commodity(books, body.series), books.day()
     if security.vault not in ("", step.sender):
-        yield Objection(SECURITIES, f"{security.vault} keeps the metal of {body.series}")
+        yield Objection(SECURITIES, "{} keeps the metal of {}", security.vault, body.series)
     bars: dict[str, str] = {}
     for bar in body.bars:
         user = books.bars.get(bar.serial, body.series)
         if bar.serial in bars or user != body.series:
-            yield Objection(SECURITIES, f"bar {bar.serial} backs {user} already")
+            yield Objection(SECURITIES, "bar {} backs {} already", bar.serial, user)
         bars[bar.serial] = body.series
     weight = sum(bar.fine_units for bar in body.bars if not bar.encumbered)
     yield from backed(books, replace(security, metal=weight), books.supply[body.series])
@@ -265,9 +266,9 @@ def _withdraw_metal(step: Step, body: CommodityRedeem) -> Objections:
     security = _commodity(step.books, body.series)
     owner = step.books.account(body.account).owner
     if owner != step.sender:
-        yield Objection(CONSENT, f"debits {body.account} without the consent of {owner}")
+        yield Objection(CONSENT, "debits {} without the consent of {}", body.account, owner)
     if security.vault not in step.signers:
-        yield Objection(SECURITIES, f"the vault that keeps {body.series} didn't co-sign")
+        yield Objection(SECURITIES, "the vault that keeps {} didn't co-sign", body.series)
     yield from eligibility.may_spend(step, SECURITIES, body.account, body.series, body.amount)
     step.post(body.account, body.series, -body.amount)
     if step.succeeded:
@@ -288,7 +289,7 @@ def in_its_units(step: Step, units: tuple[str, ...]) -> Objections:
     series = body if isinstance(body, SeriesDefine) else found.terms if found else None
     for unit in units:
         if series and unit != series.id and (unit != series.currency or series.metal):
-            yield Objection(SECURITIES, f"an amount of {series.id} is stated in {unit}")
+            yield Objection(SECURITIES, "an amount of {} is stated in {}", series.id, unit)
 
 
 RULES: Final[dict[type, Rule]] = {

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 
-from chainsim.checks.base import Check
+from chainsim.checks.base import Check, Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.money.obligations import SettledObligations
 from chainsim.checks.money.step import MoneyProperty
@@ -46,8 +46,8 @@ class Reconciliation(MoneyProperty):
         self._is_moot = bool(wrong) and any(map(_doubts_postings, others))
         for holding in () if self._is_moot else wrong:
             found, listed = (self.shown(it.get(holding, 0), holding[1]) for it in (changes, moved))
-            what = f"{holding[0]} changed by {found}, but its settlements add up to {listed}"
-            self.fail(at_us, "", self.books.counts["blocks"], what)
+            what = "{} changed by {}, but its settlements add up to {}"
+            self.fail(at_us, "", self.books.counts["blocks"], Text(what, holding[0], found, listed))
 
     def empty(self) -> str:
         if self._balances is None:

@@ -7,7 +7,7 @@ from datetime import date
 from fractions import Fraction
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from chainsim.checks.base import Check
+from chainsim.checks.base import Check, Text, Words
 from chainsim.checks.context import BalanceKey
 from chainsim.checks.money.books import PARTITIONS, Books
 from chainsim.checks.money.entries import Cum, Income
@@ -31,12 +31,12 @@ RESTRAINTS: Final = "restraints"
 SECURITIES: Final = "securities"
 
 
-class Objection(NamedTuple):
+class Objection(Text):
     """A reason to refuse a transaction, and the property that its success would violate."""
 
-    check: str
-    what: str
-    category: str = ""
+    def __init__(self, check: str, template: str, *arguments: object, category: str = "") -> None:
+        super().__init__(template, *arguments)
+        self.check, self.category = check, category
 
 
 UNDECIDED: Final = Objection("", "")
@@ -137,7 +137,7 @@ class MoneyProperty(Check):
     books: Books
     """Set by the audit, unless the chain has no genesis."""
 
-    def on_postings(self, step: Step) -> Iterable[str]:
+    def on_postings(self, step: Step) -> Iterable[Words]:
         """Describe each invariant that is broken once a receipt's balance changes are applied."""
         return ()
 

@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 from msgspec import UNSET
 
+from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.results import ChainProperty
 from chainsim.trace.recorder import Recorder
@@ -97,10 +98,8 @@ class StepOrder(ChainProperty):
                     ranks[subject].append(max(rank, ranks[subject][-1]) if before else rank)
                     before.append(max(own, before[-1]) if before else own)
             if overtaken is not None and own.record is not None:
-                what = (
-                    f"{self._label(step)} was executed, but not after {self._label(overtaken.step)}"
-                )
-                self.fail_at(own.record, what)
+                labels = self._label(step), self._label(overtaken.step)
+                self.fail_at(own.record, Text("{} was executed, but not after {}", *labels))
 
     def _label(self, step: int) -> str:
         item = self.context.plan[step]

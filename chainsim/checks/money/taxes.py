@@ -40,7 +40,7 @@ def set_rate(step: Step, body: TaxRateSet) -> Objections:
         raise Unknown(f"{series.id} has no withholding tax")
     kept = tuple(it for it in series.tax.holders or () if it.party != party)
     if len(kept) >= MAX_HOLDERS:
-        yield Objection(SECURITIES, f"{len(kept)} other holders have a rate of their own")
+        yield Objection(SECURITIES, "{} other holders have a rate of their own", len(kept))
     if step.succeeded:
         tax = replace(series.tax, holders=(*kept, HolderRate(party, body.rate_e4)))
         security.terms = replace(series, terms=replace(series.terms, tax=tax))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.checks.base import Check
+from chainsim.checks.base import Check, Text
 from chainsim.checks.context import CheckContext
 from chainsim.trace.records import Accused, NodeChanged, Record, Signed
 from consensus.evidence import public_rules, verify
@@ -41,13 +41,8 @@ class Accusations(Check):
         self._culprits[record.culprit] = None
         forgot = record.culprit in self._forgetful and record.kind != "conflicting-checkpoint"
         if record.culprit in self.context.honest and not forgot:
-            self.fail(
-                record.at_us,
-                record.node,
-                0,
-                f"accused {record.culprit} of {record.kind}, but {record.culprit} is honest"
-                + self._describe(record.evidence),
-            )
+            what = Text("accused {0} of {1}, but {0} is honest", record.culprit, record.kind)
+            self.fail(record.at_us, record.node, 0, what + self._describe(record.evidence))
 
     def _describe(self, evidence: Misbehaviour | None) -> str:
         context = self.context
@@ -61,7 +56,7 @@ class Accusations(Check):
         return f": {verdict.why}" if verdict.holds else f", and it proves nothing: {verdict.why}"
 
     def empty(self) -> str:
-        return "" if self._acted else "nothing was proposed, and no view was changed"
+        return "" if self._acted else self.say("nothing was proposed, and no view was changed")
 
     def held(self) -> str:
         if not self._culprits:

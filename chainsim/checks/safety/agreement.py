@@ -11,7 +11,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import AtHeight, Check, CheckResult, short
+from chainsim.checks.base import AtHeight, Check, CheckResult, Text, Words, short
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.safety.divergence import difference, with_balance
 from chainsim.trace.records import Executed, Installed, Reached, Record
@@ -83,10 +83,10 @@ class Agreement(Check):
             first = self._with_digest.setdefault(index, record) if record.cause else record
             if first.cause == record.cause:
                 return
-        fork = f"decided {self._text(record)} at index {index}{_in(record.view, 'term')}, but "
-        fork += f"{first.node} had decided {self._text(first)}{_in(_view(first), 'term')}: a fork"
+        fork = Text("decided {} at index {}", self._text(record), index) + _in(record.view, "term")
+        fork += Text(", but {} had decided {}", first.node, self._text(first))
         why = "; it contradicts its own earlier decision" if first.node == record.node else ""
-        self.fail_at(record, fork + why, category="batch")
+        self.fail_at(record, fork + _in(_view(first), "term") + f": a fork{why}", category="batch")
 
     def _text(self, record: AtHeight) -> str:
         if (record.node, record.sequence) in self._invented:
@@ -112,11 +112,12 @@ class Agreement(Check):
             self._astray[record.node] = max(record.sequence, self._astray.get(record.node, 0))
             who, before, view = earlier.node, _view(earlier), _view(record)
             if how := difference(record, earlier, self.shown):
-                self.fail_at(record, f"executed the batch differently from {who}: {how}", what)
+                text = Text("executed the batch differently from {}: {}", who, how)
+                self.fail_at(record, text, what)
                 return
-            fork = f"decided {what} {short(digest)}{_in(view)}, but {who} had decided "
-            fork += f"{short(first)}{_in(before)}: a fork"
-            why = _HEADERS if what == "header" else _violated_rules(before, view)
+            fork = Text("decided {} {}{}, but {} had decided ", what, short(digest), _in(view), who)
+            fork += Text("{}{}: a fork", short(first), _in(before))
+            why: Words = _HEADERS if what == "header" else _violated_rules(before, view)
             if self.context.protocol.opaque and what == "batch":
                 why = "; it contradicts its own earlier decision" if who == record.node else ""
             self.fail_at(record, fork + why, category=what)
@@ -150,7 +151,7 @@ class Agreement(Check):
         return f"one batch and one header at each of {heights:,} heights"
 
 
-_HEADERS: Final = (
+_HEADERS: Final = Text(
     "; unless the batches differ too, one batch was executed in two ways (PBFT rule 7)"
 )
 
@@ -169,15 +170,15 @@ def _view(record: Record) -> View | None:
     return None
 
 
-def _in(view: View | None, word: str = "view") -> str:
-    return "" if view is None else f" in {word} {view}"
+def _in(view: View | None, word: str = "view") -> Words:
+    return "" if view is None else Text(f" in {word} {{}}", view)
 
 
-def _violated_rules(one: View | None, other: View | None) -> str:
+def _violated_rules(one: View | None, other: View | None) -> Words:
     """Name the rules that forbid conflicting decisions in the two views."""
     if one is None or other is None:
         return ""
     if one == other:
-        return "; one view had two quorums (PBFT rules 1 to 5, or 23 after a restart)"
-    earlier, later = sorted((one, other))
-    return f"; view {later} began without what view {earlier} decided (PBFT rules 12 to 15)"
+        return Text("; one view had two quorums (PBFT rules 1 to 5, or 23 after a restart)")
+    what = "; view {1} began without what view {0} decided (PBFT rules 12 to 15)"
+    return Text(what, *sorted((one, other)))

@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Final
 
-from chainsim.checks.base import Check
+from chainsim.checks.base import Check, Text
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.safety.containers import excesses
 from chainsim.checks.safety.profiles import profile_of
@@ -27,9 +27,9 @@ from consensus.types import NodeId, Sequence
 
 STABLE: Final = "checkpoint-stable"
 DESCRIPTIONS: Final = {
-    "future": "messages of one sender for later views and windows",
-    "early": "messages of one sender for the next epoch",
-    "slots": "slots",
+    "future": Text("messages of one sender for later views and windows"),
+    "early": Text("messages of one sender for the next epoch"),
+    "slots": Text("slots"),
 }
 
 
@@ -79,12 +79,10 @@ class BoundedMemory(Check):
                 limit = limits[table]
                 self._fullest = max(self._fullest, 100 * peak // limit)
                 if peak > limit:
-                    self.fail(
-                        end.at_us,
-                        node,
-                        status.executed,
-                        f"kept {peak} {DESCRIPTIONS[table]}; at most {limit} are allowed",
+                    text = Text(
+                        "kept {} {}; at most {} are allowed", peak, DESCRIPTIONS[table], limit
                     )
+                    self.fail(end.at_us, node, status.executed, text)
 
     def empty(self) -> str:
         return "" if self._validators else "no message was buffered"

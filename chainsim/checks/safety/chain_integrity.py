@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import Check, CheckResult, moment, short
+from chainsim.checks.base import Check, CheckResult, Text, Words, moment, short
 from chainsim.checks.context import CheckContext
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Executed, Installed, NodeChanged, Record
@@ -64,21 +64,21 @@ class ChainIntegrity(Check):
         """Check that an installed state advances the height and matches its header."""
         before = self._tips.get(record.node)
         self._tips[record.node] = header
-        problem = ""
+        problem: Words = ""
         if (header.height, header.hash) != (record.sequence, record.header_hash):
-            problem = f"its header is {header.height} {short(header.hash)}, not what it reports"
+            problem = _misreported("header", header)
         elif header.state_root != record.state_root:
-            held = short(record.state_root)
-            problem = f"installed state {held} under a header for {short(header.state_root)}"
+            roots = short(record.state_root), short(header.state_root)
+            problem = Text("installed state {} under a header for {}", *roots)
         elif before is not None and before.height >= header.height:
-            problem = f"went back from height {before.height} to a fetched state"
+            problem = Text("went back from height {} to a fetched state", before.height)
         if problem:
             self.fail_at(record, problem)
 
-    def _problem(self, record: Executed, block: Block) -> str:
+    def _problem(self, record: Executed, block: Block) -> Words:
         header = block.header
         if header.height != record.sequence or header.hash != record.header_hash:
-            return f"its block is {header.height} {short(header.hash)}, not what it reports"
+            return _misreported("block", header)
         return (
             self._link_problem(self._tips.get(record.node), header, block)
             or self._date_problem(record, header)
@@ -86,22 +86,23 @@ class ChainIntegrity(Check):
             or self._certificate_problem(header, block.certificate)
         )
 
-    def _link_problem(self, parent: Header | None, header: Header, block: Block) -> str:
+    def _link_problem(self, parent: Header | None, header: Header, block: Block) -> Words:
         height, parent_hash, time_us = 0, self.context.chain, 0
         if parent is not None:
             height, parent_hash, time_us = parent.height, parent.hash, parent.time_us
         if header.height != height + 1:
-            return f"executed height {header.height} after {height}"
+            return Text("executed height {} after {}", header.height, height)
         if header.parent != parent_hash:
-            return f"names parent {short(header.parent)}, the block before is {short(parent_hash)}"
+            hashes = short(header.parent), short(parent_hash)
+            return Text("names parent {}, the block before is {}", *hashes)
         proposed_us = block.batch.time_us if block.batch.requests else time_us
         if header.time_us != max(time_us, proposed_us):
             times = header.time_us, time_us, proposed_us
             found, last, proposed = (moment(self.context.clock, it) for it in times)
-            return f"block time {found}, not the later of {last} and {proposed}"
+            return Text("block time {}, not the later of {} and {}", found, last, proposed)
         return ""
 
-    def _date_problem(self, record: Executed, header: Header) -> str:
+    def _date_problem(self, record: Executed, header: Header) -> Words:
         """Describe a block time that is further ahead than any honest clock allows (rule 8)."""
         drift_us = self.context.parameters.clock_drift_us
         latest_us = record.at_us + drift_us + (self.context.conduct.max_lead_us or drift_us)
@@ -109,17 +110,19 @@ class ChainIntegrity(Check):
         if header.time_us <= latest_us or protocol.opaque or protocol.fault_model == "crash":
             return ""
         found, now = (moment(self.context.clock, it) for it in (header.time_us, record.at_us))
-        return f"block time {found} at time {now} exceeds the drift bound"
+        return Text("block time {} at time {} exceeds the drift bound", found, now)
 
-    def _content_problem(self, block: Block) -> str:
+    def _content_problem(self, block: Block) -> Words:
         header, requests, receipts = block.header, block.batch.requests, block.receipts
         if header.hash in self._verified:
             return ""
         if block.batch.digest != header.batch_digest:
-            return f"batch {short(block.batch.digest)} under digest {short(header.batch_digest)}"
+            digests = short(block.batch.digest), short(header.batch_digest)
+            return Text("batch {} under digest {}", *digests)
         asked = [(r.sender, r.number, header.height, i) for i, r in enumerate(requests)]
         if asked != [(r.client, r.number, r.height, r.index) for r in receipts]:
-            return f"{len(receipts)} receipts don't answer its {len(requests)} requests in order"
+            counts = len(receipts), len(requests)
+            return Text("{} receipts don't answer its {} requests in order", *counts)
         if merkle_root([request.digest for request in requests]) != header.transactions_root:
             return "the transactions root isn't that of its requests"
         leaves = [receipt.digest for receipt in receipts + block.system_receipts]
@@ -128,7 +131,7 @@ class ChainIntegrity(Check):
         self._verified[header.hash] = header.height
         return ""
 
-    def _certificate_problem(self, header: Header, certificate: Certificate) -> str:
+    def _certificate_problem(self, header: Header, certificate: Certificate) -> Words:
         committee = self._epochs.at(header.height)
         if committee.epoch and not header.epoch and self.context.protocol.opaque:
             self._ignored_change = self._ignored_change or (
@@ -136,11 +139,13 @@ class ChainIntegrity(Check):
                 "protocol has a fixed set: the original validators went on deciding"
             )
         elif header.epoch != committee.epoch:
-            return f"is of epoch {header.epoch}, but epoch {committee.epoch} decides that height"
+            epochs = header.epoch, committee.epoch
+            return Text("is of epoch {}, but epoch {} decides that height", *epochs)
         if self.context.protocol.opaque:
             return ""
         if (certificate.sequence, certificate.digest) != (header.height, header.batch_digest):
-            return f"its certificate is for {certificate.sequence} {short(certificate.digest)}"
+            certified = certificate.sequence, short(certificate.digest)
+            return Text("its certificate is for {} {}", *certified)
         wanted = (self.context.chain, certificate.epoch, certificate.view, header.height)
         signers = set()
         wrong = []
@@ -150,7 +155,9 @@ class ChainIntegrity(Check):
             if valid.get(vote.sender) is vote and vote.sender not in signers:
                 signers.add(vote.sender)
             elif (vote.chain, vote.epoch, vote.view, vote.sequence) != wanted:
-                wrong.append(f"{vote.sender}'s is for view {vote.view}, sequence {vote.sequence}")
+                wrong.append(
+                    self.say("{}'s is for view {}, sequence {}", vote.sender, *vote.slot())
+                )
             elif vote.digest != header.batch_digest:
                 wrong.append(f"{vote.sender}'s is for batch {short(vote.digest)}")
             elif vote.epoch != committee.epoch or vote.sender not in committee:
@@ -167,9 +174,9 @@ class ChainIntegrity(Check):
         self._certificates += 1
         if len(signers) < committee.quorum:
             votes = f"{self.context.protocol.votes[-1].TYPE.upper()}s"
-            problem = f"its certificate holds {len(signers)} valid {votes} of distinct validators, "
-            problem += f"{committee.quorum} are needed (PBFT rules 2 and 5)"
-            return f"{problem}: {', '.join(wrong) or 'there are no others'}"
+            what = "its certificate holds {} valid {} of distinct validators, {} are needed"
+            problem = Text(what + " (PBFT rules 2 and 5)", len(signers), votes, committee.quorum)
+            return problem + f": {', '.join(wrong) or 'there are no others'}"
         return ""
 
     def forget(self, last: Sequence) -> None:
@@ -187,3 +194,7 @@ class ChainIntegrity(Check):
         if self.context.protocol.opaque:
             return f"{self._height:,} blocks link up; the protocol shows no certificates"
         return f"{self._height:,} blocks link up; {self._certificates:,} certificates verify"
+
+
+def _misreported(part: str, header: Header) -> Text:
+    return Text("its {} is {} {}, not what it reports", part, header.height, short(header.hash))

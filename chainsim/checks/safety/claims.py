@@ -13,7 +13,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import FINDINGS_KEPT, Check, CheckResult, moment
+from chainsim.checks.base import FINDINGS_KEPT, Check, CheckResult, Text, moment
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.safety.claimed_votes import ClaimedVotes
 from chainsim.trace.epochs import Epochs
@@ -179,9 +179,9 @@ class Claims(Check):
 
     def _report(self, what: str, *claims: Claimed) -> None:
         last, is_kept = claims[-1], len(self.findings) < FINDINGS_KEPT
-        self.fail(last.at_us, last.node, 0, "", _LEMMA.findall(last.claim.key)[0])
-        if is_kept:  # set here, because ``fail`` would translate words within the key
-            self.findings[-1] = replace(self.findings[-1], what=what, claims=claims)
+        self.fail(last.at_us, last.node, 0, Text("{}", what), _LEMMA.findall(last.claim.key)[0])
+        if is_kept:
+            self.findings[-1] = replace(self.findings[-1], claims=claims)
 
     def result(self) -> CheckResult:
         return replace(super().result(), claim_rules=tuple(it for it in RULES if it in self._rules))

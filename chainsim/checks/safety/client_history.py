@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 
+from chainsim.checks.base import Text, Words
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ChainProperty, Numbers, Outcome, outcome_of
 from chainsim.trace.records import (
@@ -65,8 +66,8 @@ class ClientHistory(ChainProperty):
             self._lower_bound[record.node, record.number] = self._latest_final
             self._queued[record.node] -= 1
             if self._was_sent(record):
-                what = f"request {record.number}: its number is that of a request sent before"
-                self.fail(record.at_us, record.node, 0, what, "reused")
+                what = "request {}: its number is that of a request sent before"
+                self.fail(record.at_us, record.node, 0, Text(what, record.number), "reused")
         elif type(record) is Final:
             self._on_final(record)
         elif type(record) is Signed:
@@ -79,16 +80,16 @@ class ClientHistory(ChainProperty):
             self._on_refused(record)
 
     def _on_refused(self, record: Refused) -> None:
-        context, what = self.context, ""
+        context = self.context
         if record.reason == QUEUE_FULL:
             self._queued[record.node] -= 1
             queued, limit = self._queued[record.node], context.parameters.limits.client_queue
             if context.lossless and queued < limit:
-                what = f"refused a transaction with {queued} queued, and room for {limit}"
+                what = Text("refused a transaction with {} queued, and room for {}", queued, limit)
+                self.fail(record.at_us, record.node, 0, what, "forgotten")
         elif self._is_abandoned(record):
-            what = f"request {record.number}: given up ({record.reason}), but its disk is intact"
-        if what:
-            self.fail(record.at_us, record.node, 0, what, "forgotten")
+            what = Text("request {}: given up ({})", record.number, record.reason)
+            self.fail(record.at_us, record.node, 0, what + ", but its disk is intact", "forgotten")
 
     def _was_sent(self, record: Submitted | Refused) -> bool:
         """Whether the client has sent this number. A real client's trace may have gaps."""
@@ -111,33 +112,34 @@ class ClientHistory(ChainProperty):
     def _on_final(self, record: Final) -> None:
         outcome = outcome_of(record.result)
         height = outcome.height if outcome else 0
-        problem = self._problem(record, outcome)
-        if problem:
-            self.fail(record.at_us, record.node, height, f"request {record.number}: {problem}")
+        if problem := self._problem(record, outcome):
+            self.fail(
+                record.at_us, record.node, height, Text("request {}: ", record.number) + problem
+            )
         elif outcome is not None:
             place = (height, outcome.index)
             self._confirmed[record.node].add(record.number)
             self._latest_final = max(self._latest_final, place)
             del self._receipts[place], self._lower_bound[record.node, record.number]
 
-    def _problem(self, record: Final, outcome: Outcome | None) -> str:
+    def _problem(self, record: Final, outcome: Outcome | None) -> Words:
         key = (record.node, record.number)
         if record.number in self._confirmed[record.node]:
-            return "confirmed twice"
+            return Text("confirmed twice")
         if key not in self._lower_bound:
-            return "confirmed, but never submitted"
+            return Text("confirmed, but never submitted")
         if outcome is None:
-            return "the confirmed result can't be read"
+            return Text("the confirmed result can't be read")
         place = (outcome.height, outcome.index)
         receipt = self._receipts.get(place)
         if receipt is None:
-            return f"confirmed at index {outcome.index}, where the chain holds nothing of it"
+            return Text("confirmed at index {}, where the chain holds nothing of it", outcome.index)
         wanted = (self.context.clients[record.node], record.number, outcome.code, outcome.detail)
         found = (receipt.client, receipt.number, receipt.code, receipt.detail)
         if wanted != found:
-            return f"confirmed {wanted}, but the chain says {found}"
-        if place <= self._lower_bound[key]:
-            return f"submitted after {self._lower_bound[key]} was confirmed, yet ordered before it"
+            return Text("confirmed {}, but the chain says {}", wanted, found)
+        if place <= (bound := self._lower_bound[key]):
+            return Text("submitted after {} was confirmed, yet ordered before it", bound)
         return ""
 
     def empty(self) -> str:

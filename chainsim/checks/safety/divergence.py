@@ -8,20 +8,20 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import AtHeight, Finding
+from chainsim.checks.base import AtHeight, Finding, Text, Words
 from chainsim.checks.context import RunEnd
 from chainsim.checks.results import label
 from chainsim.trace.records import Executed
 from nodes.block import Block
 from nodes.ledger.receipts import SYSTEM_INDEX, BlockOutcome, Posting, Receipt
 
-EQUAL_RECEIPTS: Final = "the receipts are equal, but the states are not"
+EQUAL_RECEIPTS: Final = Text("the receipts are equal, but the states are not")
 
 Show = Callable[[int, str], str]
 """Formats minor units of an asset, like ``Check.shown``."""
 
 
-def difference(record: AtHeight, first: AtHeight, show: Show) -> str:
+def difference(record: AtHeight, first: AtHeight, show: Show) -> Words:
     """Describe the difference between two executions of one batch. Return an empty string if the
     records don't show it, or are of different batches."""
     if type(record) is not Executed or type(first) is not Executed:
@@ -36,7 +36,7 @@ def with_balance(finding: Finding, end: RunEnd, show: Show) -> Finding:
     """Extend a finding about diverged states with a balance that differs between two validators.
     The trace holds no state, so this compares their final ledgers at equal height."""
     own = end.ledgers.get(finding.node)
-    if own is None or EQUAL_RECEIPTS not in finding.what:
+    if own is None or finding.text is None or EQUAL_RECEIPTS.template not in finding.text.templates:
         return finding
     for node, other in end.ledgers.items():
         if other is own or other.height != own.height:
@@ -46,7 +46,7 @@ def with_balance(finding: Finding, end: RunEnd, show: Show) -> Finding:
             ours, theirs = (show(it.balances.get(key, 0), key[1]) for it in (own, other))
             held = f"{ours} where {node} has {theirs}"
             more = f"; at height {own.height}, the {key[2]} balance of {key[0]} is {held}"
-            return replace(finding, what=finding.what + more)
+            return replace(finding, what=finding.what + more, text=finding.text + more)
     return finding
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from chainsim.checks.base import Check
+from chainsim.checks.base import Check, Text
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.results import outcome_of
 from chainsim.trace.epochs import Epochs
@@ -79,11 +79,8 @@ class Durability(Check):
         for index, answer in self._acknowledged[record.sequence].items():
             held = receipts[index] if index < len(receipts) else None
             if held is None or (held.client, held.number, held.code) != answer:
-                self.fail_at(
-                    record,
-                    f"executed a block without the acknowledged request {answer[1]} of {answer[0]}",
-                    "replaced",
-                )
+                what = Text("executed a block without the acknowledged request {1} of {0}", *answer)
+                self.fail_at(record, what, "replaced")
 
     def forget(self, last: Sequence) -> None:
         """Drop heights up to ``last``, but keep the latest acknowledged one for the final check."""
@@ -99,14 +96,9 @@ class Durability(Check):
             if len(keeping) < enough:
                 party, number, _ = next(iter(self._acknowledged[height].values()))
                 was = ", ".join(sorted(holders)) or "no honest validator"
-                self.fail(
-                    end.at_us,
-                    "",
-                    height,
-                    f"request {number} of {party} was acknowledged when {was} held its block; "
-                    + (_TOO_FEW if len(holders) < enough else _lost(holders, keeping)),
-                    "lost",
-                )
+                what = "request {} of {} was acknowledged when {} held its block; {}"
+                why = _TOO_FEW if len(holders) < enough else _lost(holders, keeping)
+                self.fail(end.at_us, "", height, Text(what, number, party, was, why), "lost")
 
     def _reaches(self, node: NodeId, height: Sequence, end: RunEnd) -> bool:
         """Whether ``node`` has ``height`` at the end; a crashed node keeps its last height."""
@@ -122,12 +114,12 @@ class Durability(Check):
         return f"{self._count:,} acknowledged requests are in every later chain"
 
 
-_TOO_FEW = (
+_TOO_FEW = Text(
     "too few: the client took less than f+1 answers, or they left before the block was executed "
     "(PBFT rules 23 and 31)"
 )
 
 
-def _lost(holders: Collection[NodeId], keeping: Collection[NodeId]) -> str:
+def _lost(holders: Collection[NodeId], keeping: Collection[NodeId]) -> Text:
     gone = ", ".join(node for node in sorted(holders) if node not in keeping)
-    return f"{gone} lost it, so it wasn't durable before the answer left (PBFT rule 23)"
+    return Text("{} lost it, so it wasn't durable before the answer left (PBFT rule 23)", gone)

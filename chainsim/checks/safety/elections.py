@@ -7,7 +7,7 @@ forgets its term or its vote in a restart.
 
 from __future__ import annotations
 
-from chainsim.checks.base import Check, moment
+from chainsim.checks.base import Check, Text, moment
 from chainsim.checks.context import CheckContext
 from chainsim.trace.records import Reached, Record
 from consensus.declaration import LEADER_ELECTED
@@ -35,7 +35,7 @@ class OneLeader(Check):
         height = record.sequence if self.context.protocol.rounds else 0
         first = self._first.setdefault((height, record.view), record)
         if first.node != record.node:
-            what = f"was elected in term {record.view}, which {first.node} had won at "
+            what = Text("was elected in term {}, which {} had won at ", record.view, first.node)
             self.fail_at(record, what + moment(self.context.clock, first.at_us))
 
     def empty(self) -> str:

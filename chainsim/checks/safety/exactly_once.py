@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Final
 
+from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ENVELOPE_CODES, ChainProperty, Numbers, body_in
 from chainsim.trace.records import Executed
@@ -42,11 +43,11 @@ class ExactlyOnce(ChainProperty):
             if receipt.code in ENVELOPE_CODES:
                 self._repeats += receipt.number in self._effective[receipt.client]
                 if receipt.postings or receipt.minted:
-                    what = f"{who} failed with {receipt.code} and still moved balances"
+                    what = Text("{} failed with {} and still moved balances", who, receipt.code)
                     self.fail_at(record, what, "failed")
                 continue
             if not self._effective[receipt.client].add(receipt.number):
-                self.fail_at(record, f"{who} took effect a second time", "repeated")
+                self.fail_at(record, Text("{} took effect a second time", who), "repeated")
             if receipt.type in KEYS_CHANGE and receipt.code == "OK":
                 self._follow(block.batch.requests[place])
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from chainsim.checks.base import Check, short
+from chainsim.checks.base import Check, Text, Words, short
 from chainsim.checks.context import BalanceKey, CheckContext, RunEnd
 from chainsim.checks.results import all_receipts
 from chainsim.trace.epochs import Epochs
@@ -122,19 +122,19 @@ class LightObservers(Check):
             return f"missed the receipt of {name} in block {missing[0].height}"
         return ""
 
-    def _suspicion_problem(self, record: Reached) -> str:
+    def _suspicion_problem(self, record: Reached) -> Words:
         """Describe why the observer was wrong to blame a validator or to stop, if it was."""
         context = self.context
         if len(self._validators - context.honest) > self._tolerated:
             return ""
         if record.event == "liar-caught":
             is_wrong = blamed(record.cause) in context.honest
-            return f"blamed an honest validator: {record.cause}" if is_wrong else ""
+            return Text("blamed an honest validator: {}", record.cause) if is_wrong else ""
         settings, block = context.watching.get(record.node), self._blocks.get(record.sequence)
         age_us = record.at_us + context.clock_error_us - block.header.time_us if block else 0
         if settings is None or not context.lossless or age_us > settings.max_age_us:
             return ""
-        return f"stopped without reason: {record.cause}"
+        return Text("stopped without reason: {}", record.cause)
 
     def _keep(self, block: Block) -> None:
         self._blocks[block.header.height] = block
@@ -148,7 +148,7 @@ class LightObservers(Check):
                 key = posting.account, posting.asset, posting.partition
                 self._moves.setdefault(key, []).append((block.header.height, posting.delta))
 
-    def _problem(self, record: Proven) -> str:
+    def _problem(self, record: Proven) -> Words:
         if record.what == "blocks":
             return self._block_problem(record)
         if record.what == "receipt":
@@ -166,22 +166,22 @@ class LightObservers(Check):
             )
             for amounts in (record.amounts, held)
         )
-        return f"accepted that {record.account} holds {believed}; it is {true}"
+        return Text("accepted that {} holds {}; it is {}", record.account, believed, true)
 
-    def _block_problem(self, record: Proven) -> str:
+    def _block_problem(self, record: Proven) -> Words:
         header = self._headers.get(record.sequence)
         if header is None:
-            return f"accepted header {short(record.digest)}; no honest validator executed it"
+            return Text("accepted header {}; no honest validator executed it", short(record.digest))
         if header != record.digest:
-            return f"accepted header {short(record.digest)}; it is {short(header)}"
+            return Text("accepted header {}; it is {}", short(record.digest), short(header))
         return ""
 
-    def _receipt_problem(self, record: Proven) -> str:
+    def _receipt_problem(self, record: Proven) -> Words:
         receipt = self._receipts.get(record.digest)
         if receipt is None or receipt.height != record.sequence:
-            return f"accepted receipt {short(record.digest)}, which no honest validator made"
+            return Text("accepted receipt {}, which no honest validator made", short(record.digest))
         if record.account not in _concerned(receipt):
-            return f"accepted that receipt {short(record.digest)} is of {record.account}"
+            return Text("accepted that receipt {} is of {}", short(record.digest), record.account)
         return ""
 
     def _balance(self, key: BalanceKey, height: Sequence) -> int:

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.checks.base import Check, short
+from chainsim.checks.base import Check, Text, short
 from chainsim.checks.context import CheckContext
 from chainsim.trace.records import Reached, Record
 from consensus.types import Digest, NodeId, Sequence, View
 
-_TWICE: Final = "it took a second proposal, or forgot the first (PBFT rules 3 and 23)"
-_QUORUMS: Final = (
+_TWICE: Final = Text("it took a second proposal, or forgot the first (PBFT rules 3 and 23)")
+_QUORUMS: Final = Text(
     "two quorums shared no honest validator, so one was too small, or counted votes that don't "
     "count (PBFT rules 1, 2 and 4)"
 )
-_FORGOTTEN: Final = "validators may have forgotten their votes in a restart (QBFT rule 19)"
+_FORGOTTEN: Final = Text("validators may have forgotten their votes in a restart (QBFT rule 19)")
 
 
 class OnePrepared(Check):
@@ -41,10 +41,9 @@ class OnePrepared(Check):
             why = _TWICE if who == record.node else _QUORUMS
             if not self.context.conduct.remembers_votes:
                 why = _FORGOTTEN
+            what = Text("prepared {} in view {}, ", short(record.digest), record.view)
             self.fail_at(
-                record,
-                f"prepared {short(record.digest)} in view {record.view}, where {who} had "
-                f"prepared {short(first)}: {why}",
+                record, what + Text("where {} had prepared {}: {}", who, short(first), why)
             )
 
     def forget(self, last: Sequence) -> None:
@@ -57,4 +56,4 @@ class OnePrepared(Check):
 
     def held(self) -> str:
         prepared = self._forgotten + len(self._prepared)
-        return f"one digest at each of {prepared:,} prepared (view, sequence)"
+        return self.say("one digest at each of {:,} prepared (view, sequence)", prepared)

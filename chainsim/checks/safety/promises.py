@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from chainsim.checks.base import Text, Words
 from consensus.promises import Promises
 
 
-def broken(before: Promises, after: Promises, *, has_blocks: bool) -> Iterator[str]:
+def broken(before: Promises, after: Promises, *, has_blocks: bool) -> Iterator[Words]:
     """Describe each vote, view or block that was durable ``before`` a restart but is missing
     ``after`` it. Blocks are required only if ``has_blocks``, since a fault may destroy them."""
     if after.halted:
@@ -37,17 +38,18 @@ def broken(before: Promises, after: Promises, *, has_blocks: bool) -> Iterator[s
     yield from _broken_agreement(before, after)
 
 
-def _broken_agreement(before: Promises, after: Promises) -> Iterator[str]:
+def _broken_agreement(before: Promises, after: Promises) -> Iterator[Words]:
     for sequence, lock in before.locks.items():
         kept = after.locks.get(sequence, (-1, None))
         if sequence > after.settled and kept[0] <= lock[0] and kept != lock:
-            yield f"the block that it had prepared at height {sequence} in view {lock[0]}"
+            yield Text("the block that it had prepared at height {} in view {}", sequence, lock[0])
     height, view, _ = before.turn
     if after.turn > before.turn or 0 < height <= after.settled:
         return
     if after.turn < before.turn and view:
-        yield f"that it had reached view {view}"
+        yield Text("that it had reached view {}", view)
         return
     for (what, sequence), digest in before.votes.items():
         if after.votes.get((what, sequence)) != digest and not 0 < sequence <= after.settled:
-            yield f"its {what} of view {view}" + (f" at height {sequence}" if sequence else "")
+            place = f" at height {sequence}" if sequence else ""
+            yield Text("its {} of view {}{}", what, view, place)

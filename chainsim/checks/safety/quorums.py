@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.checks.base import Check, one
+from chainsim.checks.base import Check, Text, one
 from chainsim.checks.safety.rules import Rules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Reached, Signed
@@ -73,8 +73,8 @@ class Quorums(Rules):
             for id_ in committee.ids
         )
         if count < committee.quorum:
-            what = f"{step} with at most {count} {vote.upper()}s; {committee.quorum} are needed"
-            self._check.fail_at(record, what, "no-quorum")
+            what = Text("{} with at most {} {}s; ", step, count, vote.upper())
+            self._check.fail_at(record, what + f"{committee.quorum} are needed", "no-quorum")
 
 
 class CommitQuorums(Quorums):

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Final, cast
 
-from chainsim.checks.base import Check, one
+from chainsim.checks.base import Check, Text, one
 from chainsim.checks.safety.promises import broken
 from chainsim.checks.safety.rules import Rules
 from chainsim.trace.recorder import Recorder
@@ -57,10 +57,8 @@ class RecoveryRules(Rules):
         node = record.node
         if node not in self._context.honest and node not in self._byzantine:
             if node in self._lost and self._key(node, record.epoch) in self._lost[node]:
-                what = (
-                    f"signed {one(record.type)} with a key whose vote log was damaged or lost; it "
-                    "may return only with a new key (PBFT rule 25)"
-                )
+                what = Text("signed {} with a key whose vote log was damaged or ", one(record.type))
+                what += Text("lost; it may return only with a new key (PBFT rule 25)")
                 self._check.fail_at(record, what, "vote-after-amnesia")
             self._voted_in[node].add(record.epoch)
 
@@ -127,7 +125,8 @@ class DurableState(RecoveryRules):
         before, self._progress[node] = self._progress.get(node, now), now
         for what, old, new in zip(("epoch", "checkpoint", "height"), before, now, strict=True):
             if new < old:
-                text = f"fell back from {what} {old} to {new} with an intact disk (PBFT rule 23)"
+                text = Text("fell back from {} {} to {}", what, old, new)
+                text += Text(" with an intact disk (PBFT rule 23)")
                 self._check.fail(record.at_us, node, status.executed, text, "lost-progress")
 
     def _on_halt(self, record: Reached) -> None:
@@ -142,13 +141,11 @@ class DurableState(RecoveryRules):
         # Otherwise the replica knows a newer checkpoint than its ledger, or awaits an epoch's last.
         is_comparable = record.executed >= record.stable and record.epoch == record.ledger_epoch
         if record.node in self._halted and record.node not in self._damaged:
-            what = "forgot in a restart that it had stopped voting permanently (PBFT rule 11)"
+            what = Text("forgot in a restart that it had stopped voting permanently (PBFT rule 11)")
         elif is_comparable and record.changing != record.ledger_changing:
             known, scheduled = ("a", "none") if record.changing else ("no", "one")
-            what = (
-                f"expects {known} change of validators after a restart, but its ledger has "
-                f"scheduled {scheduled} (PBFT rule 27)"
-            )
+            what = Text("expects {} change of validators after a restart, ", known)
+            what += Text("but its ledger has scheduled {} (PBFT rule 27)", scheduled)
         else:
             return
         self._check.fail(record.at_us, record.node, record.executed, what, "lost-progress")
@@ -157,8 +154,10 @@ class DurableState(RecoveryRules):
         node, after = record.node, record.after
         if node in self._context.honest:
             for what in broken(record.before, after, has_blocks=node not in self._damaged):
-                text = f"a restart lost {what}, although its writes were durable (PBFT rule 23)"
-                self._check.fail(record.at_us, node, after.executed, text, "broken-promise")
+                text = "a restart lost {}, although its writes were durable (PBFT rule 23)"
+                self._check.fail(
+                    record.at_us, node, after.executed, Text(text, what), "broken-promise"
+                )
 
 
 class DurableRounds(DurableState):
@@ -195,10 +194,8 @@ class DurableRounds(DurableState):
         now = (record.epoch, record.sequence, record.view)
         latest, types = self._latest.get(record.node, (now, set()))
         if now < latest:
-            what = (
-                f"signed {one(record.type)} in view {record.view} after it had reached view "
-                f"{latest[2]} of height {latest[1]}"
-            )
+            what = Text("signed {} in view {} ", one(record.type), record.view)
+            what += Text("after it had reached view {} of height {}", latest[2], latest[1])
             self._check.fail_at(record, what, "past-round")
         else:
             self._latest[record.node] = now, {record.type, *(types if now == latest else ())}
@@ -211,8 +208,8 @@ class DurableRounds(DurableState):
         before, self._accepted[record.node] = self._accepted.get(record.node, now), now
         is_second = before[:2] == now[:2] and before != now
         if record.sequence == height and (record.view < view or is_second):
-            what = f"accepted a proposal in view {record.view}, which it had left or voted in"
-            self._check.fail_at(record, what, "past-round")
+            what = "accepted a proposal in view {}, which it had left or voted in"
+            self._check.fail_at(record, Text(what, record.view), "past-round")
 
     def _on_status(self, record: Sent) -> None:
         """Report a STATUS message that omits a view or vote that its sender signed earlier."""
@@ -232,5 +229,5 @@ class DurableRounds(DurableState):
         elif commit in types and in_mask(position, slot.prepares):
             lost = "" if in_mask(position, slot.commits) else "the block that it prepared in"
         if lost:
-            what = f"forgot {lost} view {view}: its STATUS no longer shows it"
+            what = Text("forgot {} view {}: its STATUS no longer shows it", lost, view)
             self._check.fail(record.at_us, record.node, height, what, "forgotten-vote")

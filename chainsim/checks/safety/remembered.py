@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final, cast
 
-from chainsim.checks.base import Check, one
+from chainsim.checks.base import Check, Text, Words, one
 from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace.recorder import Recorder
@@ -90,22 +90,18 @@ class RememberedCommits(Check):
                 continue
             self._commits += 1
             if held.get(sequence, -1) < view:
-                self.fail(
-                    record.at_us,
-                    record.node,
-                    sequence,
-                    f"sent {one(self._vote)} in view {view}, but its "
-                    f"{self._change.upper()} for view {record.view} "
-                    + _instead(held.get(sequence))
-                    + self._diagnosis(record.node, sequence, (epoch, view)),
-                )
+                what = Text("sent {} in view {}, ", one(self._vote), view)
+                what += Text("but its {} for view {} ", self._change.upper(), record.view)
+                what += _instead(held.get(sequence))
+                what += self._diagnosis(record.node, sequence, (epoch, view))
+                self.fail(record.at_us, record.node, sequence, what)
 
-    def _diagnosis(self, node: NodeId, sequence: Sequence, where: _EpochView) -> str:
+    def _diagnosis(self, node: NodeId, sequence: Sequence, where: _EpochView) -> Text:
         if self._before_start.get(node, {}).get(sequence) == where:
-            return (
+            return Text(
                 "; it restarted in between, and the certificate wasn't on its disk (PBFT rule 23)"
             )
-        return (
+        return Text(
             "; it ran all the time, and dropped or left out the certificate (PBFT rules 10 and 13)"
         )
 
@@ -117,7 +113,7 @@ class RememberedCommits(Check):
                 del sent[sequence]
 
     def empty(self) -> str:
-        return "" if self._shown else "no view was changed"
+        return "" if self._shown else self.say("no view was changed")
 
     def held(self) -> str:
         return (
@@ -127,13 +123,13 @@ class RememberedCommits(Check):
         )
 
 
-def _instead(view: View | None) -> str:
+def _instead(view: View | None) -> Words:
     if view is None:
         return "says that nothing was prepared there"
-    return f"holds a certificate of view {view} only"
+    return Text("holds a certificate of view {} only", view)
 
 
-Fail = Callable[[int, NodeId, Sequence, str, str], None]
+Fail = Callable[[int, NodeId, Sequence, Words, str], None]
 """Reports a finding: (time, node, height, description, category)."""
 
 
@@ -144,7 +140,7 @@ class Justifications:
     def __init__(self, context: CheckContext, fail: Fail) -> None:
         self._context: Final = context
         self._fail: Final = fail
-        self._flaws: dict[Place, str] = {}
+        self._flaws: dict[Place, Words] = {}
         """The defect in each proposal's justification; "" once any copy was valid."""
         self._first: dict[Place, NodeId] = {}
         """The first validator to accept each proposal; possibly its proposer, before sending it."""
@@ -171,10 +167,10 @@ class Justifications:
         place = (record.view, record.sequence, record.digest)
         flaw = self._flaws.get(place)
         if self._first.setdefault(place, record.node) != record.node and flaw:
-            what = f"accepted a proposal in view {record.view} whose justification {flaw}"
+            what = Text("accepted a proposal in view {} whose justification {}", record.view, flaw)
             self._fail(record.at_us, record.node, record.sequence, what, "unjustified-proposal")
 
-    def _flaw(self, proposal: Proposal) -> str:
+    def _flaw(self, proposal: Proposal) -> Words:
         protocol = self._context.protocol
         assert protocol.justification is not None
         assert protocol.prepared is not None
@@ -186,8 +182,7 @@ class Justifications:
         proven = sorted({vote.view for vote in votes if vote.digest == proposal.digest})
         if not views or proven == [max(views)]:
             return ""
-        shown = f"votes of view {', '.join(map(str, proven))}" if proven else "no votes"
-        return (
-            f"has {shown} for its batch, though one {changes[0].TYPE.upper()} in it names view "
-            f"{max(views)} as prepared: the highest wasn't chosen, or its proof wasn't checked"
-        )
+        shown = Text("votes of view {}", ", ".join(map(str, proven))) if proven else "no votes"
+        what = Text("has {} for its batch, though one {} in it ", shown, changes[0].TYPE.upper())
+        what += Text("names view {} as prepared", max(views))
+        return what + ": the highest wasn't chosen, or its proof wasn't checked"

@@ -5,6 +5,7 @@ The replay uses a separate ledger that shares no state with the run (ledger inva
 
 from __future__ import annotations
 
+from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ChainProperty
 from chainsim.checks.safety.divergence import receipt_difference
@@ -42,7 +43,7 @@ class Replayed(ChainProperty):
         outcome = ledger.execute_block(record.sequence, self._time_us, block.batch)
         self._time_us = outcome.time_us
         if how := receipt_difference(outcome, block, self.shown):
-            self.fail_at(record, f"from genesis the block gives other receipts: {how}")
+            self.fail_at(record, Text("from genesis the block gives other receipts: {}", how))
             return
         header = block.header
         for what, got, wanted in (
@@ -53,7 +54,7 @@ class Replayed(ChainProperty):
             ("reply root", outcome.reply_root, block.reply_root),
         ):
             if got != wanted:
-                message = f"from genesis the block gives another {what}"
+                message = Text("from genesis the block gives another {}", what)
                 self.fail_at(record, message)
                 return
 

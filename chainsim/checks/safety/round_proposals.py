@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence as Items
 from typing import Any, Final
 
-from chainsim.checks.base import Check
+from chainsim.checks.base import Check, Text, Words
 from chainsim.checks.safety.rules import Rules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Sent
@@ -59,7 +59,7 @@ class RoundProposals(Rules):
             copies.append(proposal)
         if self._is_judged(record.node, proposal.sequence):
             if flaw := self._proposal_flaw(proposal):
-                what = f"sent a proposal for view {proposal.view} that {flaw}"
+                what = Text("sent a proposal for view {} that {}", proposal.view, flaw)
                 self._check.fail(record.at_us, record.node, proposal.sequence, what, CATEGORY)
             else:
                 self._valid.add(place)
@@ -73,7 +73,7 @@ class RoundProposals(Rules):
         flaws = [self._proposal_flaw(copy) for copy in self._copies.get(place, ())]
         if all(flaws):
             flaw = flaws[0] if flaws else "no validator sent"
-            what = f"accepted a proposal for view {record.view} that {flaw}"
+            what = Text("accepted a proposal for view {} that {}", record.view, flaw)
             self._check.fail_at(record, what, CATEGORY)
         else:
             self._valid.add(place)
@@ -86,17 +86,17 @@ class RoundProposals(Rules):
         if change.batch is None or change.batch.digest != change.prepared_digest:
             flaw = "lacks its prepared block"
         if flaw:
-            what = f"sent a {change.TYPE.upper()} for view {change.view} that {flaw}"
+            what = Text("sent a {} for view {} that {}", change.TYPE.upper(), change.view, flaw)
             self._check.fail(record.at_us, record.node, change.sequence, what, "unproven-claim")
 
     def _leader(self, view: int, height: Sequence) -> NodeId:
         ids, last = self._epochs.at(height).ids, self._proposers[height - 1]
         return ids[((ids.index(last) + 1 if last in ids else 0) + view) % len(ids)]
 
-    def _proposal_flaw(self, proposal: Any) -> str:
+    def _proposal_flaw(self, proposal: Any) -> Words:
         batch, height = proposal.batch, proposal.sequence
         if proposal.sender != self._leader(proposal.view, height):
-            return f"comes from {proposal.sender}, which doesn't lead that view"
+            return Text("comes from {}, which doesn't lead that view", proposal.sender)
         if not self._is_signed(proposal, height):
             return "has no valid signature of that epoch"
         if batch is None or batch.digest != proposal.digest:
@@ -118,21 +118,21 @@ class RoundProposals(Rules):
         for change in claims:
             if (change.prepared_view, change.prepared_digest) == (highest, proposal.digest):
                 return self._proof_flaw(proposal.prepares, change)
-        return f"isn't for the block that was prepared in view {highest}"
+        return Text("isn't for the block that was prepared in view {}", highest)
 
-    def _proof_flaw(self, votes: Items[Any], change: Any) -> str:
+    def _proof_flaw(self, votes: Items[Any], change: Any) -> Words:
         """Describe why ``votes`` don't prove the prepared block of a round change; else ""."""
         if not 0 <= change.prepared_view < change.view:
-            return f"claims a block as prepared in view {change.prepared_view}"
+            return Text("claims a block as prepared in view {}", change.prepared_view)
         if any(vote.digest != change.prepared_digest for vote in votes):
             return "counts a vote for another block"
         return self._quorum_flaw(votes, change.prepared_view, change.sequence)
 
-    def _quorum_flaw(self, messages: Items[Message], view: int, height: Sequence) -> str:
+    def _quorum_flaw(self, messages: Items[Message], view: int, height: Sequence) -> Words:
         for message in messages:
             about = f"counts {message.sender}'s {message.TYPE.upper()}"
             if message.slot() != (view, height):
-                return f"{about} of view {message.slot()[0]} at height {message.slot()[1]}"
+                return Text("{} of view {} at height {}", about, *message.slot())
             if not self._is_signed(message, height):
                 return f"{about} without a valid signature of that epoch"
         signers, quorum = len({each.sender for each in messages}), self._epochs.at(height).quorum

@@ -16,7 +16,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import Check, CheckResult, short
+from chainsim.checks.base import Check, CheckResult, Text, short
 from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.forgotten import ForgottenVotes
 from chainsim.checks.safety.profiles import profile_of
@@ -25,7 +25,7 @@ from chainsim.trace.records import NodeChanged, Record, Signed
 from consensus.messages import Checkpoint, Message
 from consensus.types import Digest, NodeId, Sequence, View
 
-_RESTARTED: Final = "; it has restarted, maybe without all that it had signed (PBFT rule 23)"
+_RESTARTED: Final = Text("; it has restarted, maybe without all that it had signed (PBFT rule 23)")
 
 _Key = tuple[NodeId, str, int, View, Sequence]
 
@@ -76,12 +76,11 @@ class OneSigned(Check):
             self._recovery.signed(record)
         first = self._signed.setdefault(key, record.digest)
         if first != record.digest:
-            self.fail_at(
-                record,
-                f"signed {record.type} for {short(record.digest)} in view {record.view} after "
-                f"one for {short(first)}: the sign guard let an honest key equivocate"
-                + (_RESTARTED if self._starts[record.node] > 1 else ""),
+            what = Text(
+                "signed {} for {} in view {}", record.type, short(record.digest), record.view
             )
+            what += f" after one for {short(first)}: the sign guard let an honest key equivocate"
+            self.fail_at(record, what + (_RESTARTED if self._starts[record.node] > 1 else ""))
 
     def _forget_votes(self, node: NodeId) -> None:
         lost = [key for key in self._signed if key[0] == node and key[1] != Checkpoint.TYPE]

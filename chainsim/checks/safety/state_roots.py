@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from chainsim.checks.base import AtHeight, Check, short
+from chainsim.checks.base import AtHeight, Check, Text, Words, short
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.safety.divergence import difference, with_balance
 from chainsim.trace.records import Executed, Installed, Reached, Record, Signed
@@ -46,17 +46,17 @@ class StateRoots(Check):
             how = difference(record, earlier, self.shown)
             roots = "differs from that" if how else f"{short(digest)} differs from {short(first)}"
             why = self._diagnosis(record, earlier, how)
-            self.fail_at(record, f"{what} {roots} at {earlier.node}: {why}")
+            self.fail_at(record, Text("{} {} at {}: {}", what, roots, earlier.node, why))
 
-    def _diagnosis(self, record: AtHeight, earlier: AtHeight, how: str) -> str:
+    def _diagnosis(self, record: AtHeight, earlier: AtHeight, how: Words) -> Words:
         if len({it.batch_digest for it in (record, earlier) if type(it) is Executed}) > 1:
-            return "they executed different batches there"
-        taken = [
-            f"; {node} fetched the state at {self._transferred[node]} from others (PBFT rule 22)"
-            for node in (record.node, earlier.node)
-            if node in self._transferred
-        ]
-        return (how or "the same batches were executed to different states") + "".join(taken)
+            return Text("they executed different batches there")
+        why: Words = how or Text("the same batches were executed to different states")
+        for node in (record.node, earlier.node):
+            if node in self._transferred:
+                taken = "{}; {} fetched the state at {} from others (PBFT rule 22)"
+                why = Text(taken, why, node, self._transferred[node])
+        return why
 
     def at_end(self, end: RunEnd) -> None:
         self.findings[:1] = [with_balance(first, end, self.shown) for first in self.findings[:1]]

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.checks.base import Check, one, short
+from chainsim.checks.base import Check, Text, one, short
 from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace.recorder import Recorder
@@ -80,10 +80,9 @@ class TrueVotes(Check):
                 continue
             self._votes += 1
             if (signer, vote.epoch, vote.view, vote.sequence, vote.digest) not in self._sent:
+                what = "executed on {0} of {1} for {2} in view {3}, which {1} never sent"
                 self.fail_at(
-                    record,
-                    f"executed on {one(self._vote)} of {signer} for {short(vote.digest)} in "
-                    f"view {vote.view}, which {signer} never sent",
+                    record, Text(what, one(self._vote), signer, short(vote.digest), vote.view)
                 )
 
     def forget(self, last: Sequence) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 
+from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ENVELOPE_CODES, ChainProperty, Numbers
 from chainsim.checks.safety.profiles import profile_of
@@ -54,20 +55,21 @@ class Validity(ChainProperty):
             self._requests += 1
             who = f"request {request.number} of {request.sender}"
             if not self._authentic(request):
-                self.fail_at(record, f"{who} isn't signed by its key", "forged")
+                self.fail_at(record, Text("{} isn't signed by its key", who), "forged")
             elif self._has_rules and not request_is_bounded(request):
-                self.fail_at(record, f"{who} exceeds the size limits", "oversized")
+                self.fail_at(record, Text("{} exceeds the size limits", who), "oversized")
             elif codes.get((request.sender, request.number)) in ENVELOPE_CODES:
                 continue
             elif request.digest in self._submitted:
                 if self._is_backdated(block, self._submitted.pop(request.digest)):
-                    self.fail_at(record, f"{who} was submitted after its block's time", "backdated")
+                    what = Text("{} was submitted after its block's time", who)
+                    self.fail_at(record, what, "backdated")
                 self._effective[request.sender].add(request.number)
             elif (
                 request.sender in self._honest_parties
                 and request.number not in self._effective[request.sender]
             ):
-                self.fail_at(record, f"{who} was never submitted", "invented")
+                self.fail_at(record, Text("{} was never submitted", who), "invented")
 
     def _authentic(self, request: Request) -> bool:
         verify, payload = self.context.verifier.verify, request.signing_bytes

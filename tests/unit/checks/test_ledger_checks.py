@@ -294,7 +294,7 @@ class TestRestraints:
         books.full_freezes["ali/main", ""] = {("sbp", "court 7")}
         step = Step(books, Receipt(1, 0, "sbp", 1, "COUPON_PAY", "OK"), None)
         (objection,) = may_spend(step, "entitlements", "ali/main", "PKR", 0)
-        assert objection.what == (
+        assert str(objection) == (
             'must be refused while the paying account ali/main is frozen by order "court 7" of sbp'
             ", even though 0 PKR is due"
         )

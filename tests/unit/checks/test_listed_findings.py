@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 
 from msgspec.structs import replace
 from rich.console import Console
 
-from chainsim.checks.base import Check
+from chainsim.checks.base import Check, Text, Words
 from chainsim.results.summary import RunSummary, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.terminal.summary import print_summary
+from consensus.protocol import known
 from scenarios.loader import load_text
 from tests.unit.checks.story import Story
 
@@ -20,7 +22,7 @@ class Failing(Check):
     name = "agreement"
 
 
-def summary_with(messages: list[str]) -> RunSummary:
+def summary_with(messages: Sequence[Words]) -> RunSummary:
     check = Failing(Story().context())
     for height, message in enumerate(messages, 1):
         check.fail(height * 1_000_000, "v0", height, message)
@@ -47,8 +49,8 @@ def test_the_second_finding_is_in_the_json_and_the_verbose_summary() -> None:
 
 
 def test_repeated_findings_are_only_counted_so_that_a_distinct_one_is_still_listed() -> None:
-    messages = [f"lost {n} coins in batch {n * 0xABCDEF:08x}" for n in range(120)]
-    messages[70] = "minted a coin"
+    messages = [Text("{} lost {} coins", "ab"[n % 2], n) for n in range(120)]
+    messages[70] = Text("{} minted a coin", "a")
     summary = summary_with(messages)
     (check,) = summary.checks
     assert [finding.height for finding in check.findings] == [1, 2, 71]
@@ -59,3 +61,18 @@ def test_repeated_findings_are_only_counted_so_that_a_distinct_one_is_still_list
 def test_at_most_ten_distinct_findings_are_listed() -> None:
     (check,) = summary_with([f"lost coin {letter}" for letter in "abcdefghijkl"]).checks
     assert (len(check.findings), check.findings_omitted) == (10, 2)
+
+
+def test_a_protocols_terms_replace_words_of_templates_but_no_arguments() -> None:
+    check = Failing(replace(Story().context(), protocol=known("raft")))
+    check.fail(0, "v0", 1, Text("the primary {} left ", "primary") + Text("view {}", 2) + " {view}")
+    (finding,) = check.findings
+    assert finding.what == "the leader primary left term 2 {view}"
+
+
+def test_the_shown_findings_do_not_depend_on_the_names_in_them() -> None:
+    def shown(*names: str) -> list[int]:
+        (check,) = summary_with([Text("{} lost a coin", name) for name in names]).checks
+        return [finding.height for finding in check.findings]
+
+    assert shown("v0", "v1", "v2", "v3") == shown("backup", "down", "links", "view") == [1, 2, 3]

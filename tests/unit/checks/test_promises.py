@@ -46,7 +46,7 @@ BEFORE = Promises(
 def test_each_piece_of_durable_state_lost_in_a_restart_is_named(
     change: dict[str, Any], lost: str
 ) -> None:
-    assert list(broken(BEFORE, replace(BEFORE, **change), has_blocks=True)) == [lost]
+    assert [*map(str, broken(BEFORE, replace(BEFORE, **change), has_blocks=True))] == [lost]
 
 
 @pytest.mark.parametrize(
@@ -66,7 +66,7 @@ def test_state_that_is_newer_after_a_restart_is_not_reported_as_lost(
 
 def test_damaged_block_file_excuses_lost_blocks_but_not_lost_votes() -> None:
     after = replace(BEFORE, executed=0, boundary=None, checkpoints={}, votes={})
-    lost = list(broken(BEFORE, after, has_blocks=False))
+    lost = [*map(str, broken(BEFORE, after, has_blocks=False))]
     assert lost == ["its signed COMMIT of view 2 at height 9"]
 
 
