@@ -124,7 +124,12 @@ class Simulation(Setup):
         if parties and self.FOLLOWS_PLAN:
             senders = map(self.nodes.client_of, sorted(parties))
             dispatcher = Dispatcher(
-                world.settings, self.genesis, senders, context.clients, context.delay_us
+                world.settings,
+                self.genesis,
+                senders,
+                context.clients,
+                context.delay_us,
+                context.link_recovery_us,
             )
             availability = context.availability(world.faults.fault)
             world.dispatch.keep_order(dispatcher, availability, self.recorder, context.block_limit)

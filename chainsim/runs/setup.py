@@ -91,7 +91,7 @@ class Setup:
     @cached_property
     def places(self) -> tuple[Place | None, ...]:
         """Each planned transaction's ``Place`` in the dependency order; None if it never waits."""
-        return tuple(places(self.plan, self.genesis, self.world.settings.answer_us))
+        return tuple(places(self.plan, self.world.settings.answer_us))
 
     def release_child(self) -> None:
         """Frees the process of an external protocol; the run can't continue afterwards."""

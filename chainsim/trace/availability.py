@@ -78,6 +78,8 @@ class Availability:
         """The clients that can get no result: they are cut off, or their messages are filtered."""
         self.unheard: frozenset[NodeId] = frozenset()
         """The blocked clients that lose their requests, and not only the replies."""
+        self._unlinked: frozenset[NodeId] = frozenset(clients)
+        """The clients whose requests reach no working member."""
         self.singled_out: frozenset[NodeId] = frozenset()
         """The clients that are blocked, or whose own links or machines are degraded. What happens
         to all clients singles out none."""
@@ -118,6 +120,11 @@ class Availability:
     def blocks_all(self) -> bool:
         """Whether clients are blocked, none by itself, and any others are down."""
         return bool(self.blocked) and not self.singled_out
+
+    @property
+    def offline(self) -> frozenset[NodeId]:
+        """The clients that are down, or whose requests reach no member of a working quorum."""
+        return self._unlinked | self.down
 
     def impaired(self) -> frozenset[NodeId]:
         """The clients whose wait says nothing of the network: those that are down, cut off, or hit
@@ -215,7 +222,13 @@ class Availability:
         lost = (*links.cut, *links.filtered)
         self.cut_off = self._clients_on(links.cut, spare)
         self.blocked = self._clients_on(lost, spare)
-        self.unheard = self._clients_on((it for it in lost if it[0] in clients), spare)
+        outgoing = [link for link in lost if link[0] in clients]
+        self.unheard = self._clients_on(outgoing, spare)
+        self._unlinked = (
+            self._clients_on(outgoing, len(self.working) - 1)
+            if self.working
+            else frozenset(clients)
+        )
         slow = (node for node in links.machines if node in clients)
         selected = self._clients_on(links.degraded, 0).union(slow, self.cut_off)
         affected = selected | self.blocked

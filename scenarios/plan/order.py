@@ -10,7 +10,6 @@ Steps of one instant race, except that a deal is opened first.
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 from operator import attrgetter
@@ -19,8 +18,12 @@ from typing import Final, NamedTuple
 import msgspec
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.genesis import Genesis
 from scenarios.workload.base import Submission
+
+Holding = tuple[str, str]
+"""(account, asset)."""
+Debit = tuple[Holding, int]
+"""A holding, and the minor units that a step takes from its free balance."""
 
 
 class Subjects(NamedTuple):
@@ -45,6 +48,10 @@ class Place(msgspec.Struct, frozen=True, gc=False):
     """The deal and accounts that the step concerns; None for an administrative transaction."""
     overlap_us: int = 0
     """The step doesn't wait for steps on its accounts planned at most this long before it."""
+    debits: tuple[Debit, ...] = ()
+    needs_funds: bool = False
+    """Whether the ledger refuses the step unless its debits are funded, instead of queueing it.
+    Such a step overlaps others only if the balances on the ledger cover it."""
 
 
 def subjects_of(party: str, body: tx.Body | None) -> Subjects | None:
@@ -82,13 +89,13 @@ def body_of(step: Submission) -> tx.Body | None:
     return transaction.body if transaction else None
 
 
-def places(plan: Iterable[Submission], genesis: Genesis, overlap_us: int) -> Iterator[Place | None]:
+def places(plan: Iterable[Submission], overlap_us: int) -> Iterator[Place | None]:
     """Yield each planned transaction's ``Place``, or None for one that waits for no other.
 
     ``overlap_us`` is the time in which a healthy network gives a result. Steps that may overlap
     don't wait for such recent ones on their accounts, so that the order limits no load.
     """
-    placer = _Placer(genesis, overlap_us)
+    placer = _Placer(overlap_us)
     for _, instant in groupby(plan, attrgetter("at_us")):
         yield from placer.instant(list(instant))
 
@@ -96,7 +103,7 @@ def places(plan: Iterable[Submission], genesis: Genesis, overlap_us: int) -> Ite
 class _Placer:
     """Assigns each step of a plan its ``Place``, one planned time after another."""
 
-    def __init__(self, genesis: Genesis, overlap_us: int) -> None:
+    def __init__(self, overlap_us: int) -> None:
         self._overlap_us: Final = overlap_us
         self._round = 0
         self._is_round_open = False
@@ -104,13 +111,8 @@ class _Placer:
         self._deals: Final[dict[str, tuple[str, ...]]] = {}
         self._in_business: Final[set[str]] = set()
         """The accounts that orders, bids, trades or queued payments have named."""
-        self._assured: Final[dict[tuple[str, str], int]] = defaultdict(int)
-        """By (account, asset): the balance from genesis and transfers, without recent credits."""
-        self._recent: Final[dict[tuple[str, str], deque[tuple[int, int]]]] = defaultdict(deque)
-        """By account and asset: (planned time, amount) of the credits that may be under way."""
-        for balance in genesis.balances:
-            if not balance.frozen_by:
-                self._assured[balance.account, balance.asset] += balance.amount
+        self._trades: Final[dict[str, tuple[Debit, ...]]] = {}
+        """The two legs of each proposed trade."""
 
     def instant(self, steps: list[Submission]) -> list[Place | None]:
         """Assign a ``Place`` to each of ``steps``, which are all planned for the same time."""
@@ -133,22 +135,30 @@ class _Placer:
             return Place(self._round, None)
         overlaps = step.ordering == "overlapping"
         if isinstance(body, tx.Transfer):
-            is_plain = overlaps or self._in_business.isdisjoint(subjects.accounts)
-            overlaps = self._is_funded(step.at_us, body) and is_plain
+            overlaps |= self._in_business.isdisjoint(subjects.accounts)
         else:
             self._in_business.update(subjects.accounts)
         if subjects.deal:
             accounts = self._deals.setdefault(subjects.deal, subjects.accounts)
             subjects = subjects._replace(accounts=subjects.accounts or accounts)
-        return Place(self._round, subjects, self._overlap_us if overlaps else 0)
+        overlap_us = self._overlap_us if overlaps else 0
+        needs_funds = isinstance(body, tx.Transfer | tx.DvpAccept)
+        return Place(self._round, subjects, overlap_us, self._debits(body), needs_funds)
 
-    def _is_funded(self, at_us: int, body: tx.Transfer) -> bool:
-        """Record a planned transfer; return whether it is funded even without recent credits."""
-        asset, amount = body.amount.asset, body.amount.amount
-        source = body.source, asset
-        recent, assured = self._recent[source], self._assured[source] - amount
-        while recent and recent[0][0] < at_us - self._overlap_us:
-            assured += recent.popleft()[1]
-        self._assured[source] = assured
-        self._recent[body.target, asset].append((at_us, amount))
-        return assured >= 0
+    def _debits(self, body: tx.Body | None) -> tuple[Debit, ...]:
+        """The debits that a step states, or those of the trade that it agrees to."""
+        match body:
+            case tx.Transfer() | tx.PaymentQueue():
+                return (_debit(body.source, body.amount),)
+            case tx.CashBurn():
+                return (_debit(body.account, body.amount),)
+            case tx.DvpPropose():
+                legs = (_debit(leg.source, leg.amount) for leg in (body.delivery, body.payment))
+                self._trades.setdefault(body.id, tuple(legs))
+            case tx.DvpAccept() | tx.DvpMatch():
+                return self._trades.get(body.id, ())
+        return ()
+
+
+def _debit(account: str, money: tx.Money) -> Debit:
+    return (account, money.asset), money.amount

@@ -54,6 +54,9 @@ class Model:
         self.down = {it for it in CLIENTS if not self._runs(it)}
         needed = replies.replies_needed(committee)
         self.cut_off = {it for it in CLIENTS if self.working and self._contacts(it) < needed}
+        self.offline = self.down | {
+            it for it in CLIENTS if self.cut.issuperset(product([it], self.working))
+        }
         leaving = set(filter(self._is_between_views, self.working))
         serves_on = len(self.working - leaving) >= committee.quorum or len(leaving) <= committee.f
         self.quorum_works = bool(self.working) and serves_on
@@ -144,7 +147,7 @@ def test_availability_agrees_with_the_brute_force_model_after_each_record(case, 
         availability.follow(record)
         model = Model(committee, protocol, clients, trace)
         assert availability.out.keys() == set(committee.ids) - set(model.alive)
-        for name in ("working", "quorum_works", "down", "cut_off"):
+        for name in ("working", "quorum_works", "down", "cut_off", "offline"):
             assert getattr(availability, name) == getattr(model, name), name
         assert availability.blocked == model.cut_off
         assert availability.impaired() == model.cut_off | model.down

@@ -58,21 +58,30 @@ class Naive:
     def __init__(self, minutes):
         self.minutes, self.balances = minutes, dict(OPENING)
         self.states, self.absent, self.blocks = [], set(), []
+        was_down = frozenset()
         for minute in minutes:
             self.states.append("held")
-            while self._block(minute.down) or self._notice_absence():
+            self.returned, was_down = was_down - minute.down, minute.down
+            self.absent -= self.returned
+            while self._block(minute.down) or self._let_time_pass(minute.down):
                 pass
 
     def _with(self, *states):
         return [(n, self.minutes[n]) for n, state in enumerate(self.states) if state in states]
 
     def _block(self, down):
-        busy = set()
+        busy, deferred, self.withheld = set(), set(), set()
         for index, it in self._with("held", "sent"):
-            if it.payer not in self.absent:
-                if busy.isdisjoint((it.payer, it.payee)):
+            accounts = {it.payer, it.payee}
+            if it.payer in self.absent:
+                deferred |= accounts
+                continue
+            if busy.isdisjoint(accounts):
+                if accounts & deferred and it.payer in down | self.returned:
+                    self.withheld.add(it.payer)
+                else:
                     self.states[index] = "sent"
-                busy |= {it.payer, it.payee}
+            busy |= accounts
         block = [(n, self._execute(n, it)) for n, it in self._with("sent") if it.payer not in down]
         for later, it in self._with("refused"):
             if any(
@@ -93,10 +102,13 @@ class Naive:
         self.states[index] = "paid"
         return "OK"
 
-    def _notice_absence(self):
-        silent = {it.payer for _, it in self._with("sent")} - self.absent
+    def _let_time_pass(self, down):
+        """Those that have returned stop waiting for others, and silent parties become absent."""
+        silent = {it.payer for _, it in self._with("sent")} | (self.withheld & down)
+        has_changed = self.returned or silent - self.absent
         self.absent |= silent
-        return silent
+        self.returned = frozenset()
+        return has_changed
 
 
 class Bench:
@@ -108,9 +120,9 @@ class Bench:
         self.ledger = Ledger(GENESIS)
         self.alarms, self.open, self.blocks, self.now_us = [], {}, [], 0
         plan = [_submission(n * MINUTE, it) for n, it in enumerate(minutes)]
-        for index, place in enumerate(places(plan, GENESIS, 0)):
+        for index, place in enumerate(places(plan, 0)):
             minute, self.now_us = minutes[index], index * MINUTE
-            self._handle(Conditions(self.now_us, True, minute.down))
+            self._handle(Conditions(self.now_us, True, minute.down, minute.down))
             self._handle(Due(self.now_us, Step(minute.payer, plan[index], index, place)))
             end_us = self.now_us + MINUTE - 1
             while self._ring(self.now_us) or self._block(minute.down) or self._ring(end_us):

@@ -10,11 +10,13 @@ and notice when one of them doesn't act.
 
 A client that gets no result while the network serves is *absent* (``patience``). Its steps are
 *deferred*: they hold up no others, except that no business is done on a day that is not open, and
-that the later steps of a deal are deferred with them. With its next result the client is back. Its
-steps then count again, and so go out in their order, ahead of all that are still held.
+that the later steps of a deal are deferred with them. The client is back when it is online again, or
+gets a result. Its steps then count again, and so go out in their order, ahead of all that are still
+held. A client that is offline, or only just back, overtakes no deferred step, so clients that
+return together don't race.
 
 Like a node, ``dispatcher`` is a state machine: ``handle(event)`` returns effects (``interface``),
-and ``driver`` connects it to a world. ``steps`` has the queues that keep the order, and
-``resending`` finds the refused steps that get another attempt. ``closing`` decides when an auction
-or offer closes, and ``auctions`` on what terms an auction does.
+and ``driver`` connects it to a world. ``steps`` has the queues that keep the order, ``funds`` tells
+which steps need recent money, and ``resending`` finds the refused steps that get another attempt.
+``closing`` decides when an auction or offer closes, and ``auctions`` on what terms an auction does.
 """

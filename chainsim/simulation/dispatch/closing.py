@@ -82,14 +82,12 @@ class Closing:
         overdue_us = sent_us - (now_us - sent_us) - 2 * link_us
         return [it for it in self._waiting() if self._senders[it].served_us < overdue_us]
 
-    def extend(self, until_us: int) -> bool:
-        """Note that the probe was late; return whether the close now waits until ``until_us``. It
-        does so only once, or a network that stays slow would keep the sale open for ever."""
-        is_first = not self._extended_until_us
-        self.probe, self._is_probed = None, not is_first
-        if is_first:
-            self._extended_until_us = until_us
-        return is_first
+    def extend(self, until_us: int) -> None:
+        """Note that the probe proved nothing, and send no other before ``until_us``. After a second
+        such probe the close waits only for dealers that are not absent, or a network that stays
+        slow would keep the sale open for ever."""
+        self.probe, self._is_probed = None, bool(self._extended_until_us)
+        self._extended_until_us = until_us
 
     def _has_outstanding(self) -> bool:
         return any(bid.state != "done" for bids in self._bids.values() for bid in bids)

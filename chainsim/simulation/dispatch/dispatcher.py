@@ -10,6 +10,7 @@ from msgspec import UNSET
 
 from chainsim.simulation.dispatch.auctions import Auctions
 from chainsim.simulation.dispatch.closing import CLOSES, Closing
+from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.interface import (
     Alarm,
     Answer,
@@ -43,16 +44,20 @@ class Dispatcher:
         senders: Iterable[NodeId] = (),
         honest: Collection[NodeId] = (),
         link_us: int = 0,
+        reconnect_us: int = 0,
     ) -> None:
         """``senders`` are the clients that have ordered steps, and ``honest`` all honest clients.
-        ``link_us`` is the delay of the slowest link without faults. A plan without ordered steps
-        needs only ``settings``."""
+        ``link_us`` is the delay of the slowest link without faults, and ``reconnect_us`` the time
+        that links may need after a fault. A plan without ordered steps needs only ``settings``."""
         self._settings: Final = settings
         self._link_us: Final = link_us
-        self._patience: Final = Patience(settings.patience_us, settings.answer_us, honest)
+        self._patience: Final = Patience(
+            settings.patience_us, settings.answer_us, honest, reconnect_us
+        )
         self._senders: Final = {client: Sender(settings.client_queue) for client in senders}
         self._tickets: Final[Counter[NodeId]] = Counter()
         self._queues: Final = Queues()
+        self._funds: Final = Funds(genesis.balances if genesis else ())
         self._resending: Final = Resending()
         self._auctions: Final = Auctions(genesis, settings.answer_us) if genesis else None
         self._closings: Final[dict[Step, Closing]] = {}
@@ -63,6 +68,8 @@ class Dispatcher:
         """The requests that ``senders`` have signed, and that no block contains yet."""
         self._unexamined: Final[deque[Step]] = deque()
         """The waiting steps whose prerequisites have changed, and that may now be sendable."""
+        self._withheld: Final[list[Step]] = []
+        """The steps that may not overtake a deferred step yet; see ``_waits_for_return``."""
         self.held = 0
         """The number of steps that are due, and wait to be sent."""
         self._will_examine = self._will_look = False
@@ -83,7 +90,8 @@ class Dispatcher:
                 self._congested_until_us = now_us + self._settings.patience_us
             self._on_block(now_us, event.block)
         elif isinstance(event, Conditions):
-            self._patience.on_conditions(event)
+            for client in self._patience.on_conditions(event):
+                self._on_return(now_us, client)
         else:
             self._on_answer(now_us, event)
         if self.held:
@@ -109,6 +117,8 @@ class Dispatcher:
             self._look(now_us)
         elif alarm.timer == "extension":
             self._unexamined.extend(self._closings)
+        elif alarm.timer == "resume":
+            self._review_withheld()
         elif alarm.step is not None:
             self._on_result(now_us, alarm.step, OK)
 
@@ -119,6 +129,7 @@ class Dispatcher:
             self._send(now_us, step)
             return
         self._queues.enter(step)
+        self._funds.on_due(step)
         self._senders[step.client].steps[step] = None
         if self._auctions:
             self._auctions.on_due(step)
@@ -156,7 +167,9 @@ class Dispatcher:
         self._defer(now_us, step, (earlier and earlier.absent) or absent)
         if earlier or absent:
             return None
-        is_free = not step.wait_in_queues()
+        is_free = not step.wait_in_queues(may_overlap=self._may_overlap(step))
+        if is_free and self._waits_for_return(now_us, step):
+            return None
         if closing := self._closings.get(step):
             if self._waits_for_queue(now_us, closing):
                 return None
@@ -166,6 +179,30 @@ class Dispatcher:
                 return closing.probe
             is_free = move == "close"
         return step if is_free and not sender.wait_for_room(step) else None
+
+    def _may_overlap(self, step: Step) -> bool:
+        """Whether a step can do without the money that recent steps may bring."""
+        return not (step.place and step.place.needs_funds) or self._funds.covers(step)
+
+    def _waits_for_return(self, now_us: int, step: Step) -> bool:
+        """Whether a step must not overtake deferred steps yet. A client that is offline would send
+        it on its return, in a race with those that return too; and one that has just come back
+        gives them time. A step waits for only one such period, however often its client returns."""
+        client, patience = step.client, self._patience
+        is_offline, until_us = client in patience.offline, patience.grace_until_us(client)
+        if not (is_offline or now_us < (step.resumes_us or until_us)) or not step.would_overtake():
+            return False
+        if is_offline:
+            patience.expect(now_us, client)
+        elif not step.resumes_us:
+            step.resumes_us = until_us
+            self._effects.append(Alarm(until_us, "resume"))
+        self._withheld.append(step)
+        return True
+
+    def _review_withheld(self) -> None:
+        self._unexamined.extend(self._withheld)
+        self._withheld.clear()
 
     def _waits_for_queue(self, now_us: int, closing: Closing) -> bool:
         """Whether bids may be queued behind full blocks; if so, set an alarm to look again."""
@@ -199,12 +236,16 @@ class Dispatcher:
     # Results
 
     def _on_block(self, now_us: int, block: Block) -> None:
+        self._funds.on_block(block)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             if receipt.code == OK and self._auctions:
                 self._auctions.books.enter(receipt.client, receipt.type, request.operation)
             if step := self._unexecuted.pop(request.digest, None):
                 step.executed_us = self._senders[step.client].served_us = now_us
-                if step.absent and receipt.code == OK:  # its client may never learn that
+                if receipt.code != OK:
+                    continue
+                self._funds.on_ended(step)
+                if self._resending.was_deferred(step):  # its client may never get the reply
                     self._effects.append(Alarm(now_us + self._settings.answer_us, "reply", step))
 
     def _on_answer(self, now_us: int, answer: Answer) -> None:
@@ -216,13 +257,14 @@ class Dispatcher:
             if step := sender.on_signed(answer.number):
                 self._unexecuted[answer.digest] = step
         else:
-            if self._patience.is_overdue(now_us, client):  # unnoticed, since no step was held
-                self._effects += (Awaited(now_us, client, it.index) for it in sender.steps)
+            self._note_if_overdue(now_us, client)
             step = sender.on_result(answer)
             code = answer.code if isinstance(answer, records.Final) else ""
             self._patience.forget(client)
             if sender.is_waiting:
                 self._patience.expect(now_us, client)
+            elif client in self._patience.offline:  # a late reply; its withheld steps wait on
+                self._review_withheld()
             if isinstance(step, Probe):
                 self._on_probed(now_us, step, code)
             elif step is not None and step.place is not None:
@@ -245,6 +287,8 @@ class Dispatcher:
             if step.code != OK and self._keep_refused(now_us, step):
                 continue
             step.state, step.ended_us = "done", now_us
+            if step.code != OK:
+                self._funds.on_ended(step)
             del self._senders[step.client].steps[step]
             self._unexamined.extend(step.leave_queues())
             undecided += self._resending.on_done(step)
@@ -277,7 +321,8 @@ class Dispatcher:
         elif code and self._patience.has_served(probe.sent_us, now_us):
             for client in closing.on_served(now_us, self._link_us):
                 self._set_absent(now_us, client, is_absent=True)
-        elif closing.extend(until_us := now_us + self._settings.patience_us):
+        else:
+            closing.extend(until_us := now_us + self._settings.patience_us)
             self._effects.append(Alarm(until_us, "extension"))
         self._unexamined.extend(self._closings)
 
@@ -289,6 +334,25 @@ class Dispatcher:
         while (first := self._patience.first(now_us)) and first[1] <= 0:
             self._set_absent(now_us, first[0], is_absent=True)
 
+    def _note_if_overdue(self, now_us: int, client: NodeId) -> None:
+        """Record an absence that ends unnoticed, since no step was held."""
+        if self._patience.is_overdue(now_us, client):
+            steps = self._senders[client].steps
+            self._effects += (Awaited(now_us, client, step.index) for step in steps)
+
+    def _on_return(self, now_us: int, client: NodeId) -> None:
+        """Make the others wait for a client that has come back, while it sends its steps again."""
+        if (sender := self._senders.get(client)) is None:
+            return
+        self._note_if_overdue(now_us, client)
+        if sender.is_waiting:
+            self._patience.renew(now_us, client)
+        else:
+            self._patience.forget(client)
+        if sender.is_absent:
+            self._set_absent(now_us, client, is_absent=False)
+        self._review_withheld()
+
     def _set_absent(self, now_us: int, client: NodeId, *, is_absent: bool) -> None:
         sender = self._senders[client]
         sender.is_absent = is_absent
@@ -299,6 +363,8 @@ class Dispatcher:
                 self._defer(now_us, step, client if is_absent else "")
             if step.state == "held":
                 self._unexamined.append(step)
+        if not is_absent:
+            self._review_withheld()
 
     def _defer(self, now_us: int, step: Step, absent: NodeId) -> None:
         """Let later steps proceed without ``step``, because the client ``absent`` is unresponsive.
@@ -311,6 +377,6 @@ class Dispatcher:
         step.absent = absent
         for closing in () if absent else self._closings.values():
             closing.on_activity(step.client)
-        self._unexamined.extend(step.leave_queues() if absent else step.rejoin_queues())
+        self._unexamined.extend(step.step_aside() if absent else step.rejoin_queues())
         if absent and self._resending.on_deferred(step):
             self._effects.append(Deferred(now_us, absent, step.index))

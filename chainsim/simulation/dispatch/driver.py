@@ -82,7 +82,8 @@ class DispatchDriver:
         availability = self._availability
         assert availability is not None
         if availability.follow(record):
-            works, impaired = availability.quorum_works, availability.impaired()
-            self.handle(Conditions(record.at_us, works, impaired))
+            can_serve = availability.quorum_works and not availability.blocks_all
+            impaired, offline = availability.impaired(), availability.offline
+            self.handle(Conditions(record.at_us, can_serve, impaired, offline))
         if isinstance(record, Executed):
             self.on_executed(record)

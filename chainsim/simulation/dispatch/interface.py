@@ -11,9 +11,10 @@ from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.block import Block
 
-Timer = Literal["examine", "patience", "extension", "reply"]
+Timer = Literal["examine", "patience", "extension", "resume", "reply"]
 """``examine`` sends the next free step, and ``patience`` looks for absent clients. ``extension``
-reviews the held closes, and ``reply`` the wait for the reply to a step that has succeeded."""
+reviews the held closes, ``resume`` the steps that wait for others to come back, and ``reply`` the
+wait for the reply to a step that has succeeded."""
 
 
 class Due(msgspec.Struct, frozen=True, gc=False):
@@ -27,9 +28,12 @@ class Conditions(msgspec.Struct, frozen=True):
     """The state of the network from now on (``chainsim.trace.availability``)."""
 
     at_us: int
-    quorum_works: bool
+    can_serve: bool
+    """False in an outage of the whole service: no quorum works, or it can answer no client."""
     impaired: frozenset[NodeId] = frozenset()
     """The clients that may wait for a reason of their own."""
+    offline: frozenset[NodeId] = frozenset()
+    """The clients that can get no request to a quorum; all of them if there is none."""
 
 
 class Appended(msgspec.Struct, frozen=True):

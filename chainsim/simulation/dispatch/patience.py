@@ -16,14 +16,20 @@ class Patience:
 
     The network serves while a quorum works and only impaired clients wait, and between results that
     follow each other in the usual time. So no outage makes a client absent, whatever its cause.
+    A client *comes back* when it is no longer offline, or when its own impairment ends.
     """
 
-    def __init__(self, patience_us: int, answer_us: int, honest: Collection[NodeId]) -> None:
-        """Only the waits and results of ``honest`` clients show whether the network serves."""
+    def __init__(
+        self, patience_us: int, answer_us: int, honest: Collection[NodeId], reconnect_us: int
+    ) -> None:
+        """Only the waits and results of ``honest`` clients show whether the network serves.
+        ``reconnect_us`` is the time that links may need to work again after a fault."""
         self._honest: Final = honest
-        self._conditions = Conditions(0, quorum_works=True)
+        self._conditions = Conditions(0, can_serve=True)
         self._recovered_us = 0
-        """The time by which clients have sent again what the last outage left open."""
+        """The time by which clients have sent again what the last outage or absence left open."""
+        self._reconnect_us: Final = reconnect_us
+        self._grace_until_us: Final[dict[NodeId, int]] = {}
         self._open: Final[dict[NodeId, set[int]]] = {}
         """The numbers of the signed requests without a result, for each client that has any."""
         self._patience_us: Final = patience_us
@@ -33,17 +39,35 @@ class Patience:
         """The total time for which the network has served, and when that total was updated."""
         self._heard: Final[OrderedDict[NodeId, int]] = OrderedDict()
         """For each waiting client, the total service time when its wait began; oldest first."""
+        self._renewed: Final[set[NodeId]] = set()
+        """The waiting clients whose time has started again, because they came back."""
 
     @property
     def impaired(self) -> frozenset[NodeId]:
         """The clients that may wait for a reason of their own."""
         return self._conditions.impaired
 
-    def on_conditions(self, conditions: Conditions) -> None:
-        if conditions.at_us and conditions.quorum_works and not self._conditions.quorum_works:
-            self._recovered_us = conditions.at_us + self._patience_us
-        self._conditions = conditions
+    @property
+    def offline(self) -> frozenset[NodeId]:
+        """The clients that can get no request to a quorum."""
+        return self._conditions.offline
+
+    def on_conditions(self, conditions: Conditions) -> list[NodeId]:
+        """Return the clients that have come back."""
+        before, self._conditions = self._conditions, conditions
         self._update(conditions.at_us, has_result=False)
+        if not conditions.at_us:  # nodes are still booting
+            return []
+        returned = (before.offline | (before.impaired - conditions.impaired)) - conditions.offline
+        until_us = conditions.at_us + self._patience_us
+        self._grace_until_us.update(dict.fromkeys(returned, until_us))
+        if returned or (conditions.can_serve and not before.can_serve):
+            self._recovered_us = until_us + self._reconnect_us
+        return sorted(returned)
+
+    def grace_until_us(self, client: NodeId) -> int:
+        """Until when a client that has come back waits for others to do the same."""
+        return self._grace_until_us.get(client, 0)
 
     def on_answer(self, answer: Answer) -> None:
         if answer.node in self._honest:
@@ -61,7 +85,7 @@ class Patience:
     def _update(self, at_us: int, *, has_result: bool) -> None:
         """Update the total service time; ``has_result`` says that a request was just answered."""
         at_us = max(at_us, self._since_us)  # real processes report out of order
-        is_ready = self._conditions.quorum_works and self._open.keys() <= self._conditions.impaired
+        is_ready = self._conditions.can_serve and self._open.keys() <= self._conditions.impaired
         if has_result or is_ready != self.is_running:
             if self.is_running or (has_result and at_us - self._since_us <= self._answer_us):
                 self._served_us += at_us - self._since_us
@@ -72,9 +96,18 @@ class Patience:
         if client not in self._heard:
             self._heard[client] = self._reading_us(now_us)
 
+    def renew(self, now_us: int, client: NodeId) -> None:
+        """Restart the time of a waiting client that has come back. That happens once in a wait, or
+        a client that keeps coming and going would hold up the others for ever."""
+        if client not in self._renewed or self.is_overdue(now_us, client):
+            self.forget(client)
+            self.expect(now_us, client)
+            self._renewed.add(client)
+
     def forget(self, client: NodeId) -> None:
         """Stop timing a client's wait, because it got a result or was declared absent."""
         self._heard.pop(client, None)
+        self._renewed.discard(client)
 
     def is_overdue(self, now_us: int, client: NodeId) -> bool:
         """Whether a client has waited long enough to count as absent."""

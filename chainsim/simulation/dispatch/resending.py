@@ -52,9 +52,13 @@ class Resending:
         self._succeeded: Final[dict[Key, list[Step]]] = defaultdict(list)
         """The deferred steps that have succeeded, in order of time."""
 
+    def was_deferred(self, step: Step) -> bool:
+        """Whether an unfinished step is or was deferred, so that refused steps may wait for it."""
+        return step in self._open.keys
+
     def on_deferred(self, step: Step) -> bool:
         """Note a deferred step; return whether it is deferred for the first time."""
-        is_first = step not in self._open.keys
+        is_first = not self.was_deferred(step)
         if is_first:
             self._open.add(step, remedies.provided(step.plan, step.place))
         return is_first

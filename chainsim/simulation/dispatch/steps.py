@@ -12,7 +12,7 @@ from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.codes import OK
 from nodes.ledger.transactions import Body
-from scenarios.plan.order import Place, body_of
+from scenarios.plan.order import Debit, Place, body_of
 from scenarios.plan.probe import PROBE
 from scenarios.workload.base import Submission
 
@@ -32,6 +32,7 @@ class Step:
         "place",
         "plan",
         "queues",
+        "resumes_us",
         "sent_us",
         "state",
         "waited_for",
@@ -56,12 +57,19 @@ class Step:
         self.waits_in: Queue | None = None
         self.sent_us = self.executed_us = self.ended_us = 0
         """When the step was last handed to its client, executed, and done; 0 if it wasn't."""
+        self.resumes_us = 0
+        """Until when the step waits for absent clients to come back, as its own client has."""
         self.code = ""
         """The receipt code of the step's latest result; empty if it has none."""
         self.operation = b""
         """The transaction as it was last sent."""
         self.waited_for: int | UnsetType = UNSET
         """The position of the step that last blocked or released this one."""
+
+    @property
+    def debits(self) -> tuple[Debit, ...]:
+        """What the step takes from free balances, if it has an order."""
+        return self.place.debits if self.place else ()
 
     def intended_body(self) -> Body | None:
         """The planned body, if the step has an order and is meant to succeed."""
@@ -72,12 +80,22 @@ class Step:
         """Wait for an earlier step of the same trade, payment or bid; return that step, if any."""
         return self.deal and self.deal[0].wait(self, self.deal[1])
 
-    def wait_in_queues(self) -> bool:
+    def wait_in_queues(self, *, may_overlap: bool) -> bool:
         """Queue the step behind any earlier round or step on its accounts; True if it must wait."""
-        for queue, _, limit in self.queues:  # noqa: SIM110 - a generator costs twice as much
-            if queue.wait(self, limit):
+        for queue, rank, limit in self.queues:
+            if queue.wait(self, limit if may_overlap else rank):
                 return True
         return False
+
+    def would_overtake(self) -> bool:
+        """Whether a step of an earlier round, or an earlier one on its accounts, is deferred."""
+        return any(queue.has_deferred_below(rank) for queue, rank, _ in self.queues)
+
+    def step_aside(self) -> list[Step]:
+        """Note that this step is now deferred; return the steps that may stop waiting."""
+        for queue, rank, _ in self.queues:
+            queue.defer(self, rank)
+        return self.leave_queues()
 
     def leave_queues(self) -> list[Step]:
         """Return the steps that may stop waiting, now that this step is done or deferred."""
@@ -115,16 +133,29 @@ class Queue:
     Steps leave lazily: an entry stays until it comes first and is found to be out of date.
     """
 
-    __slots__ = ("_is_deal", "_members", "waiting")
+    __slots__ = ("_deferred", "_is_deal", "_members", "waiting")
 
     def __init__(self, *, is_deal: bool = False) -> None:
         """If ``is_deal``, even a deferred step blocks the next one, until it is refused."""
         self._is_deal: Final = is_deal
         self._members: Final[list[tuple[int, int, Step]]] = []
+        self._deferred: Final[list[tuple[int, int, Step]]] = []
         self.waiting: Final[list[tuple[int, int, Step]]] = []
 
     def join(self, step: Step, rank: int) -> None:
         heappush(self._members, (rank, step.index, step))
+
+    def defer(self, step: Step, rank: int) -> None:
+        heappush(self._deferred, (rank, step.index, step))
+
+    def has_deferred_below(self, limit: int) -> bool:
+        deferred = self._deferred
+        while deferred:
+            rank, _, step = deferred[0]
+            if step.state in ("held", "sent") and step.absent:
+                return rank < limit
+            heappop(deferred)
+        return False
 
     def wait(self, step: Step, limit: int) -> Step | None:
         """If a step ranks below ``limit``, make ``step`` wait here and return the blocking step."""

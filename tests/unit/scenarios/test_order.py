@@ -1,13 +1,9 @@
 """Tests of the plan's rounds, and of the steps that may overlap within a round."""
 
-from msgspec.structs import replace
-
-from nodes.ledger import transactions as tx
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.plan.order import places
 from scenarios.plan.submissions import submissions
-from scenarios.workload import Submission
 from tests.simulation.market_day import pay, scenario, script, step, trade
 
 OVERLAP_US = 2_000_000
@@ -17,11 +13,11 @@ def planned(workloads, *settings):
     loaded = scenario(workloads, duration="70h" if settings else "30h", settings=settings)
     keys = Keys(loaded.seed, "fast")
     genesis = make_genesis(loaded, keys)
-    return list(submissions(loaded, genesis, keys)), genesis
+    return list(submissions(loaded, genesis, keys))
 
 
 def test_day_openings_and_operator_steps_split_the_plan_into_ordered_rounds():
-    plan, genesis = planned(
+    plan = planned(
         script(
             pay("1h", "a", "b"),
             pay("2h", "b", "c"),
@@ -33,7 +29,7 @@ def test_day_openings_and_operator_steps_split_the_plan_into_ordered_rounds():
             pay("24h", "a", "b"),
         )
     )
-    found = zip(plan, places(plan, genesis, OVERLAP_US), strict=True)
+    found = zip(plan, places(plan, OVERLAP_US), strict=True)
     assert [(it.type, place and place.round) for it, place in found] == [
         *(("DAY_OPEN", 1), ("FX_FIX", 2), ("TRANSFER", 3), ("TRANSFER", 3)),
         *(("TRANSFER", 4), ("PAUSE", 4), ("TRANSFER", None), ("TRANSFER", 5), ("TRANSFER", 6)),
@@ -42,39 +38,28 @@ def test_day_openings_and_operator_steps_split_the_plan_into_ordered_rounds():
 
 
 def test_later_steps_of_a_trade_are_ordered_on_the_accounts_of_its_proposal():
-    plan, genesis = planned(script(*trade("9h", "10h", "20h")))
-    proposal, match = (it.subjects for it in places(plan, genesis, OVERLAP_US) if it.subjects)
+    plan = planned(script(*trade("9h", "10h", "20h")))
+    proposal, match = (it.subjects for it in places(plan, OVERLAP_US) if it.subjects)
     assert (match.deal, set(match.accounts)) == (proposal.deal, {"a/main", "c/main"})
 
 
 def test_scripted_transfer_may_run_concurrently_until_its_account_has_other_steps():
     steps = pay("8h", "c", "b"), *trade("9h", "10h", "20h"), pay("11h", "c", "b")
-    plan, genesis = planned(script(*steps))
-    overlaps = [it.overlap_us for it in places(plan, genesis, OVERLAP_US) if it.subjects]
+    plan = planned(script(*steps))
+    overlaps = [it.overlap_us for it in places(plan, OVERLAP_US) if it.subjects]
     assert overlaps == [OVERLAP_US, 0, 0, 0]
 
 
-def test_bulk_transfer_may_run_concurrently_unless_it_depends_on_a_recent_credit():
-    def transfer(second, source, target):
-        body = tx.Transfer(
-            source=f"{source}/main", target=f"{target}/main", amount=tx.Money("EUR", 5)
-        )
-        return replace(Submission.of(second * 10**6, source, body), ordering="overlapping")
-
-    _, genesis = planned("")
-    plan = [
-        transfer(0, "c", "b"),
-        transfer(1, "b", "a"),
-        transfer(2, "c", "b"),
-        transfer(9, "b", "a"),
-    ]
-    overlaps = [it.overlap_us for it in places(plan, genesis, OVERLAP_US)]
-    assert overlaps == [OVERLAP_US, 0, OVERLAP_US, OVERLAP_US]
+def test_both_legs_of_a_trade_are_debits_of_its_match_which_the_ledger_would_queue():
+    plan = planned(script(*trade("9h", "10h", "20h"), pay("11h", "c", "b")))
+    business = [(it.debits, it.needs_funds) for it in places(plan, OVERLAP_US) if it.subjects]
+    legs = (("a/main", "B"), 100_000), (("c/main", "EUR"), 100_000)
+    assert business == [((), False), (legs, False), (((("c/main", "EUR"), 10_000),), True)]
 
 
 def test_orders_of_an_offer_are_spread_over_the_opening_hours():
     offer = """{ kind = "offer", series = "B", amount = "900.00 EUR", min_order = "100.00 EUR", \
 accounts = ["a/main", "b/main", "c/main"], start = "9h", close = "39h" }"""
-    plan, _ = planned(offer, "calendar.hours=09:00-15:00")
+    plan = planned(offer, "calendar.hours=09:00-15:00")
     # The offer is open for twelve hours, and orders come from the third to the ninth.
     assert [it.at_us / 3_600_000_000 for it in plan if it.type == "SUBSCRIBE"] == [12, 14, 34]

@@ -1,0 +1,58 @@
+"""Tells whether a payer can pay from its balance on the ledger, without money that is under way."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final
+
+from chainsim.simulation.dispatch.steps import Step
+from nodes.block import Block
+from nodes.ledger.genesis import OpeningBalance
+from scenarios.plan.order import Holding
+
+
+class Funds:
+    """The free balances that the blocks show, and the debits of the steps that are due.
+
+    A step is *covered* if its payer's balance suffices for it and for the payer's earlier steps
+    that are still to execute. Running totals answer that in constant time, however long a backlog.
+    """
+
+    def __init__(self, opening: Iterable[OpeningBalance]) -> None:
+        self._free: Final[Counter[Holding]] = Counter()
+        self._due: Final[Counter[Holding]] = Counter()
+        """The total debits of all steps that have become due."""
+        self._ended: Final[Counter[Holding]] = Counter()
+        """The part of ``_due`` that the ledger has booked, or that it never will."""
+        self._totals: Final[dict[Step, list[int]]] = {}
+        """For each debit of a step that has not ended: ``_due`` up to and including that debit."""
+        for balance in opening:
+            if balance.partition == "free":
+                self._free[balance.account, balance.asset] += balance.amount
+
+    def on_due(self, step: Step) -> None:
+        for holding, amount in step.debits:
+            self._due[holding] += amount
+            self._totals.setdefault(step, []).append(self._due[holding])
+
+    def on_block(self, block: Block) -> None:
+        for receipt in (*block.system_receipts, *block.receipts):
+            for posting in receipt.postings:
+                if posting.partition == "free":
+                    self._free[posting.account, posting.asset] += posting.delta
+
+    def on_ended(self, step: Step) -> None:
+        """Note that a block contains the step's success, or that the step has failed for good."""
+        if self._totals.pop(step, None):
+            for holding, amount in step.debits:
+                self._ended[holding] += amount
+
+    def covers(self, step: Step) -> bool:
+        """Whether a step has its funds, in whatever order it and the earlier steps execute."""
+        return all(
+            self._free[holding] >= max(amount, total - self._ended[holding])
+            for (holding, amount), total in zip(
+                step.debits, self._totals.get(step, ()), strict=False
+            )
+        )
