@@ -10,9 +10,9 @@ and notice when one of them doesn't act.
 
 A client that gets no result while the network serves is *absent* (``patience``). Its steps are
 *deferred*: they hold up no others, except that no business is done on a day that is not open, and
-that the later steps of a deal are deferred with them. The client is back when it is online again, or
-gets a result. Its steps then count again, and so go out in their order, ahead of all that are still
-held. A client that is offline, or only just back, overtakes no deferred step, so clients that
+that the later steps of a deal are deferred with them. The client is back when it is online again,
+or gets a result. Its steps then count again, and so go out in their order, ahead of all that are
+still held. A client that is offline, or only just back, overtakes no deferred step, so clients that
 return together don't race.
 
 Like a node, ``dispatcher`` is a state machine: ``handle(event)`` returns effects (``interface``),
