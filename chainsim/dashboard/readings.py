@@ -32,7 +32,7 @@ class Reading:
         self.changes: Final = result.changes if result else None
         # Even a healthy network carries some transfers past the end of a compressed day.
         is_real = clock_of(run.scenario).is_real or tables.service.hours
-        timed = tables.settlements.batches if is_real else tables.obligations
+        timed = tables.settlements.rows if is_real else tables.obligations
         self.is_late: Final = any(it.outcome == "late" for it in timed)
         self.is_delayed: Final = any(it.is_delayed for it in timed)
         self._figures: Final = {it: measure(it, tables) for it in METRICS if METRICS[it].row}

@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.report.names import city_name, first_few
 from chainsim.report.observed import Observed
 from chainsim.report.outages import interruptions
@@ -74,13 +76,13 @@ def _own_reasons(observed: Observed) -> Iterator[str]:
         if planned and kind in PAID_BY and PAID_BY[kind] not in planned:
             yield f"the scenario has no step that pays a {kind}"
 
-    def plain(word: str) -> str:
-        return refusal(word) if word.startswith("E_") else observed.names.party(word)
-
     def reason(row: Obligation) -> str:
         if row.limit:
             return f"{LIMITS[row.limit]} would have been exceeded"
-        return " ".join(map(plain, row.reason.split()))
+        failure = row.failure
+        if not (failure and failure.code) or failure.kind in ("overruled", "given-up"):
+            return row.reason
+        return replace(failure, code=refusal(failure.code)).reason
 
     if failures := first_few(reason(it) for it in worst if it.reason):
         yield f"why settlements failed: {'; '.join(failures)}"

@@ -9,7 +9,6 @@ from typing import Final, NamedTuple
 
 from chainsim.report.names import Names
 from chainsim.report.plain_words import sentences
-from chainsim.results.money.rows.sales import MISSED_OFFER
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.row_wording import time_scale
 from chainsim.results.money.summary.values import COLUMNS, Column, Line, Settlements, Sum
@@ -114,7 +113,8 @@ def _notes(summary: RunSummary) -> Iterator[str]:
         yield "an exchange of two currencies counts in both"
     if any(it.kind == "refund" for it in found.details.totals):
         yield "a refund of reserved cash counts as a payment of the issuer"
-    if any(it.reason in (E_LATE, MISSED_OFFER) for it in found.details.worst):
+    failures = filter(None, (row.failure for row in found.details.worst))
+    if any(it.kind == "missed-offer" or it.code == E_LATE for it in failures):
         yield "if an order missed an oversubscribed offer, other orders took its share"
     if found.count("delayed"):
         yield "“Delayed” is later than planned, but before the deadline"

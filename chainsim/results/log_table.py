@@ -75,7 +75,7 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
             found = (block.header.height, position, receipt.code, receipt.detail)
             if not tables.requests.is_copy(receipt):
                 receipts.setdefault(request.digest, found)
-    batches = {it.origin.step: it for it in tables.settlements.batches if it.origin}
+    batches = {it.plan.origin.step: it for it in tables.settlements.rows if it.plan.origin}
     day_us = scenario.calendar.day
     for number, log in logs.items():
         for index, row in enumerate(log.rows):
@@ -178,7 +178,7 @@ def _judged(
         if code != OK and order.plan:
             reason = f"{code}: {refusals.readable(detail, order.plan)}".removesuffix(": ")
             return replace(line, outcome="refused", reason=reason, height=height, position=position)
-    outcome, reason = "failed" if batch.reason else "settled", batch.reason
+    outcome, reason = "failed" if batch.settled_us is None else "settled", batch.reason
     if batch.ended_us is None:
         outcome, reason = "waiting", "in the ledger's queue"
     return replace(

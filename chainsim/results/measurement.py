@@ -97,9 +97,7 @@ class Measurement:
         self.obligations: Final = Register(
             suite, scenario.calendar.day, days, hours, self.log.planned_us, weeks
         )
-        self._settlements: Final = SettlementLog(
-            scenario, suite, self.obligations, self.service.late_us
-        )
+        self._settlements: Final = SettlementLog(scenario, suite, self.obligations)
         self._watchers: Final = Watchers(context.watchers)
         self._away: Final = AwayLog(context.availability(world.faults.fault))
         self._chain: Final = AgreedChain()
@@ -154,14 +152,14 @@ class Measurement:
             service = self.service.read(at_us, scenario.duration, end_us)
         requests = self.requests(at_us, service)
         table = self._settlements.read(requests, self._deadlines(ended, requests))
-        counts = value_date(table.batches, table.clock, at_us, table.decimals)
+        counts = value_date(table.rows, table.clock, at_us, table.decimals)
         return Tables(requests=requests, settlements=table, value_date=counts)
 
     def _deadlines(self, ended: Ending, requests: Requests) -> Deadlines:
         """The judge of settlements. What is unpaid stays so until the end of the window, and
         at least until the last day ends or closes."""
         idle_until_us = self._scenario.duration if self._is_idle(ended) else None
-        found = self.obligations.deadlines(requests.end_us, idle_until_us)
+        found = self.obligations.deadlines(requests.end_us, idle_until_us, self.service.late_us)
         end_us = max(requests.end_us, requests.service.length_us)
         if idle_until_us and not found.clock.hours:
             end_us = max(end_us, min(idle_until_us, found.clock.end_of_day_at(requests.end_us)))

@@ -39,9 +39,9 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
     }
     clock = tables.settlements.clock
     payments = {
-        (it.origin.client, it.origin.ticket): it
-        for it in (tables.settlements.batches if clock.hours else ())
-        if it.origin and it.requested_us is not None
+        (it.plan.origin.client, it.plan.origin.ticket): it
+        for it in (tables.settlements.rows if clock.hours else ())
+        if it.plan.origin and it.due.requested_us is not None
     }
     for row in requests.rows:
         plan, (held_us, *later_us) = row.plan, parts[row.client, row.ticket]
@@ -90,25 +90,28 @@ def service_rows(service: Service, stamp: Stamp) -> Iterator[Row]:
 def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
     """Yields a table row for each movement of value, with one for each holder of a payment."""
     stamp = lru_cache(maxsize=64)(stamp)  # neighbours share their due time, and often their block
-    for batch in table.batches:
-        head, step = (batch.kind, batch.series, batch.reference), batch.origin and batch.origin.plan
-        times = batch.planned_us, batch.due_us, batch.settled_us
+    for batch in table.rows:
+        head, step = (
+            (batch.kind, batch.series, batch.reference),
+            batch.plan.origin and batch.plan.origin.plan,
+        )
+        times = batch.plan.at_us, batch.due.at_us, batch.settled_us
         result = (
             batch.outcome,
-            batch.reason or batch.refusal,
+            batch.reason,
             *times,
-            batch.late_us,
+            batch.lateness.us,
             batch.delay_us,
             *map(stamp, times),
         )
         source = step.path.rstrip(".") if step else ""
         for account, amount in batch.amounts.items():
             payer, payee = batch.accounts(account)
-            tax, leg = batch.taxes.get(account, 0), batch.delivery(account) or _NO_DELIVERY
+            tax, leg = batch.payout.taxes.get(account, 0), batch.delivery(account) or _NO_DELIVERY
             yield (
                 *head,
                 *(*map(table.owner, batch.sides(account)), payer, payee, amount, batch.currency),
-                *(*leg, tax, batch.tax_account if tax else "", *result, source),
+                *(*leg, tax, batch.payout.tax_account if tax else "", *result, source),
                 *_comparison(batch.comparisons.get(account)),
             )
 
@@ -128,13 +131,24 @@ def liquidity_rows(table: SettlementTable) -> Iterator[Row]:
 def obligation_rows(batches: Iterable[Movement], day_us: int, stamp: Stamp) -> Iterator[Row]:
     """Yields a table row for each amount that one account owed another."""
     for batch in batches:
-        hours = round(business_minutes(batch.late_us, day_us) / 60, 2)
-        due = (batch.due_date and batch.due_date.isoformat(), batch.due_us)
-        end = (batch.outcome, batch.ended_us, batch.late_us, hours, batch.reason or batch.refusal)
-        stamps = stamp(batch.planned_us), stamp(batch.ended_us)
+        hours = round(business_minutes(batch.lateness.us, day_us) / 60, 2)
+        due = (batch.due.date and batch.due.date.isoformat(), batch.due.at_us)
+        end = (batch.outcome, batch.ended_us, batch.lateness.us, hours, batch.reason)
+        stamps = stamp(batch.plan.at_us), stamp(batch.ended_us)
         head = (batch.kind, batch.series, batch.reference)
-        tail = (*due, *end, batch.planned_us, batch.delay_us, *stamps)
+        tail = (*due, *end, batch.plan.at_us, batch.delay_us, *stamps)
         for account, amount in batch.amounts.items():
-            quantity, tax = batch.quantities.get(account, 0), batch.taxes.get(account, 0)
+            quantity, tax = (
+                batch.goods.quantities.get(account, 0),
+                batch.payout.taxes.get(account, 0),
+            )
             legs = (amount, batch.currency, quantity)
-            yield (*head, *batch.sides(account), *legs, *tail, tax, net_of(amount, tax), batch.unit)
+            yield (
+                *head,
+                *batch.sides(account),
+                *legs,
+                *tail,
+                tax,
+                net_of(amount, tax),
+                batch.goods.unit,
+            )

@@ -25,7 +25,9 @@ def sell(workload, *faults, settings=()):
 
 def allotted(result):
     """The face value in EUR that each dealer was allotted."""
-    return {it.debtor[0]: sum(it.quantities.values()) // 100 for it in result.owed if it.debtor}
+    return {
+        it.debtor[0]: sum(it.goods.quantities.values()) // 100 for it in result.owed if it.debtor
+    }
 
 
 def table(result):

@@ -157,9 +157,9 @@ def test_obligations_of_random_markets_agree_with_the_ledgers_state(seed: int) -
             key = (batch.series, batch.reference, state == "settled")
             coupons[key] += sum(filter(None, batch.amounts.values()))
         elif batch.kind == "allotment" and batch.debtor:
-            bids[state, sum(batch.quantities.values())] += 1
+            bids[state, sum(batch.goods.quantities.values())] += 1
         elif batch.kind in ("allotment", "buy-back") and state == "settled":
-            offers[batch.reference, "settled"] += sum(batch.quantities.values())
+            offers[batch.reference, "settled"] += sum(batch.goods.quantities.values())
             offers[batch.reference, "paid"] += sum(filter(None, batch.amounts.values()))
         elif batch.kind == "payment":
             queued[batch.reference] = state

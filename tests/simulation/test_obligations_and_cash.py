@@ -44,7 +44,7 @@ def test_an_undated_trade_is_due_on_the_day_of_its_acceptance(
     accepted: int, settles: int | None, outcome: str, due: date | None
 ) -> None:
     result = build(story(COUPONS, trade("1000000 B", "10290.00 USD", accepted, settles))).run()
-    assert [(it.outcome, it.due_date) for it in result.owed if it.kind == "trade"] == [
+    assert [(it.outcome, it.due.date) for it in result.owed if it.kind == "trade"] == [
         (outcome, due)
     ]
 

@@ -174,7 +174,9 @@ settles = "34h", bids = [{ dealer = "a", price = 90, amount = "100.00 EUR" }, \
 { dealer = "c", price = 89, amount = "300.00 EUR" }] }"""
     result = run(auction, down(absent, "8h", "15h"), duration="40h")
     assert executed(result, "AUCTION_CLOSE", "AUCTION_ALLOT") == [("cb", "OK")] * 2
-    allotted = {it.debtor[0]: sum(it.quantities.values()) for it in result.owed if it.is_binding}
+    allotted = {
+        it.debtor[0]: sum(it.goods.quantities.values()) for it in result.owed if it.is_binding
+    }
     assert allotted == sold
     assert set(result.beside.changes.by_cause) == {"absent"}
 

@@ -246,7 +246,7 @@ def test_coupon_paid_on_its_due_day_but_after_the_planned_time_is_reported_as_de
 def test_planned_time_of_an_unpaid_coupon_is_that_of_its_first_unexecuted_page():
     owed = build(load_text(COUPON.replace(', for = "2h"', ""))).run().owed
     [unpaid] = [batch for batch in owed if batch.ended_us is None]
-    assert (len(unpaid.amounts), unpaid.planned_us) == (12, (34 * 60 + 20) * MINUTE)
+    assert (len(unpaid.amounts), unpaid.plan.at_us) == (12, (34 * 60 + 20) * MINUTE)
 
 
 def test_delay_of_a_coupon_is_measured_from_the_first_attempt_that_lacked_funds():
@@ -257,7 +257,7 @@ def test_delay_of_a_coupon_is_measured_from_the_first_attempt_that_lacked_funds(
         "workload = [", f"workload = [{steps}"
     )
     first, *_ = build(load_text(text, overrides=["faults=[]"])).run().owed
-    assert (first.planned_us, first.delay_us) == (34 * 60 * MINUTE, about(30 * MINUTE))
+    assert (first.plan.at_us, first.delay_us) == (34 * 60 * MINUTE, about(30 * MINUTE))
 
 
 @pytest.mark.slow
@@ -267,7 +267,7 @@ def test_each_page_of_an_offer_has_its_own_planned_time():
     pages = [row.plan for row in result.measures.tables.requests.planned if row.succeeded]
     planned = {page.at_us for page in pages if page.type == "OFFER_SETTLE"}
     allotments = [batch for batch in result.owed if batch.kind == "allotment"]
-    assert {batch.planned_us for batch in allotments} == planned
+    assert {batch.plan.at_us for batch in allotments} == planned
     assert len(planned) > 1
 
 

@@ -62,7 +62,7 @@ body = { source = "bank/main", target = "mof/cash", amount = "5.00 PKR" }
 @pytest.mark.parametrize("seed", range(4))
 def test_obligations_that_fall_due_during_an_outage_are_paid_when_it_ends(seed):
     owed = build(load_text(OUTAGE, seed=seed), memoise=True).run().owed
-    found = {it.kind: (it.outcome, it.late_us // HOUR, *it.amounts.values()) for it in owed}
+    found = {it.kind: (it.outcome, it.lateness.us // HOUR, *it.amounts.values()) for it in owed}
     # The day ends at 48 h, and the outage at 66 h.
     assert found == {
         "coupon": ("late", 18, 5_000),

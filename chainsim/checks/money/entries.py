@@ -199,7 +199,9 @@ class Share(msgspec.Struct, gc=False):
     face: int
     cash: int | None
     reserved: int
-    failure: str = ""
+    failure: Literal["cancelled", "lapsed", "overruled"] | None = None
+    code: str = ""
+    """The code of a lapse, or the type of the authority's transaction that overruled the order."""
 
 
 class Offer(msgspec.Struct):

@@ -16,6 +16,8 @@ from itertools import islice
 from math import floor
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.checks.money import coupon_books, eligibility, programme_cap, securities, terms
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Offer, Placed, Share
@@ -196,12 +198,12 @@ def _allotments(offer: Offer, accounts: list[str]) -> Iterator[tuple[str, int]]:
         yield account, (given - before) * unit
 
 
-def shares(offer: Offer, accounts: list[str], failure: str = "") -> Iterator[Share]:
+def shares(offer: Offer, accounts: list[str]) -> Iterator[Share]:
     """Yield the allotment and settlement cost of each of these accounts' orders in ``offer``."""
     for source, face in _allotments(offer, accounts):
         order = offer.orders[source]
         cash = terms.rounded(offer.security.terms, face * offer.price)
-        yield Share(source, order.target, face, cash, order.reserved, failure)
+        yield Share(source, order.target, face, cash, order.reserved)
 
 
 def _lapses(step: Step, offer: Offer, source: str, face: int, issued: int) -> bool:
@@ -288,8 +290,11 @@ def withdraw(step: Step, account: str, asset: str, wanted: int) -> None:
             step.shift(account, asset, placed.reserved, "reserved", "free")
             if step.succeeded:
                 if offer.was_closed:
-                    every = shares(offer, list(offer.orders), f"cancelled by {step.receipt.type}")
-                    offer.ended += [it for it in every if it.source == account]
+                    offer.ended += [
+                        replace(share, failure="overruled", code=step.receipt.type)
+                        for share in shares(offer, list(offer.orders))
+                        if share.source == account
+                    ]
                 del offer.orders[account]
                 offer.demand -= placed.face if offer.status == "OPEN" else 0
 

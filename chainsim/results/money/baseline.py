@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator
 from typing import Final
 
@@ -10,11 +10,10 @@ from msgspec.structs import replace
 
 from chainsim.results.changes.causes import Causes
 from chainsim.results.changes.values import Cause
-from chainsim.results.money.movement import Leg, Movement
+from chainsim.results.money.ending import Ending
+from chainsim.results.money.movement import Lateness, Leg, Movement, Plan
 from chainsim.results.money.summary.obligations import BREACHES, Comparison, Effect
 from chainsim.results.money.table import SettlementTable
-
-ONLY_WITHOUT_FAULTS: Final = "owed only without the faults"
 
 Holding = tuple[str, str]
 """(party, asset)."""
@@ -37,17 +36,15 @@ class Join:
         """The net amounts that parties received in both runs, but later in this one."""
         self.longest_delays_us: Final = Counter[Holding]()
         twins = dict(_keyed(baseline))
-        found: dict[str, Comparison] = {}
-        previous = None
+        comparisons: dict[int, dict[str, Comparison]] = defaultdict(dict)
         for key, (batch, account) in _keyed(table):
-            if batch is not previous:
-                previous, found = batch, {}
             twin, _ = twins.pop(key, (None, ""))
             if other := self._compared(batch, account, twin):
-                found[account], batch.comparisons = other, found
+                comparisons[id(batch)][account] = other
+        rows = [replace(row, comparisons=comparisons.get(id(row), {})) for row in table.rows]
         missing = [self._missing(*it) for it in twins.values() if it[0].settled_us is not None]
         self.table: Final = replace(
-            table, batches=[*table.batches, *missing], baseline_liquidity=baseline.liquidity
+            table, rows=[*rows, *missing], baseline_liquidity=baseline.liquidity
         )
 
     def _compared(self, batch: Movement, account: str, twin: Movement | None) -> Comparison | None:
@@ -93,7 +90,9 @@ class Join:
         else one of its balances. Only the settling step explains a delay."""
         is_delay = effect in ("late", "delayed")
         steps = (
-            [batch.step] if is_delay or batch.origin is None else [batch.origin.step, batch.step]
+            [batch.plan.step]
+            if is_delay or batch.plan.origin is None
+            else [batch.plan.origin.step, batch.plan.step]
         )
         found = [self._causes.of_step(it) for it in steps if it is not None]
         for it in () if is_delay else (account, *batch.sides(account)):
@@ -108,26 +107,21 @@ class Join:
             twin,
             amounts={account: twin.amounts[account]},
             is_owed=False,
-            is_void=True,
             outcome="void",
-            reason=ONLY_WITHOUT_FAULTS,
-            ended_us=None,
-            late_us=0,
-            delay_us=None,
+            ending=Ending("only-without-faults"),
+            lateness=Lateness(),
             is_delayed=False,
-            origin=None,
-            step=None,
+            plan=Plan(at_us=twin.plan.at_us),
         )
-        if lost := self._compared(batch, account, twin):
-            batch.comparisons = {account: lost}
-        return batch
+        lost = self._compared(batch, account, twin)
+        return replace(batch, comparisons={account: lost}) if lost else batch
 
 
 def _keyed(table: SettlementTable) -> Iterator[tuple[Hashable, Row]]:
     """Yield each row under a key that no fault can change, as it could a request's number."""
     seen = Counter[Hashable]()
-    for batch in table.batches:
-        step = batch.origin and batch.origin.plan
+    for batch in table.rows:
+        step = batch.plan.origin and batch.plan.origin.plan
         name = (
             (step.at_us, step.party, step.operation)
             if step

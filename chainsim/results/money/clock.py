@@ -134,7 +134,3 @@ class BusinessClock:
     def end_of_day_at(self, at_us: int) -> int:
         """The end of the last business day that began by ``at_us``, or else of the first."""
         return self.days.end_of(self.days.number_at(at_us))
-
-    def closed_us(self, from_us: int, until_us: int) -> int:
-        """The part of a period that falls on weekends and holidays."""
-        return until_us - from_us - self.days.within(from_us, until_us)

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from chainsim.results.money.clock import BusinessClock, RealCalendar
-from chainsim.results.money.movement import Movement
+from chainsim.results.money.movement import Due, Lateness, Movement
+from chainsim.results.money.summary.obligations import Outcome
 from nodes.ledger.closed_days import ClosedDays
 from scenarios.business_days import CLOCK_DAY_US
 
 _NEVER_US: Final = 1_000 * 365 * CLOCK_DAY_US
 """A sender may state any deadline. One that is a thousand years away counts as none."""
+_PUNCTUAL: Final = Lateness()
 
 
 class Deadlines(NamedTuple):
@@ -23,47 +27,64 @@ class Deadlines(NamedTuple):
     """The time up to which the delay of an unpaid row counts."""
     until_us: int
     """An unsettled row is unpaid if it is due by this time."""
+    late_us: int = 0
+    """A row is delayed if it settles on time, but more than this after its planned time."""
 
-    def judge(self, batch: Movement) -> Movement:
-        """Fill in the due time, outcome and lateness of ``batch``, and return it."""
-        self._set_due_time(batch)
-        day, due_us, ended_us = batch.due_date, batch.due_us, batch.ended_us
-        end_us = self.end_us if ended_us is None else ended_us
-        batch.late_us = 0 if due_us is None or batch.reason else max(0, end_us - due_us)
-        if batch.reason:
-            batch.outcome = "void" if batch.is_void else "failed"
-        elif ended_us is None:
-            batch.outcome = "unpaid" if due_us is not None and due_us <= self.until_us else "open"
-        elif day and batch.ended_on and batch.ended_on > self.clock.business_date(day):
-            batch.outcome = "late"
-        else:
-            batch.outcome = "late" if batch.late_us else "on-time"
-        if batch.kind == "auction" and batch.outcome in ("failed", "unpaid"):
-            batch.outcome, batch.late_us = "unsold", 0
-        batch.closed_us = batch.late_us and self.clock.closed_us(end_us - batch.late_us, end_us)
-        return batch
+    def judge(self, row: Movement) -> Movement:
+        """The row with its due time, outcome and lateness."""
+        due, plan, lateness = self._due(row), row.plan, _PUNCTUAL
+        if row.kind == "trade" and due.date and plan.at_us is not None:
+            # It may have been matched days before it could settle.
+            plan = replace(plan, at_us=max(plan.at_us, self.clock.start_of(due.date) or 0))
+        outcome, settled_us = self._outcome(row, due), row.settled_us
+        end_us = self.end_us if settled_us is None else settled_us
+        is_timed = outcome not in ("failed", "unsold", "void")
+        if is_timed and due.at_us is not None and end_us > due.at_us:
+            lateness = Lateness(end_us - due.at_us, self.clock.days.within(due.at_us, end_us))
+        is_delayed = (
+            outcome == "on-time" and plan.at_us is not None and end_us - plan.at_us > self.late_us
+        )
+        return replace(
+            row, due=due, plan=plan, outcome=outcome, lateness=lateness, is_delayed=is_delayed
+        )
 
-    def _set_due_time(self, batch: Movement) -> None:
-        clock, limits = self.clock, [batch.due_us, self._real_end_us(batch)]
-        if (agreed_us := batch.agreed_us) is not None and clock.timed:
+    def _outcome(self, row: Movement, due: Due) -> Outcome:
+        ending, is_auction = row.ending, row.kind == "auction"
+        if ending is None:
+            if due.at_us is None or due.at_us > self.until_us:
+                return "open"
+            return "unsold" if is_auction else "unpaid"
+        if ending.kind != "settled":
+            return "void" if ending.is_void else "unsold" if is_auction else "failed"
+        if self.clock.timed and row.opened_by and not (row.is_owed or row.plan.origin):
+            return "unplanned"
+        if due.date and ending.day and ending.day > self.clock.business_date(due.date):
+            return "late"
+        return "late" if due.at_us is not None and (ending.at_us or 0) > due.at_us else "on-time"
+
+    def _due(self, row: Movement) -> Due:
+        clock, due = self.clock, row.due
+        day, limits_us = due.date, [due.at_us, self._real_end_us(due)]
+        if (agreed_us := due.agreed_us) is not None and clock.timed:
             # After the close or on a closed day, it is the next business day's trade.
             if clock.hours or agreed_us not in clock.days:
-                limits.append(close_us := clock.cut_off(agreed_us))
+                limits_us.append(close_us := clock.cut_off(agreed_us))
                 agreed_us = close_us - 1
             # If the scenario opens no further day, there is no value date to miss.
-            batch.due_date = clock.today(agreed_us) if clock.has_day_at(agreed_us) else None
-        if batch.due_date:
-            limits.append(clock.end_of(batch.due_date))
-        requested_us = batch.requested_us if clock.timed or not batch.is_owed else None
-        if requested_us is not None and (batch.ended_us is None or clock.has_cut_off(requested_us)):
-            limits.append(clock.cut_off(requested_us))
-        batch.due_us = min([it for it in limits if it is not None and it < _NEVER_US], default=None)
+            day = clock.today(agreed_us) if clock.has_day_at(agreed_us) else None
+        if day:
+            limits_us.append(clock.end_of(day))
+        requested_us = due.requested_us if clock.timed or not row.is_owed else None
+        if requested_us is not None and (row.ended_us is None or clock.has_cut_off(requested_us)):
+            limits_us.append(clock.cut_off(requested_us))
+        at_us = min([us for us in limits_us if us is not None and us < _NEVER_US], default=None)
+        return replace(due, date=day, at_us=at_us)
 
-    def _real_end_us(self, batch: Movement) -> int | None:
+    def _real_end_us(self, due: Due) -> int | None:
         """The real end of a row's payment day; None if only the ledger's days count."""
-        real, day = self.real, batch.due_date
+        real, day = self.real, due.date
         if real is None or day is None or day < real.since:
             return None
-        if batch.agreed_us is not None:  # a trade without a date isn't due before it is agreed
-            day = max(day, real.moment(batch.agreed_us).date())
+        if due.agreed_us is not None:  # a trade without a date isn't due before it is agreed
+            day = max(day, real.moment(due.agreed_us).date())
         return real.end_of(day, self.closed)

@@ -52,7 +52,7 @@ def impacts(
     """The impact in the home currency, and in each other affected asset that has no rate to it.
     ``away`` has the times at which each party's client or validator was down or cut off."""
     tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
-    for batch in table.batches:
+    for batch in table.rows:
         for account in batch.comparisons:
             is_own = _is_own(table, batch, account, steps, away)
             for asset, minor in _amounts(table, batch, account, valuation):
@@ -83,13 +83,13 @@ def _is_own(
 ) -> bool:
     """Whether a row's payer had to send it, and was away between its planned time and its due time
     or earlier end. In a trade, either side counts."""
-    step = row.origin if row.step is None else steps[row.step]
+    step = row.plan.origin if row.plan.step is None else steps[row.plan.step]
     if step is None or step.plan is None:
         return False
     payer, payee = map(table.owner, row.sides(account))
     senders = {payer, payee} if row.kind == "trade" else {payer} & {step.plan.party}
-    from_us = row.planned_us or step.due_us
-    until_us = max(from_us + 1, min(row.due_us or NEVER_US, row.ended_us or NEVER_US))
+    from_us = row.plan.at_us or step.due_us
+    until_us = max(from_us + 1, min(row.due.at_us or NEVER_US, row.ended_us or NEVER_US))
     return any(away[party].within(from_us, until_us) for party in senders & away.keys())
 
 
@@ -104,6 +104,6 @@ def _amounts(
         return
     yield batch.asset, minor
     if batch.kind == "trade" and batch.series in table.currencies:
-        leg = batch.deliveries[account]
+        leg = batch.goods.legs[account]
         if valuation.unit_of(leg.asset) != valuation.unit_of(batch.asset):
             yield leg.asset, leg.amount

@@ -8,15 +8,15 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
+from chainsim.results.money.ending import Ending
 from chainsim.results.money.summary.obligations import BREACHES, Comparison, Kind, Outcome
 from chainsim.results.request_log import RequestRow
-
-EXPIRED: Final = "expired"
-"""The reason for the failure of a trade or queued payment whose deadline passed on the ledger."""
+from consensus.types import Digest
 
 _EMPTY: Final[Mapping[str, Any]] = MappingProxyType({})
-"""A default that all batches share, since a run may have a million."""
+"""A default that all movements share, since a run may have a million."""
 
 
 class Leg(NamedTuple):
@@ -29,96 +29,137 @@ class Leg(NamedTuple):
     amount: int
 
 
-class Movement(msgspec.Struct, kw_only=True, gc=False):
-    """Rows that differ only in one account and their amounts, such as one coupon that is owed to
-    many holders. Each key of ``amounts`` is a row; most batches have one."""
+class Goods(msgspec.Struct, frozen=True, gc=False):
+    """The securities, metal or second currency that a movement delivers."""
+
+    quantities: Mapping[str, int] = _EMPTY
+    unit: str = ""
+    """The currency of the face value, "fine ounces", or the currency that an exchange delivers."""
+    legs: Mapping[str, Leg] = _EMPTY
+    """The deliveries that can't be derived from the accounts of the cash."""
+
+
+class Payout(msgspec.Struct, frozen=True, gc=False):
+    """Where the gross cash of a coupon or redemption goes, for each holder's account."""
+
+    tax_account: str = ""
+    taxes: Mapping[str, int] = _EMPTY
+    cash_accounts: Mapping[str, str] = _EMPTY
+    """The holders' accounts that are paid into another account."""
+    retained: Mapping[str, int] = _EMPTY
+    """For those accounts: the frozen or reserved cash that they receive themselves."""
+
+
+class Due(msgspec.Struct, frozen=True, gc=False):
+    """The limits on when a movement must settle."""
+
+    date: datetime.date | None = None
+    at_us: int | None = None
+    """The stated deadline. In the table it is the earliest of all limits; None if none is known."""
+    requested_us: int | None = None
+    """For a payment: when it was requested. It is due by the end of that day."""
+    agreed_us: int | None = None
+    """For a trade without a settlement date: when it was to be agreed. It is due on that day."""
+
+
+class Plan(msgspec.Struct, frozen=True, gc=False):
+    """The requests that stand behind a movement."""
+
+    origin: RequestRow | None = None
+    """The request or planned step that states it: a payment, a proposal or a bid."""
+    step: int | None = None
+    """The position in the plan of the step that was to settle it."""
+    at_us: int | None = None
+    """When the scenario planned to settle it."""
+    attempt: RequestRow | None = None
+    """The first step that tried to pay it and did not succeed."""
+
+
+class Lateness(msgspec.Struct, frozen=True, gc=False):
+    """The time from the due time until settlement or, if unpaid, until the end of the run."""
+
+    us: int = 0
+    business_us: int = 0
+    """The same without weekends and holidays."""
+
+
+class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A movement of value between one account and one or more others, such as a payment, or a
+    coupon that is owed to many holders. Each key of ``amounts`` is a row of the table."""
 
     kind: Kind
-    series: str
+    series: str = ""
     reference: str = ""
     """The coupon's number, or the id of the auction, offer, trade or queued payment."""
     debtor: str = ""
     """The account that pays in all rows."""
     creditor: str = ""
     """The account that is paid in all rows. If this is set, ``debtor`` is not."""
-    amounts: dict[str, int | None]
+    amounts: Mapping[str, int | None]
     """The cash, keyed by the counterparty's account; None for an amount that is not known yet."""
     currency: str
     """Empty if securities or metal move without cash."""
-    quantities: Mapping[str, int] = _EMPTY
-    """The amounts of the series that are delivered."""
-    unit: str = ""
-    """The unit of ``quantities``: the currency of their face value, or "fine ounces". In an
-    exchange of two currencies it is the delivered one, and so is ``series``."""
-    deliveries: Mapping[str, Leg] = _EMPTY
-    """The deliveries that ``delivery`` can't derive from the accounts of the cash."""
-    taxes: Mapping[str, int] = _EMPTY
-    """The parts of ``amounts`` that are withheld, and go to ``tax_account``."""
-    tax_account: str = ""
-    cash_accounts: Mapping[str, str] = _EMPTY
-    """For a coupon or redemption: the holders' accounts that are paid into another account."""
-    retained: Mapping[str, int] = _EMPTY
-    """For those accounts: the frozen or reserved cash that they receive themselves."""
+    goods: Goods = Goods()
+    payout: Payout = Payout()
     is_owed: bool = True
     """Whether the rows are obligations; a transfer or a bid is only requested."""
     is_binding: bool = True
     """False for an obligation that only the plan has, because the ledger never got that far."""
-    is_reserved: bool = False
-    """Whether the obligation is paid out of the cash that a subscription reserved."""
-    is_void: bool = False
-    """Whether the rows were not meant to settle, for the ``reason`` given."""
-    due_date: datetime.date | None = None
-    due_us: int | None = None
-    """The end or the close of the due date, or an earlier deadline; None if it is not known."""
-    requested_us: int | None = None
-    """For a payment: when it was requested. It is due by the end of that day."""
-    agreed_us: int | None = None
-    """For a trade without a settlement date: when it was to be agreed. It is due on that day."""
-    ended_us: int | None = None
-    """When the rows settled, or ended without settlement."""
-    ended_on: datetime.date | None = None
-    """The ledger's business date at ``ended_us``."""
-    reason: str = ""
-    """Why the rows will never settle; empty if they have settled or still can."""
-    refusal: str = ""
-    """For rows that can still settle: the code with which an attempt to pay them was refused."""
-    refusal_detail: str = ""
-    """The detail of the receipt with that code."""
+    due: Due = Due()
+    ending: Ending | None = None
+    """None while the movement can still settle."""
+    opened_by: Digest = b""
+    """The executed request that states the movement."""
+    paid_by: Digest = b""
+    """The request that paid the obligation, or that put it into the queue."""
+    plan: Plan = Plan()
     outcome: Outcome = "open"
-    late_us: int = 0
-    """The time from the due time until settlement or, if unpaid, until the end of the run."""
-    closed_us: int = 0
-    """The part of ``late_us`` that falls on weekends and holidays."""
-    opened_by: bytes = b""
-    """The digest of the request that states the movement: a payment, a proposal or a bid."""
-    origin: RequestRow | None = None
-    """That request, or the planned step that would have sent it."""
-    request: bytes = b""
-    """The digest of the request that paid the obligation, or that put it into the queue."""
-    step: int | None = None
-    """The position in the plan of the step that was to settle the rows."""
-    planned_us: int | None = None
-    """When the scenario planned to settle the rows; None if it has no such plan."""
-    delay_us: int | None = None
-    """The time from the planned settlement to the actual one."""
+    lateness: Lateness = Lateness()
     is_delayed: bool = False
     """Whether the rows settled by their deadline, but noticeably later than planned."""
     comparisons: Mapping[str, Comparison] = _EMPTY
     """With ``expect.beside``: the rows that differ without faults, or that are late or failed."""
 
     @property
+    def ended_us(self) -> int | None:
+        return self.ending.at_us if self.ending else None
+
+    @property
     def settled_us(self) -> int | None:
         """When the value moved; None if it has not."""
-        return None if self.reason else self.ended_us
+        return self.ending.at_us if self.ending and self.ending.kind == "settled" else None
+
+    @property
+    def is_void(self) -> bool:
+        return self.ending is not None and self.ending.is_void
+
+    @property
+    def delay_us(self) -> int | None:
+        """The time from the planned settlement to the actual one."""
+        settled_us, planned_us = self.settled_us, self.plan.at_us
+        return None if settled_us is None or planned_us is None else max(0, settled_us - planned_us)
+
+    @property
+    def reason(self) -> str:
+        """The text on why the rows did not settle: their ending, or else a refused attempt."""
+        if self.ending:
+            return self.ending.reason
+        return self.plan.attempt.code if self.plan.attempt and self.outcome == "unpaid" else ""
 
     @property
     def asset(self) -> str:
         """The asset in which ``value`` counts: the currency or, without cash, the series."""
         return self.currency or self.series
 
+    def excused(self, excuse: Ending | None) -> Movement:
+        """The movement as void, unless there is no excuse, or it has settled or is void already."""
+        if excuse is None or self.settled_us is not None or self.is_void:
+            return self
+        return replace(self, ending=replace(excuse, at_us=self.ended_us))
+
     def value(self, account: str) -> int | None:
         """The gross cash of a row or, without cash, the quantity that it delivers."""
-        return self.amounts[account] if self.currency else self.quantities[account]
+        return self.amounts[account] if self.currency else self.goods.quantities[account]
 
     def value_due_to_faults(self, account: str) -> int | None:
         """The part of a row's value that fails or is late only because of the faults; None if it is
@@ -132,8 +173,8 @@ class Movement(msgspec.Struct, kw_only=True, gc=False):
 
     def sides(self, account: str) -> tuple[str, str]:
         """(debtor, creditor) of a row. The creditor of a holding's income is its cash account."""
-        if account in self.cash_accounts:
-            return self.debtor, self.cash_accounts[account]
+        if account in self.payout.cash_accounts:
+            return self.debtor, self.payout.cash_accounts[account]
         return (account, self.creditor) if self.creditor else (self.debtor, account)
 
     def accounts(self, account: str) -> tuple[str, str]:
@@ -142,11 +183,11 @@ class Movement(msgspec.Struct, kw_only=True, gc=False):
 
     def delivery(self, account: str) -> Leg | None:
         """The securities, metal or second currency that a row moves."""
-        if leg := self.deliveries.get(account):
+        if leg := self.goods.legs.get(account):
             return leg
         if self.kind == "redemption":
             return Leg(account, "", self.series, self.amounts[account] or 0)
-        if not (quantity := self.quantities.get(account)):
+        if not (quantity := self.goods.quantities.get(account)):
             return None
         if self.kind == "allotment":
             return Leg("", account, self.series, quantity)
@@ -164,8 +205,8 @@ class Movement(msgspec.Struct, kw_only=True, gc=False):
 
     def deductions(self, account: str) -> Iterator[Leg]:
         """Yield the parts of a row's gross cash that don't stay in the account that is paid."""
-        paid = self.cash_accounts.get(account, account)
-        if tax := self.taxes.get(account):
-            yield Leg(paid, self.tax_account, self.currency, tax)
-        if retained := self.retained.get(account):
+        paid = self.payout.cash_accounts.get(account, account)
+        if tax := self.payout.taxes.get(account):
+            yield Leg(paid, self.payout.tax_account, self.currency, tax)
+        if retained := self.payout.retained.get(account):
             yield Leg(paid, account, self.currency, retained)

@@ -13,11 +13,12 @@ from chainsim.checks import CheckSuite
 from chainsim.checks.money.settlements import Reconciliation
 from chainsim.results.money.clock import BusinessClock
 from chainsim.results.money.deadlines import Deadlines
+from chainsim.results.money.ending import Ending
 from chainsim.results.money.liquidity import LiquidityMeter, Peaks
 from chainsim.results.money.movement import Movement
-from chainsim.results.money.rows.attempts import add_plan
-from chainsim.results.money.rows.intentions import Intentions, refusal_of, void
-from chainsim.results.money.rows.planned import NOT_AGREED, planned_rows
+from chainsim.results.money.rows.attempts import Attempts
+from chainsim.results.money.rows.intentions import Intentions, refusal_of
+from chainsim.results.money.rows.planned import Trades, linked, missing_rows
 from chainsim.results.money.rows.register import Register
 from chainsim.results.money.rows.requested import Requested
 from chainsim.results.money.rows.sales import Sales
@@ -26,7 +27,6 @@ from chainsim.results.requests import Requests
 from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
 from consensus.lazy import lazy
-from consensus.types import Digest
 from nodes.ledger.records import Account
 from scenarios.schema import Scenario
 
@@ -34,8 +34,10 @@ from scenarios.schema import Scenario
 class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The rows of one run, with what is needed to read them."""
 
-    batches: Sequence[Movement] = ()
+    rows: Sequence[Movement] = ()
     clock: BusinessClock = BusinessClock({}, 0)
+    late_us: int = 0
+    """The longest wait that is normal; a row that waits longer is delayed."""
     accounts: Mapping[str, Account] = {}
     currencies: Sequence[str] = ()
     units: Mapping[str, str] = {}
@@ -49,25 +51,25 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def owner(self, account: str) -> str:
         """The party that owns an account; the account itself if the ledger doesn't have it."""
-        found = self.accounts.get(account)
-        return found.owner if found else account
+        return self.accounts[account].owner if account in self.accounts else account
 
     @lazy
     def obligations(self) -> list[Movement]:
         """The rows that were owed. An unsold auction counts as failed, and a row that only the plan
         has counts once it is overdue."""
+        unsold = Ending("unsold")
         return [
-            replace(it, outcome="failed", reason="unsold") if it.outcome == "unsold" else it
-            for it in self.batches
-            if it.is_owed and (it.is_binding or it.outcome != "open")
+            replace(row, outcome="failed", ending=unsold) if row.outcome == "unsold" else row
+            for row in self.rows
+            if row.is_owed and (row.is_binding or row.outcome != "open")
         ]
 
     def moved(self) -> dict[tuple[str, str], int]:
         """The net amounts that the settled rows moved, by (account, asset)."""
         net = defaultdict[tuple[str, str], int](int)
-        for batch in self.batches:
-            for account in batch.amounts if batch.settled_us is not None else ():
-                for source, target, asset, amount in batch.legs(account):
+        for row in self.rows:
+            for account in row.amounts if row.settled_us is not None else ():
+                for source, target, asset, amount in row.legs(account):
                     net[source, asset] -= amount
                     net[target, asset] += amount
         return {key: amount for key, amount in net.items() if key[0]}
@@ -76,16 +78,12 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 class SettlementLog:
     """Follows the audited chain of one run, and builds its table at any time."""
 
-    def __init__(
-        self, scenario: Scenario, suite: CheckSuite, register: Register, late_us: int
-    ) -> None:
-        """A row counts as delayed if it settles more than ``late_us`` after its planned time."""
+    def __init__(self, scenario: Scenario, suite: CheckSuite, register: Register) -> None:
         assert suite.audit is not None, "a run has a genesis"
         books, self._checks = suite.audit.books, suite.checks
         self._books: Final = books
         self._scenario: Final = scenario
         self._register: Final = register
-        self._late_us: Final = late_us
         self._requested: Final = Requested(books)
         is_planned = register.clock().timed
         day_at = clock_of(scenario).business_date if is_planned else lambda _at_us: books.today
@@ -95,52 +93,40 @@ class SettlementLog:
     def read(self, requests: Requests, deadlines: Deadlines) -> SettlementTable:
         """The table at the end of ``requests``, which must be the present time."""
         books, steps, clock = self._books, requests.planned, deadlines.clock
-        rows = [*self._register.rows(requests.end_us), *self._requested.settled]
-        known = {it.opened_by: it for it in rows if it.opened_by}
         intentions = Intentions(requests, self._scenario)
         sales = Sales(steps, books, intentions)
-        rows += [
-            *planned_rows(steps, known, books, intentions),
+        unplanned = (request for request in requests.rows if request.plan is None)
+        origins = {request.digest: request for request in (*unplanned, *steps) if request.digest}
+        accepted = self._accepted(requests.end_us)
+        known = {row.opened_by for row in accepted if row.opened_by}
+        others = [step for step in steps if step.digest not in known]
+        rows = [
+            *(linked(row, origins.pop(row.opened_by, None)) for row in accepted),
+            *missing_rows(others, books, intentions),
             *sales.unallotted(clock),
-            *sales.bids(known),
-            *sales.orders(rows),
-            *self._unplanned(requests, known, has_plan=clock.timed),
+            *sales.bids(others),
+            *sales.orders(accepted),
         ]
-        for batch in rows:
-            if batch.kind == "trade" and not batch.is_owed:
-                void(batch, NOT_AGREED)
-            deadlines.judge(batch)
-        for batch in self._requested.settled if clock.timed else ():
-            if batch.origin is None:
-                batch.outcome = "unplanned"
-        add_plan(rows, steps, clock, self._late_us)
+        for digest, row in self._requested.refused.items():
+            origin = origins.get(digest)
+            # In a run with a plan, only an attacker sends requests that have no origin.
+            if digest not in known and (origin.plan is None if origin else not clock.timed):
+                rows.append(linked(row, origin))
+        trades, attempts = Trades(rows, steps, intentions), Attempts(steps)
         return SettlementTable(
-            batches=rows,
+            rows=[deadlines.judge(attempts.planned(trades.followed(row))) for row in rows],
             clock=clock,
+            late_us=deadlines.late_us,
             accounts=books.accounts,
             currencies=books.genesis.currencies,
-            units={id_: unit_of(it.terms) for id_, it in books.securities.items()},
+            units={id_: unit_of(security.terms) for id_, security in books.securities.items()},
             decimals=dict(tokens_of(books.genesis)),
             liquidity=dict(self._liquidity.peaks),
         )
 
-    def _unplanned(
-        self, requests: Requests, known: Mapping[Digest, Movement], *, has_plan: bool
-    ) -> Iterator[Movement]:
-        """Link rows to the requests that no step plans, and yield the refusals among them. In a
-        run with a plan, only an attacker sends requests that the table of requests lacks."""
-        sent = {it.digest: it for it in requests.rows if it.plan is None}
-        refused = {
-            digest: replace(it)
-            for digest, it in self._requested.refused.items()
-            if digest not in known and (digest in sent or not has_plan)
-        }
-        for digest, request in sent.items():
-            if batch := known.get(digest) or refused.get(digest):
-                batch.origin = request
-                if batch.requested_us is not None:
-                    batch.requested_us = request.due_us
-        yield from refused.values()
+    def _accepted(self, now_us: int) -> list[Movement]:
+        """The rows of all that the ledger has accepted or owes."""
+        return [*self._register.rows(now_us), *self._requested.settled]
 
     def reconcile(self, table: SettlementTable, at_us: int) -> None:
         """Let the check ``settlements`` compare a table just read with the chain's balances."""
@@ -152,22 +138,14 @@ class SettlementLog:
         self, table: SettlementTable, requests: Requests, deadlines: Deadlines
     ) -> Iterator[Movement]:
         """Yield the rows of a table, with the outcomes that payments and trades have got since."""
-        rows = (*self._register.rows(requests.end_us), *self._requested.settled)
-        known = {it.opened_by: it for it in rows if it.opened_by}
-        for batch in table.batches:
-            if batch.outcome not in ("open", "unpaid") or not (step := batch.origin):
-                yield batch
+        known = {row.opened_by: row for row in self._accepted(requests.end_us) if row.opened_by}
+        for row in table.rows:
+            if row.ending or not (step := row.plan.origin) or row.outcome == "unsold":
+                yield row
                 continue
             step = requests.later.get((step.client, step.ticket), step)
-            if (now := known.get(step.digest)) and now.ended_us is not None:
-                due_us = batch.due_us if batch.is_owed else None
-                ended = replace(
-                    batch,
-                    ended_us=now.ended_us,
-                    reason=now.reason,
-                    is_void=now.is_void,
-                    due_us=due_us,
-                )
+            if (now := known.get(step.digest)) and now.ending:
+                due = row.due if row.is_owed else replace(row.due, at_us=None)
+                yield deadlines.judge(replace(row, ending=replace(now.ending, day=None), due=due))
             else:
-                ended = replace(batch, reason=refusal_of(step))
-            yield deadlines.judge(ended)
+                yield deadlines.judge(replace(row, ending=refusal_of(step)))

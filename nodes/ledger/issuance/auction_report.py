@@ -157,14 +157,15 @@ class _Auction:
         self.status = _STATUS[receipt.type]
         self.facts.update(data)
         for number, bid in self.bids.items():
-            result = data.get(f"bid.{number}")
+            result = bid_result(data, number)
             if receipt.type == "AUCTION_ALLOT":
                 bid.outcome = "REJECTED" if result is None else "ALLOTTED"
                 bid.allotted = int(result or 0)
             elif receipt.type == "AUCTION_SETTLE" and result is not None:
-                bid.outcome = "SETTLED" if result.isdigit() else "LAPSED"
-                bid.paid = int(result) if result.isdigit() else 0
-                bid.reason = "" if result.isdigit() else result
+                if isinstance(result, int):
+                    bid.outcome, bid.paid = "SETTLED", result
+                else:
+                    bid.outcome, bid.reason = "LAPSED", result
 
     def report(self) -> AuctionReport:
         facts = self.facts
@@ -210,6 +211,13 @@ _STATUS: Final = {
     "AUCTION_SETTLE": "SETTLED",
 }
 AUCTION_RECEIPT_TYPES: Final = frozenset(("AUCTION_OPEN", *_BIDS, *_STATUS))
+
+
+def bid_result(data: Mapping[str, str], number: int) -> int | str | None:
+    """What a receipt's data says of a bid: the amount allotted or paid, or the code of its lapse.
+    None for a bid that was rejected."""
+    result = data.get(f"bid.{number}")
+    return int(result) if result and result.isdigit() else result
 
 
 def auction_reports(

@@ -200,21 +200,22 @@ def inherited_findings(seed: int, every: int) -> list[str]:
             suite.audit.on_block(record, block)
         found = [str(it) for check in suite.checks for it in check.findings]
         found += differences(books, ledger.entries())
-        later = [it for it in simulation.measurement.obligations.read(1 << 60) if it.amounts]
-        if missing := _owed(register.read(1 << 60)) - _owed(later):
+        later = simulation.measurement.obligations.rows(1 << 60)
+        if missing := _owed(register.rows(1 << 60)) - _owed(later):
             found.append(f"invents the obligations {missing}")
         if missing := _owed(it for it in later if it.ended_us is None) - _owed(
-            register.read(1 << 60)
+            register.rows(1 << 60)
         ):
             found.append(f"lacks the obligations {missing}")
         findings += [f"from block {start}: {it}" for it in found[:1]]
     return findings
 
 
-def _owed(batches) -> set[tuple]:
+def _owed(rows) -> set[tuple]:
     """The obligations that transactions created; coupons and redemptions depend on the clock."""
     kinds = ("trade", "payment", "allotment")
-    return {(it.kind, it.reference, *it.amounts.items()) for it in batches if it.kind in kinds}
+    owed = (row for row in rows if row.is_owed and row.kind in kinds)
+    return {(row.kind, row.reference, *row.amounts.items()) for row in owed}
 
 
 def _record(block):

@@ -12,7 +12,8 @@ from chainsim.checks.money.dvp import STRANDED
 from chainsim.results.measures import Measures
 from chainsim.results.money.clock import BusinessClock, starts_of
 from chainsim.results.money.deadlines import Deadlines
-from chainsim.results.money.movement import Movement
+from chainsim.results.money.ending import Ending
+from chainsim.results.money.movement import Due, Lateness, Movement
 from chainsim.results.money.summary.obligations import ValueDate
 from chainsim.results.money.summary.subjects import late_coupon_days, summarise
 from chainsim.results.money.summary.value_date import value_date
@@ -32,7 +33,7 @@ def page(late_us: int, amounts: dict[str, int | None] | None = None) -> Movement
         amounts=amounts or {"holder": 1},
         currency="EUR",
         outcome="late" if late_us else "on-time",
-        late_us=late_us,
+        lateness=Lateness(late_us, late_us),
     )
 
 
@@ -68,7 +69,10 @@ def market(**tables) -> dict[str, int]:
 
 def share(spans: list[tuple[int, int | None]], end_us: int, days=(FRIDAY, MONDAY)) -> int | None:
     clock = BusinessClock({day: number * DAY_US for number, day in enumerate(days)}, DAY_US)
-    payments = [replace(page(0), requested_us=start, ended_us=end) for start, end in spans]
+    payments = [
+        replace(page(0), due=Due(requested_us=start), ending=end and Ending("settled", at_us=end))
+        for start, end in spans
+    ]
     judge = Deadlines(clock, None, frozenset(), end_us, end_us).judge
     found = value_date(map(judge, payments), clock, end_us)
     return market(value_date=found).get("final_by_value_date_ppm")

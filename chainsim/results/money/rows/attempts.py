@@ -1,16 +1,18 @@
-"""Finds when the scenario planned to meet each obligation, and how much later it was met."""
+"""Finds when the scenario planned to meet each obligation, and whether an attempt failed."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from typing import Final
 
-from chainsim.results.money.clock import BusinessClock
+from msgspec.structs import replace
+
 from chainsim.results.money.movement import Movement
 from chainsim.results.request_log import RequestRow
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import E_FUNDS
+from scenarios.plan.order import body_of
 
 PAYING: Final = tx.types_with("meets obligations")
 QUEUEING: Final = tx.types_with("queues")
@@ -18,44 +20,37 @@ QUEUEING: Final = tx.types_with("queues")
 Subject = tuple[str, ...]
 
 
-def add_plan(
-    batches: Iterable[Movement], planned: Iterable[RequestRow], clock: BusinessClock, late_us: int
-) -> None:
-    """Sets each obligation's planned time (``planned_us``), and each row's delay (``delay_us``).
+class Attempts:
+    """The planned steps that pay obligations, or that put them into the queue."""
 
-    The planned time is that of the paying transaction in ``planned`` (sorted by time), or of an
-    earlier failed attempt. A delay of more than ``late_us`` marks the obligation as delayed.
-    """
-    paid: dict[Digest, RequestRow] = {}
-    attempted: dict[Subject, RequestRow] = {}
-    refusals: dict[Subject, tuple[str, str]] = {}
-    for row in planned:
-        if row.plan is None or not (row.type in PAYING or row.type in QUEUEING):
-            continue
-        if row.succeeded:
-            paid[row.digest] = attempted.pop(_paid_by(row), row) if attempted else row
-        elif row.type in PAYING:
-            refusals.setdefault(subject := _paid_by(row), (row.code, row.detail))
-            if row.code in ("", E_FUNDS):
-                attempted.setdefault(subject, row)
-    for batch in batches:
-        if batch.outcome == "unpaid":
-            batch.refusal, batch.refusal_detail = refusals.get(_subject(batch), ("", ""))
-        if batch.is_owed and (paying := paid.get(batch.request) or attempted.get(_subject(batch))):
-            batch.planned_us, batch.step = paying.due_us, paying.step
-        if batch.planned_us is None:
-            continue
-        if batch.kind == "trade" and batch.due_date:  # it may have been matched days before
-            batch.planned_us = max(batch.planned_us, clock.start_of(batch.due_date) or 0)
-        if batch.ended_us is not None and not batch.reason:
-            batch.delay_us = max(0, batch.ended_us - batch.planned_us)
-            batch.is_delayed = batch.outcome == "on-time" and batch.delay_us > late_us
+    def __init__(self, steps: Iterable[RequestRow]) -> None:
+        """``steps`` are sorted by time."""
+        self._paid: Final[dict[Digest, RequestRow]] = {}
+        """For each successful step: itself, or an earlier attempt that it made up for."""
+        self._unmet: Final[dict[Subject, RequestRow]] = {}
+        self._failed: Final[dict[Subject, RequestRow]] = {}
+        for step in steps:
+            if step.succeeded and (step.type in PAYING or step.type in QUEUEING):
+                first = self._unmet.pop(_paid_by(step), step) if self._unmet else step
+                self._paid[step.digest] = first
+            elif step.type in PAYING:
+                self._failed.setdefault(subject := _paid_by(step), step)
+                if step.code in ("", E_FUNDS):
+                    self._unmet.setdefault(subject, step)
+
+    def planned(self, row: Movement) -> Movement:
+        """The row with the step that was to pay it, and with the first one that failed to."""
+        subject, plan = _subject(row), row.plan
+        if row.is_owed and (step := self._paid.get(row.paid_by) or self._unmet.get(subject)):
+            plan = replace(plan, step=step.step, at_us=step.due_us)
+        if attempt := self._failed.get(subject):
+            plan = replace(plan, attempt=attempt)
+        return row if plan is row.plan else replace(row, plan=plan)
 
 
-def _paid_by(row: RequestRow) -> Subject:
+def _paid_by(step: RequestRow) -> Subject:
     """Identifies the obligations that a planned transaction pays."""
-    transaction = tx.decode(row.plan.operation) if row.plan else None
-    match transaction.body if transaction else None:
+    match body_of(step.plan) if step.plan else None:
         case tx.CouponPay(series=series, number=number):
             return "coupon", series, str(number)
         case tx.Redeem(series=series):
@@ -67,7 +62,7 @@ def _paid_by(row: RequestRow) -> Subject:
     return ()
 
 
-def _subject(batch: Movement) -> Subject:
-    if batch.kind in ("coupon", "redemption"):
-        return batch.kind, batch.series, batch.reference
-    return batch.kind if batch.kind in ("trade", "payment") else "sale", batch.reference
+def _subject(row: Movement) -> Subject:
+    if row.kind in ("coupon", "redemption"):
+        return row.kind, row.series, row.reference
+    return row.kind if row.kind in ("trade", "payment") else "sale", row.reference

@@ -1,25 +1,32 @@
-"""The obligations of trades, queued payments and auctions."""
+"""The rows of trades, payments and auctions."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from sys import intern
+from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.checks.money import auctions
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Income, Trade
-from chainsim.results.money.movement import Leg, Movement
+from chainsim.results.money.movement import Due, Goods, Leg, Movement
+from chainsim.results.money.summary.obligations import Kind
 from chainsim.text.amounts import unit_of
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Series
 
+_NO_GOODS: Final = Goods()
+
 
 def trade(books: Books, deal: Trade, agreed_us: int | None) -> Movement:
-    """The obligation of a trade that is accepted or matched. Its ``due_us`` is on
+    """The obligation of a trade that is accepted or matched. Its deadline is on
     ``Books.clock_us``. ``agreed_us`` is None if an earlier chain recorded the agreement."""
     security, cash = books.securities.get(deal.series), deal.payment
     _, agreed_on = books.matched.get(deal.id, (0, deal.accepted_on))
+    unit = unit_of(security.terms) if security else deal.series
+    day = deal.due or (agreed_on if books.today else None)
     return Movement(
         kind="trade",
         series=deal.series,
@@ -27,12 +34,8 @@ def trade(books: Books, deal: Trade, agreed_us: int | None) -> Movement:
         debtor=cash.source,
         amounts={cash.target: cash.amount.amount},
         currency=cash.amount.asset,
-        quantities={cash.target: deal.face},
-        unit=unit_of(security.terms) if security else deal.series,
-        deliveries={cash.target: leg_of(deal.delivery)},
-        due_date=deal.due or (agreed_on if books.today else None),
-        due_us=deal.deadline_us,
-        agreed_us=None if deal.due else agreed_us,
+        goods=Goods({cash.target: deal.face}, unit, {cash.target: leg_of(deal.delivery)}),
+        due=Due(day, deal.deadline_us, agreed_us=None if deal.due else agreed_us),
     )
 
 
@@ -42,7 +45,8 @@ def proposal(books: Books, body: tx.DvpPropose, due_us: int, proposed_us: int) -
     deal = Trade(
         body.id, sold.asset, "", "", body.delivery, body.payment, due_us, day, face=sold.amount
     )
-    return replace(trade(books, deal, proposed_us), is_owed=False, due_date=day)
+    row = trade(books, deal, proposed_us)
+    return replace(row, is_owed=False, due=replace(row.due, date=day))
 
 
 def leg_of(leg: tx.Leg) -> Leg:
@@ -68,19 +72,33 @@ def payment(id_: str, order: tx.PaymentQueue, due_us: int | None, requested_us: 
     """The obligation of a queued payment."""
     return Movement(
         kind="payment",
-        series="",
         reference=id_,
         debtor=order.source,
         amounts={order.target: order.amount.amount},
         currency=order.amount.asset,
-        due_us=due_us,
-        requested_us=requested_us,
+        due=Due(at_us=due_us, requested_us=requested_us),
+    )
+
+
+def immediate(books: Books, kind: Kind, leg: Leg, requested_us: int | None = None) -> Movement:
+    """The row of cash, securities or metal that moves without any obligation."""
+    target, asset = intern(leg.target), intern(leg.asset)
+    security = books.securities.get(asset)
+    return Movement(
+        kind=kind,
+        series=asset if security else "",
+        debtor=intern(leg.source),
+        amounts={target: 0 if security else leg.amount},
+        currency="" if security else asset,
+        goods=Goods({target: leg.amount}, unit_of(security.terms)) if security else _NO_GOODS,
+        is_owed=False,
+        due=Due(requested_us=requested_us),
     )
 
 
 def allotment(series: Series, bid: tx.Bid | tx.BidReveal, face: int, cash: int | None) -> Movement:
     """The row of a bid that buys ``face`` for ``cash``."""
-    issuer = series.issuer_account
+    issuer, delivery = series.issuer_account, Leg("", bid.securities_account, series.id, face)
     return Movement(
         kind="allotment",
         series=series.id,
@@ -88,9 +106,7 @@ def allotment(series: Series, bid: tx.Bid | tx.BidReveal, face: int, cash: int |
         debtor=bid.cash_account,
         amounts={issuer: cash},
         currency=series.currency,
-        quantities={issuer: face},
-        unit=series.currency,
-        deliveries={issuer: Leg("", bid.securities_account, series.id, face)},
+        goods=Goods({issuer: face}, series.currency, {issuer: delivery}),
     )
 
 
@@ -102,5 +118,5 @@ def allotments(books: Books, id_: str) -> Iterator[tuple[int, Movement]]:
     for entry in auction.entries.values():
         if entry.allotted:
             cash = auctions.cost_of(books, auction, entry)
-            batch = allotment(auction.security.terms, entry.bid, entry.allotted, cash)
-            yield entry.number, replace(batch, due_date=auction.due)
+            row = allotment(auction.security.terms, entry.bid, entry.allotted, cash)
+            yield entry.number, replace(row, due=Due(auction.due))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cached_property
 from typing import Final
 
-from chainsim.results.money.movement import Movement
+from chainsim.results.money.ending import Ending, refusal
 from chainsim.results.request_log import RequestRow
 from chainsim.results.requests import Requests
 from nodes.ledger.codes import OK
@@ -15,23 +15,15 @@ from scenarios.plan.remedies import TOO_LATE
 from scenarios.schema import Scenario
 from scenarios.workload.market import Market
 
-NOT_DUE: Final = "not due before the run ended"
-
 Reference = tuple[str, str, bytes]
 """The identity of a step's transaction: its sender, reference and content."""
 
 
-def refusal_of(step: RequestRow) -> str:
-    """Why a step will never take effect: its code, or why its client gave it up; else empty."""
-    if step.succeeded or step.code == OK:
-        return ""
-    return step.code or step.reason
-
-
-def void(batch: Movement, reason: str) -> None:
-    """Mark a row as not meant to settle, unless it has settled or is void already."""
-    if batch.settled_us is None and not batch.is_void:
-        batch.is_void, batch.reason = True, reason
+def refusal_of(step: RequestRow) -> Ending | None:
+    """The refusal of a step that will never take effect, by the ledger or by its own client."""
+    if step.succeeded or step.code == OK or not (code := step.code or step.reason):
+        return None
+    return refusal(code, step.executed_us or step.refused_us)
 
 
 def _reference(step: RequestRow) -> Reference | None:
@@ -46,19 +38,19 @@ class Intentions:
     def __init__(self, requests: Requests, scenario: Scenario) -> None:
         self._requests: Final = requests
         self._markets: Final = {
-            n for n, it in enumerate(scenario.workload) if isinstance(it, Market)
+            n for n, workload in enumerate(scenario.workload) if isinstance(workload, Market)
         }
         """The workloads that send near misses in order to have them refused."""
         self._expected: Final = {
-            (it.tx, it.code, it.sender)
-            for it in scenario.expect.receipts
+            (gate.tx, gate.code, gate.sender)
+            for gate in scenario.expect.receipts
             # A scenario that counts missed deadlines measures harm, and doesn't intend it.
-            if (it.count or it.min) and it.code not in TOO_LATE
+            if (gate.count or gate.min) and gate.code not in TOO_LATE
         }
 
     def expected_refusal(self, step: RequestRow) -> str:
         """The code with which a step that has not succeeded is meant to be refused; else empty."""
-        plan, code = step.plan, refusal_of(step)
+        plan, code = step.plan, refused.code if (refused := refusal_of(step)) else ""
         if plan is None or step.succeeded:
             return ""
         if plan.expect_code not in ("", OK):
@@ -74,8 +66,9 @@ class Intentions:
     def _first_uses(self) -> dict[Reference | None, RequestRow]:
         return {_reference(step): step for step in reversed(self._requests.planned)}
 
-    def excuse(self, step: RequestRow) -> str:
-        """Why it is no failure that a step has not succeeded; empty if it is one."""
+    def excuse(self, step: RequestRow) -> Ending | None:
+        """Why it is no failure that a step has not succeeded; None if it is one."""
         if code := self.expected_refusal(step):
-            return REPEAT if REPEAT in (code, step.code) else f"meant to be refused: {code}"
-        return NOT_DUE if self._requests.outcome(step) == "not-due" else ""
+            is_repeat = REPEAT in (code, step.code)
+            return refusal(REPEAT) if is_repeat else Ending("planned-refusal", code)
+        return Ending("not-due") if self._requests.outcome(step) == "not-due" else None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import date
 
 from sortedcontainers import SortedDict
@@ -11,94 +11,96 @@ from sortedcontainers import SortedDict
 from chainsim.checks.money import coupon_books, taxes
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import DueCoupon, Income, Security
-from chainsim.results.money.movement import Movement
+from chainsim.results.money.movement import Due, Leg, Movement, Payout
+from chainsim.results.money.rows import deals
 from nodes.ledger.instruments.schedule import CouponDate, redemption_day, schedule
 from nodes.ledger.receipts import Receipt
 
 
-def paid(books: Books, income: Iterable[Income]) -> Iterable[Movement]:
+def paid(books: Books, income: Iterable[Income]) -> Iterator[Movement]:
     """Groups the coupon and redemption payments of one receipt into the issuer's obligations."""
-    batches: dict[int, Movement] = {}
-    taxed: dict[int, Counter[str]] = defaultdict(Counter)
-    cash_accounts: dict[int, dict[str, str]] = defaultdict(dict)
-    retained: dict[int, Counter[str]] = defaultdict(Counter)
-    for it in income:
-        if it.number not in batches:
-            security = books.securities[it.series]
-            batches[it.number] = (
-                _coupon(security, _coupons(books, security)[it.number - 1], {})
-                if it.number
-                else _redemption(books, security, {})
-            )
-        batch = batches[it.number]
-        batch.amounts[it.payee] = (batch.amounts.get(it.payee) or 0) + it.gross
-        if it.tax:
-            taxed[it.number][it.payee] += it.tax
-            batch.taxes = taxed[it.number]
-        if it.credited != it.payee:
-            cash_accounts[it.number][it.payee] = it.credited
-            retained[it.number][it.payee] += it.retained
-            batch.cash_accounts, batch.retained = cash_accounts[it.number], retained[it.number]
-    return batches.values()
+    by_number: dict[int, list[Income]] = defaultdict(list)
+    for payment in income:
+        by_number[payment.number].append(payment)
+    for number, payments in by_number.items():
+        security = books.securities[payments[0].series]
+        gross, taxed, retained = Counter[str](), Counter[str](), Counter[str]()
+        cash_accounts = {}
+        for payment in payments:
+            gross[payment.payee] += payment.gross
+            if payment.tax:
+                taxed[payment.payee] += payment.tax
+            if payment.credited != payment.payee:
+                cash_accounts[payment.payee] = payment.credited
+                retained[payment.payee] += payment.retained
+        payout = Payout(_tax_account(security), taxed, cash_accounts, retained)
+        yield _obligation(books, security, number, gross, payout)
 
 
 def written_off(books: Books, series: str, receipt: Receipt) -> Iterator[Movement]:
     """Yields the issuer's own holdings that a redemption destroys without paying for them."""
     security = books.securities.get(series)
-    for it in receipt.postings:
-        if security and it.asset == series and books.is_issuers(security, it.account):
-            yield Movement(
-                kind="burn",
-                series=series,
-                debtor=it.account,
-                amounts={"": 0},
-                currency="",
-                quantities={"": -it.delta},
-                unit=security.terms.currency,
-                is_owed=False,
-            )
+    for posting in receipt.postings:
+        if security and posting.asset == series and books.is_issuers(security, posting.account):
+            yield deals.immediate(books, "burn", Leg(posting.account, "", series, -posting.delta))
 
 
 def outstanding(books: Books, today: date) -> Iterator[Movement]:
     """The coupons and redemptions that are payable by ``today`` and not paid."""
     for security in books.securities.values():
-        for dates in _coupons(books, security):
+        for dates in schedule(security.terms, books.closed):
             if dates.payment_date > today:
                 break
             coupon = security.coupons.get(dates.number) or _unrecorded(books, security, dates)
             if coupon is not None and not coupon.is_over:
-                owed = _entitlements(books, security, coupon)
-                yield _taxed(books, _coupon(security, dates, owed))
-        if _maturity(books, security) <= today:
-            yield _taxed(books, _redemption(books, security, {**_holdings(books, security)}))
+                yield _unpaid(books, security, dates.number, _entitlements(books, security, coupon))
+        if redemption_day(security.terms, books.closed) <= today:
+            yield _unpaid(books, security, 0, _holdings(books, security))
 
 
-def _taxed(books: Books, batch: Movement) -> Movement:
+def _unpaid(
+    books: Books, security: Security, number: int, amounts: Mapping[str, int | None]
+) -> Movement:
     """An outstanding coupon or redemption with the tax and the cash accounts of its payment."""
-    series, withheld = books.securities[batch.series].terms, {}
-    for account, gross in batch.amounts.items() if series.tax else ():
-        income = gross if batch.kind == "coupon" else books.discounts[account, series.id]
-        if income and account in books.accounts:
-            withheld[account] = taxes.owed(books, series, account, income)
-    batch.taxes = withheld
-    credited = ((it, books.paid_into(it)) for it in batch.amounts if it in books.accounts)
-    batch.cash_accounts = {holding: cash for holding, cash in credited if cash != holding}
-    return batch
+    series, taxed, cash_accounts = security.terms, {}, {}
+    for account in filter(books.accounts.__contains__, amounts):
+        income = amounts[account] if number else books.discounts[account, series.id]
+        if series.tax and income:
+            taxed[account] = taxes.owed(books, series, account, income)
+        if (credited := books.paid_into(account)) != account:
+            cash_accounts[account] = credited
+    payout = Payout(_tax_account(security), taxed, cash_accounts)
+    return _obligation(books, security, number, amounts, payout)
 
 
-def _coupons(books: Books, security: Security) -> tuple[CouponDate, ...]:
-    return schedule(security.terms, books.closed)
+def _obligation(
+    books: Books, security: Security, number: int, amounts: Mapping[str, int | None], payout: Payout
+) -> Movement:
+    """The coupon of this number or, for 0, the redemption."""
+    series, closed = security.terms, books.closed
+    day = schedule(series, closed)[number - 1].payment_date if number else None
+    return Movement(
+        kind="coupon" if number else "redemption",
+        series=series.id,
+        reference=str(number or ""),
+        debtor=series.issuer_account,
+        amounts=amounts,
+        currency=series.currency,
+        payout=payout,
+        due=Due(day or redemption_day(series, closed)),
+    )
 
 
-def _maturity(books: Books, security: Security) -> date:
-    return redemption_day(security.terms, books.closed)
+def _tax_account(security: Security) -> str:
+    return security.terms.tax.account if security.terms.tax else ""
 
 
 def _holdings(books: Books, security: Security) -> dict[str, int]:
     """The face value of a security that each account holds, except the issuer's accounts."""
     issuer = books.accounts.get(security.terms.issuer_account)
     own = set(books.accounts_of.get(issuer.owner, ())) if issuer else ()
-    return {it: books.held(it, security.terms.id) for it in security.holders if it not in own}
+    holders = (account for account in security.holders if account not in own)
+    return {account: books.held(account, security.terms.id) for account in holders}
 
 
 def _unrecorded(books: Books, security: Security, dates: CouponDate) -> DueCoupon | None:
@@ -115,31 +117,4 @@ def _entitlements(books: Books, security: Security, coupon: DueCoupon) -> dict[s
     try:
         return dict(coupon_books.unpaid(books, security, coupon))
     except Unknown:
-        return dict.fromkeys(it for it in coupon.held if not coupon.has_paid(it))
-
-
-def _coupon(security: Security, dates: CouponDate, amounts: dict[str, int | None]) -> Movement:
-    series = security.terms
-    return Movement(
-        kind="coupon",
-        series=series.id,
-        reference=str(dates.number),
-        debtor=series.issuer_account,
-        amounts=amounts,
-        currency=series.currency,
-        tax_account=series.tax.account if series.tax else "",
-        due_date=dates.payment_date,
-    )
-
-
-def _redemption(books: Books, security: Security, amounts: dict[str, int | None]) -> Movement:
-    series = security.terms
-    return Movement(
-        kind="redemption",
-        series=series.id,
-        debtor=series.issuer_account,
-        amounts=amounts,
-        currency=series.currency,
-        tax_account=series.tax.account if series.tax else "",
-        due_date=_maturity(books, security),
-    )
+        return dict.fromkeys(account for account in coupon.held if not coupon.has_paid(account))

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from datetime import date
 from fractions import Fraction
+
+from msgspec.structs import replace
 
 from chainsim.checks.money import offers, terms
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Offer, Share
-from chainsim.results.money.movement import Leg, Movement
-from chainsim.results.money.summary.obligations import Kind
+from chainsim.results.money.ending import Ending
+from chainsim.results.money.movement import Due, Goods, Leg, Movement
 from chainsim.text.amounts import unit_of
+from nodes.ledger.records import Series
 
 
 def outstanding(books: Books, offer: Offer, today: date | None) -> list[Movement]:
@@ -20,8 +23,10 @@ def outstanding(books: Books, offer: Offer, today: date | None) -> list[Movement
     from the settlement date if the offer is still open."""
     if offer.status == "OPEN" and (today is None or today < offer.terms.settlement_date):
         return []
-    failure = "cancelled" if offer.status == "CANCELLED" else ""
-    return of_shares(books, offer, offers.shares(offer, list(offer.orders), failure), today)
+    shares = offers.shares(offer, list(offer.orders))
+    if offer.status == "CANCELLED":
+        shares = (replace(share, failure="cancelled") for share in shares)
+    return of_shares(books, offer, shares, today)
 
 
 def buyback_price(books: Books, offer: Offer, today: date | None) -> Fraction:
@@ -36,54 +41,56 @@ def buyback_price(books: Books, offer: Offer, today: date | None) -> Fraction:
 def of_shares(
     books: Books, offer: Offer, shares: Iterable[Share], today: date | None
 ) -> list[Movement]:
-    """An offer's allotments as obligations, grouped by failure reason, followed by the refunds."""
-    buyback = offer.terms.buyback
-    groups: dict[tuple[str, int], dict[str, Share]] = defaultdict(dict)
+    """An offer's allotments as obligations, grouped by their failure, followed by the refunds."""
+    series, opening = offer.security.terms, offer.terms
+    groups: dict[tuple[Ending | None, int], list[Share]] = defaultdict(list)
     orders = Counter[str]()  # several tenders may be paid into one account
-    refunds = _batch(offer, "refund")
-    price = buyback_price(books, offer, today) if buyback else None
+    refunds: dict[str, int | None] = {}
+    price = buyback_price(books, offer, today) if opening.buyback else None
     for share in shares:
         if price is not None:
-            share.cash = terms.rounded(offer.security.terms, share.face * price)
+            share.cash = terms.rounded(series, share.face * price)
         if share.face:
-            account = share.target if buyback else share.source
+            account = share.target if opening.buyback else share.source
             orders[account] += 1
-            groups[share.failure, orders[account]][account] = share
+            ending = Ending(share.failure, share.code) if share.failure else None
+            groups[ending, orders[account]].append(share)
         spent = share.cash if share.face and not share.failure else 0
-        if not buyback and spent != share.reserved:
-            refunds.amounts[share.source] = None if spent is None else share.reserved - spent
-    return [*(_filled(offer, it, failure) for (failure, _), it in groups.items()), refunds]
-
-
-def _filled(offer: Offer, shares: Mapping[str, Share], failure: str) -> Movement:
-    """The allotments or buy-backs of ``shares``, which are keyed by their cash accounts."""
-    buyback = offer.terms.buyback
-    batch = _batch(offer, "buy-back" if buyback else "allotment", failure)
-    batch.is_void = failure == "cancelled"  # by the issuer, and not by an authority's order
-    batch.amounts = {account: it.cash for account, it in shares.items()}
-    batch.quantities = {account: it.face for account, it in shares.items()}
-    batch.deliveries = {
-        account: Leg(
-            it.source if buyback else "", "" if buyback else it.target, batch.series, it.face
-        )
-        for account, it in shares.items()
-        if it.source != it.target
-    }
-    return batch
-
-
-def _batch(offer: Offer, kind: Kind, reason: str = "") -> Movement:
-    series = offer.security.terms
-    return Movement(
-        kind=kind,
+        if not opening.buyback and spent != share.reserved:
+            refunds[share.source] = None if spent is None else share.reserved - spent
+    due = Due(opening.settlement_date)
+    rows = [
+        replace(filled(series, opening.id, group, opening.buyback), due=due, ending=ending)
+        for (ending, _), group in groups.items()
+    ]
+    refund = Movement(
+        kind="refund",
         series=series.id,
-        reference=offer.terms.id,
-        debtor="" if kind == "allotment" else series.issuer_account,
-        creditor=series.issuer_account if kind == "allotment" else "",
-        amounts={},
+        reference=opening.id,
+        debtor=series.issuer_account,
+        amounts=refunds,
         currency=series.currency,
-        unit="" if kind == "refund" else unit_of(series),
-        is_reserved=kind != "buy-back",
-        due_date=offer.terms.settlement_date,
-        reason=reason,
+        due=due,
+    )
+    return [*rows, refund]
+
+
+def filled(series: Series, offer: str, shares: Iterable[Share], is_buyback: bool) -> Movement:
+    """The allotments or buy-backs of shares that have different cash accounts."""
+    amounts, faces, legs = {}, {}, {}
+    for share in shares:
+        account = share.target if is_buyback else share.source
+        amounts[account], faces[account] = share.cash, share.face
+        if share.source != share.target:
+            ends = (share.source, "") if is_buyback else ("", share.target)
+            legs[account] = Leg(*ends, series.id, share.face)
+    return Movement(
+        kind="buy-back" if is_buyback else "allotment",
+        series=series.id,
+        reference=offer,
+        debtor=series.issuer_account if is_buyback else "",
+        creditor="" if is_buyback else series.issuer_account,
+        amounts=amounts,
+        currency=series.currency,
+        goods=Goods(faces, unit_of(series), legs),
     )

@@ -3,109 +3,109 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.checks.money.books import Books
-from chainsim.results.money.movement import EXPIRED, Movement
-from chainsim.results.money.rows.intentions import Intentions, refusal_of, void
+from chainsim.results.money.ending import Ending
+from chainsim.results.money.movement import Movement, Plan
+from chainsim.results.money.rows.intentions import Intentions, refusal_of
 from chainsim.results.money.rows.requested import REQUESTING, row_of
 from chainsim.results.request_log import RequestRow
-from consensus.types import Digest
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE
-
-NOT_AGREED: Final = "never agreed"
 
 _AGREEING: Final = ("DVP_ACCEPT", "DVP_MATCH")
 _SETTLING: Final = ("DVP_SETTLE", "DVP_MATCH")
 _AFTER_PROPOSAL: Final = (*_AGREEING, *_SETTLING, "DVP_CANCEL")
 
 
-def planned_rows(
-    steps: Sequence[RequestRow],
-    known: Mapping[Digest, Movement],
-    books: Books,
-    intentions: Intentions,
+def linked(row: Movement, origin: RequestRow | None) -> Movement:
+    """The row with the request that states it. A payment counts from that request's due time."""
+    if origin is None:
+        return row
+    settles = origin.plan is not None and row.kind != "allotment"
+    plan = Plan(origin, origin.step, origin.due_us) if settles else Plan(origin)
+    due = row.due if row.due.requested_us is None else replace(row.due, requested_us=origin.due_us)
+    return replace(row, plan=plan, due=due)
+
+
+def missing_rows(
+    steps: Iterable[RequestRow], books: Books, intentions: Intentions
 ) -> Iterator[Movement]:
-    """Link the ``known`` rows of the ledger to their steps, and yield rows for the other steps."""
-    later: dict[str, list[RequestRow]] = defaultdict(list)
+    """Yield the rows of the payments and proposals among steps that have none on the ledger."""
     for step in steps:
-        if step.type in _AFTER_PROPOSAL and step.plan:
-            later[getattr(body_of(step.plan), "id", "")].append(step)
-    proposals: dict[str, list[Movement]] = defaultdict(list)
-    for step in steps:
-        if step.plan is None or step.plan.type not in REQUESTING:
-            continue
-        batch = known.get(step.digest) or _missing_row(step, books, intentions)
-        if batch is None:
-            continue
-        batch.origin, batch.step, batch.planned_us = step, step.step, step.due_us
-        if batch.kind == "trade":
-            proposals[batch.reference].append(batch)
-        else:
-            batch.requested_us = step.due_us
-        if step.digest not in known:
-            yield batch
-    for id_, rivals in proposals.items():  # the ledger accepts only one proposal for an id
-        trade = min(rivals, key=lambda it: (not it.opened_by, it.is_void))
-        _follow_trade(trade, later[id_], intentions)
+        body = body_of(step.plan) if step.plan and step.plan.type in REQUESTING else None
+        if row := row_of(books, body, step.due_us):
+            row = replace(linked(row, step), ending=refusal_of(step))
+            if excuse := intentions.excuse(step):
+                row = row.excused(excuse)
+            elif row.kind == "payment":  # with timely service it would have entered the queue
+                row = replace(row, is_owed=not step.code or came_too_late(row), is_binding=False)
+            yield row
 
 
-def _missing_row(step: RequestRow, books: Books, intentions: Intentions) -> Movement | None:
-    """The row of a step that was refused, or never executed."""
-    batch = row_of(books, body_of(step.plan) if step.plan else None, step.due_us)
-    if batch is None:
-        return None
-    if refusal := refusal_of(step):
-        batch.reason, batch.ended_us = refusal, step.executed_us or step.refused_us
-    if excuse := intentions.excuse(step):
-        void(batch, excuse)
-    elif batch.kind == "payment":  # with timely service it would have entered the queue
-        batch.is_owed, batch.is_binding = not step.code or came_too_late(batch), False
-    return batch
-
-
-def came_too_late(batch: Movement) -> bool:
+def came_too_late(row: Movement) -> bool:
     """Whether a payment failed by a deadline that had not passed when it was requested."""
-    had_time = batch.due_us is None or batch.due_us >= (batch.requested_us or 0)
-    return batch.reason == EXPIRED or (batch.reason in TOO_LATE and had_time)
+    ending, due = row.ending, row.due
+    if ending is None or ending.kind != "refused":
+        return ending is not None and ending.kind == "expired"
+    return ending.code in TOO_LATE and (due.at_us is None or due.at_us >= (due.requested_us or 0))
 
 
-def _follow_trade(batch: Movement, steps: Sequence[RequestRow], intentions: Intentions) -> None:
-    """Complete a trade's row from the ``steps`` that follow its proposal.
+class Trades:
+    """The steps that follow the proposal of each planned trade."""
 
-    A trade that both sides planned to agree is owed, even if a fault kept them from agreeing.
-    """
-    meant = [
-        it for it in steps if not (intentions.expected_refusal(it) or _is_futile_cancel(batch, it))
-    ]
-    agreeing = next((it for it in meant if it.type in _AGREEING), None)
-    ending = next((it for it in meant if it.type != "DVP_ACCEPT"), None)
-    if ending and ending.type in _SETTLING:
-        batch.planned_us, batch.step = ending.due_us, ending.step
+    def __init__(
+        self, rows: Iterable[Movement], steps: Iterable[RequestRow], intentions: Intentions
+    ) -> None:
+        self._later: Final[dict[str, list[RequestRow]]] = defaultdict(list)
+        for step in steps:
+            if step.type in _AFTER_PROPOSAL and step.plan and not intentions.expected_refusal(step):
+                self._later[getattr(body_of(step.plan), "id", "")].append(step)
+        planned = [row for row in rows if row.kind == "trade" and row.plan.step is not None]
+        planned.sort(key=lambda row: (not row.opened_by, row.is_void, row.plan.step))
+        self._proposals: Final = {row.reference: row for row in reversed(planned)}
+        """The proposal that the later steps refer to; the ledger accepts only one for an id."""
+
+    def followed(self, row: Movement) -> Movement:
+        """A trade as its later steps leave it; any other row unchanged."""
+        if row.kind != "trade":
+            return row
+        if self._proposals.get(row.reference) is row:
+            later = self._later[row.reference]
+            row = _followed(row, [step for step in later if not _is_futile_cancel(row, step)])
+        return row if row.is_owed else row.excused(Ending("never-agreed"))
+
+
+def _followed(row: Movement, steps: Sequence[RequestRow]) -> Movement:
+    """A trade that both sides planned to agree is owed, even if a fault kept them from agreeing."""
+    agreeing = next((step for step in steps if step.type in _AGREEING), None)
+    last = next((step for step in steps if step.type != "DVP_ACCEPT"), None)
+    if last and last.type in _SETTLING:
+        row = replace(row, plan=replace(row.plan, step=last.step, at_us=last.due_us))
     else:
-        batch.planned_us = None
-    if ending and ending.type == "DVP_CANCEL":
-        void(batch, "planned to be cancelled")
-    elif batch.is_owed or batch.is_void:
-        return
-    elif agreeing is None:
-        void(batch, NOT_AGREED)
-    else:
-        batch.is_owed, batch.is_binding = True, False
-        if batch.agreed_us is not None:
-            batch.agreed_us = agreeing.due_us
-        if batch.reason == EXPIRED:
-            was_in_time = (agreeing.executed_us or 0) < (batch.ended_us or 0)
-            refusal = refusal_of(agreeing) if was_in_time else ""
-            batch.reason = "expired before it was agreed" + (f": {refusal}" if refusal else "")
+        row = replace(row, plan=replace(row.plan, at_us=None))
+    if last and last.type == "DVP_CANCEL":
+        return row.excused(Ending("planned-cancellation"))
+    if row.is_owed or row.is_void or agreeing is None:
+        return row
+    due, ending = row.due, row.ending
+    if due.agreed_us is not None:
+        due = replace(due, agreed_us=agreeing.due_us)
+    if ending and ending.kind == "expired":
+        was_in_time = (agreeing.executed_us or 0) < (ending.at_us or 0)
+        refused = refusal_of(agreeing) if was_in_time else None
+        ending = replace(ending, kind="expired-unagreed", code=refused.code if refused else "")
+    return replace(row, is_owed=True, is_binding=False, due=due, ending=ending)
 
 
-def _is_futile_cancel(batch: Movement, step: RequestRow) -> bool:
+def _is_futile_cancel(row: Movement, step: RequestRow) -> bool:
     """Whether a step cancels a trade after its deadline, or without being one of its sides."""
     if step.type != "DVP_CANCEL" or step.plan is None:
         return False
-    proposal = batch.origin.plan if batch.origin else None
+    proposal = row.plan.origin.plan if row.plan.origin else None
     sides = (proposal.party, getattr(body_of(proposal), "counterparty", "")) if proposal else ()
-    return step.plan.party not in sides or step.due_us > (batch.due_us or 0)
+    return step.plan.party not in sides or step.due_us > (row.due.at_us or 0)

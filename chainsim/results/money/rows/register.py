@@ -1,4 +1,4 @@
-"""Follows the chain and derives every obligation with its outcome.
+"""Follows the chain and derives every obligation with its ending.
 
 Holdings, entitlements and allotments come from the books of the money checks, which follow genesis
 and the chain; receipts tell when each obligation ended.
@@ -20,15 +20,21 @@ from chainsim.checks.money.obligations import WITHOUT_OBLIGATION, Cash, SettledO
 from chainsim.checks.results import body_in
 from chainsim.results.money.clock import BusinessClock, RealCalendar, starts_of
 from chainsim.results.money.deadlines import Deadlines
-from chainsim.results.money.movement import EXPIRED, Movement
+from chainsim.results.money.ending import Ending
+from chainsim.results.money.movement import Movement
 from chainsim.results.money.rows import deals, issuer, offers
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
+from nodes.ledger.issuance.auction_report import bid_result
+from nodes.ledger.issuance.offer_settlement import lapse_codes
 from nodes.ledger.receipts import NETTING, Receipt
 from scenarios.opening_hours import OpeningHours
 from scenarios.real_weeks import RealWeeks
+
+_SETTLED: Final = Ending("settled")
+_EXPIRED: Final = Ending("expired")
 
 
 class Register:
@@ -49,7 +55,7 @@ class Register:
         suite.audit.followers.append(self._on_receipt)
         books = suite.audit.books
         self._books: Final[Books] = books
-        self._checks: Final = [it for it in suite.checks if isinstance(it, SettledObligations)]
+        self._checks: Final = [c for c in suite.checks if isinstance(c, SettledObligations)]
         self._day_us: Final = day_us
         self._planned: Final = planned
         self._hours: Final = hours
@@ -64,9 +70,9 @@ class Register:
         """The cash movements of the obligations that the current receipt settles."""
         self._ended: Final[list[Movement]] = []
         self._trades: Final[dict[str, tuple[Trade, Movement]]] = {}
-        """Proposed and agreed trades by id. Until they end, ``due_us`` is on ``Books.clock_us``."""
+        """Open trades by id. Their deadlines are on ``Books.clock_us``."""
         self._payments: Final[dict[str, Movement]] = {}
-        """Queued payments by id. Until they end, ``due_us`` is on ``Books.clock_us``."""
+        """Queued payments by id. Their deadlines are on ``Books.clock_us``."""
         self._allotments: Final[dict[str, dict[int, Movement]]] = {}
         """The open allotments, keyed by auction and bid number."""
         self._bids: Final[dict[tuple[str, int], Digest]] = {}
@@ -81,9 +87,9 @@ class Register:
         books = self._books
         if books.today:
             self._today, self._opened[books.today] = books.today, 0
-        for id_, it in books.trades.items():
-            if it.accepted or id_ in books.matched:
-                self._trades[id_] = it, deals.trade(books, it, None)
+        for id_, trade in books.trades.items():
+            if trade.accepted or id_ in books.matched:
+                self._trades[id_] = trade, deals.trade(books, trade, None)
         for id_, payment in books.payments.items():
             self._payments[id_] = deals.payment(id_, payment.order, payment.deadline_us, 0)
         for id_, auction in books.auctions.items():
@@ -122,25 +128,20 @@ class Register:
         planned_us = self._planned_us(self._request)
         return self._now_us if planned_us is None else min(planned_us, self._now_us)
 
-    def deadlines(self, now_us: int, idle_until_us: int | None = None) -> Deadlines:
+    def deadlines(self, now_us: int, idle_until_us: int | None, late_us: int) -> Deadlines:
         """The judge of rows at ``now_us``. If the run would be idle until ``idle_until_us``, what
         is due by then or by the end of today also counts as unpaid."""
         clock, until_us = self.clock(), now_us
         if idle_until_us is not None:
             until_us = max(now_us, idle_until_us, clock.end_of_day_at(now_us))
-        return Deadlines(clock, self.real_calendar(), self._books.closed, now_us, until_us)
-
-    def read(self, now_us: int, idle_until_us: int | None = None) -> list[Movement]:
-        """The obligations on the ledger, with the outcomes that ``deadlines`` gives them."""
-        judge = self.deadlines(now_us, idle_until_us).judge
-        return [judge(batch) for batch in self.rows(now_us) if batch.is_owed]
+        return Deadlines(clock, self.real_calendar(), self._books.closed, now_us, until_us, late_us)
 
     def rows(self, now_us: int) -> list[Movement]:
-        """Copies of all obligations and proposed trades at ``now_us``, without outcomes."""
+        """All obligations and proposed trades at ``now_us``, without outcomes."""
         today = self.clock().today(now_us)
         if real := self.real_calendar():
             today = max(today or date.min, real.moment(now_us).date())
-        batches: list[Iterable[Movement]] = [
+        groups: list[Iterable[Movement]] = [
             self._ended,
             issuer.outstanding(self._books, today) if today else (),
             *(allotments.values() for allotments in self._allotments.values()),
@@ -148,47 +149,46 @@ class Register:
                 offers.outstanding(self._books, offer, today)
                 for offer in self._books.offers.values()
             ),
-            (self._with_deadline(batch) for _, batch in self._trades.values()),
+            (self._with_deadline(row) for _, row in self._trades.values()),
             map(self._with_deadline, self._payments.values()),
         ]
-        return [replace(batch) for some in batches for batch in some if batch.amounts]
+        return [row for group in groups for row in group if row.amounts]
 
-    def _end(self, batch: Movement, reason: str = "", *, is_void: bool = False) -> None:
-        batch.is_void |= is_void
-        batch.ended_us, batch.ended_on, batch.reason = self._now_us, self._today, reason
-        batch.request = self._request or batch.request
-        self._ended.append(batch)
-        if batch.is_owed and not reason:
-            self._count_cash(batch)
+    def _end(self, row: Movement, ending: Ending = _SETTLED) -> None:
+        ending = replace(ending, at_us=self._now_us, day=self._today)
+        self._ended.append(replace(row, ending=ending, paid_by=self._request or row.paid_by))
+        if row.is_owed and ending.kind == "settled":
+            self._count_cash(row)
 
-    def _count_cash(self, batch: Movement) -> None:
-        cash, currency = self._cash, batch.currency
-        cash.count += len(batch.amounts)
-        for account, amount in batch.amounts.items():
-            if batch.kind != "refund":
-                cash.pay(*batch.sides(account), currency, amount or 0)
-            if batch.is_reserved:
+    def _count_cash(self, row: Movement) -> None:
+        cash, currency = self._cash, row.currency
+        cash.count += len(row.amounts)
+        is_reserved = row.kind == "refund" or (row.kind == "allotment" and row.creditor)
+        for account, amount in row.amounts.items():
+            if row.kind != "refund":
+                cash.pay(*row.sides(account), currency, amount or 0)
+            if is_reserved:  # by a subscription
                 cash.unreserved[account, currency] += amount or 0
-            for leg in batch.deductions(account):
+            for leg in row.deductions(account):
                 cash.pay(*leg)
 
     def _income(self, receipt: Receipt) -> list[Income]:
         """The coupons, redemptions and claims that the audit expects the latest receipt to pay."""
-        latest = takewhile(lambda it: it.receipt is receipt, reversed(self._books.income))
-        return [it for it in latest if it.gross][::-1]
+        latest = takewhile(lambda income: income.receipt is receipt, reversed(self._books.income))
+        return [income for income in latest if income.gross][::-1]
 
     def _settle_offer(self, receipt: Receipt, body: tx.OfferSettle) -> None:
         if offer := self._books.offers.get(body.offer):
-            results = dict(receipt.data)
+            codes = lapse_codes(receipt)
             for share in offer.ended:
-                if lapse := results.get(f"lapsed.{share.source}"):
-                    share.failure = f"lapsed: {lapse.split()[-1]}"
+                if share.source in codes:
+                    share.failure, share.code = "lapsed", codes[share.source]
             self._end_shares(offer)
             self._pay_holders(receipt)
 
     def _end_shares(self, offer: Offer) -> None:
-        for batch in offers.of_shares(self._books, offer, offer.ended, self._today):
-            self._end(batch, batch.reason)
+        for row in offers.of_shares(self._books, offer, offer.ended, self._today):
+            self._end(row, row.ending or _SETTLED)
         offer.ended.clear()
 
     def _open_day(self, _receipt: Receipt, body: tx.DayOpen) -> None:
@@ -196,92 +196,93 @@ class Register:
         self._opened.setdefault(body.date, self._now_us)
 
     def _pay_holders(self, receipt: Receipt, _body: tx.CouponPay | None = None) -> None:
-        for batch in issuer.paid(self._books, self._income(receipt)):
-            self._end(batch)
+        for row in issuer.paid(self._books, self._income(receipt)):
+            self._end(row)
 
     def _redeem(self, receipt: Receipt, body: tx.Redeem) -> None:
         self._pay_holders(receipt)
         self._drop_trades(receipt, body)
-        for batch in issuer.written_off(self._books, body.series, receipt):
-            self._end(batch)
+        for row in issuer.written_off(self._books, body.series, receipt):
+            self._end(row)
 
     def _bid(self, _receipt: Receipt, body: tx.Bid | tx.BidReveal) -> None:
         if auction := self._books.auctions.get(body.auction):
             self._bids[body.auction, len(auction.entries)] = self._request
 
     def _allot(self, _receipt: Receipt, body: tx.AuctionAllot) -> None:
-        self._allotments[body.auction] = dict(deals.allotments(self._books, body.auction))
-        for number, batch in self._allotments[body.auction].items():
-            batch.opened_by = self._bids.get((body.auction, number), b"")
+        self._allotments[body.auction] = {
+            number: replace(row, opened_by=self._bids.get((body.auction, number), b""))
+            for number, row in deals.allotments(self._books, body.auction)
+        }
 
     def _settle_auction(self, receipt: Receipt, body: tx.AuctionSettle) -> None:
         results, auction = dict(receipt.data), self._books.auctions.get(body.auction)
         self._cash.is_legacy = auction is not None and not auction.cum.binds
-        for number, batch in self._allotments.pop(body.auction, {}).items():
-            result = results.get(f"bid.{number}", "")
-            self._end(batch, "" if result.isdigit() else f"lapsed: {result}")
-            if result.isdigit():  # earlier rules may take more or less than was allotted
-                batch.amounts = dict.fromkeys(batch.amounts, int(result))
+        for number, row in self._allotments.pop(body.auction, {}).items():
+            paid = bid_result(results, number)
+            if isinstance(paid, int):  # earlier rules may take more or less than was allotted
+                self._end(row)
+                self._ended[-1] = replace(self._ended[-1], amounts=dict.fromkeys(row.amounts, paid))
+            else:
+                self._end(row, Ending("lapsed", paid or ""))
         self._pay_holders(receipt)
 
     def _propose(self, _receipt: Receipt, body: tx.DvpPropose) -> None:
         if trade := self._books.trades.get(body.id):
-            batch = deals.proposal(self._books, body, trade.deadline_us, self._requested_us())
-            self._trades[body.id], batch.opened_by = (trade, batch), self._request
+            row = deals.proposal(self._books, body, trade.deadline_us, self._requested_us())
+            self._trades[body.id] = trade, replace(row, opened_by=self._request)
 
     def _accept(self, _receipt: Receipt, body: tx.DvpAccept | tx.DvpMatch) -> None:
         if trade := self._books.trades.get(body.id):
-            batch = deals.trade(self._books, trade, self._requested_us())
-            if body.id in self._trades:
-                batch.opened_by = self._trades[body.id][1].opened_by
-            self._trades[body.id], batch.request = (trade, batch), self._request
+            row = deals.trade(self._books, trade, self._requested_us())
+            proposal = self._trades[body.id][1].opened_by if body.id in self._trades else b""
+            self._trades[body.id] = trade, replace(row, opened_by=proposal, paid_by=self._request)
 
     def _settle_trade(self, receipt: Receipt, body: tx.DvpSettle | None) -> None:
         id_ = body.id if body else dict(receipt.data)["dvp"]
         if id_ in self._trades:
-            trade, sale = self._trades[id_]
-            leg = trade.delivery  # cash in an exchange of currencies, and after a redemption
-            if leg.amount.asset in self._books.genesis.currencies:
-                self._cash.pay(leg.source, leg.target, leg.amount.asset, leg.amount.amount)
-                sale.deliveries = dict.fromkeys(sale.amounts, deals.leg_of(leg))
-            self._end_trade(id_, "")
-            for batch in deals.claims(self._books, trade, self._income(receipt)):
-                self._end(batch)
+            trade, row = self._trades.pop(id_)
+            leg = deals.leg_of(trade.delivery)  # cash in an exchange, and after a redemption
+            if leg.asset in self._books.genesis.currencies:
+                self._cash.pay(*leg)
+                row = replace(row, goods=replace(row.goods, legs=dict.fromkeys(row.amounts, leg)))
+            self._end(self._with_deadline(row))
+            for claim in deals.claims(self._books, trade, self._income(receipt)):
+                self._end(claim)
 
     def _cancel_trade(self, receipt: Receipt, body: tx.DvpCancel) -> None:
-        self._end_trade(body.id, f"cancelled by {receipt.client}", is_void=True)
+        self._end_trade(body.id, Ending("cancelled", receipt.client))
 
     def _drop_trades(self, receipt: Receipt, body: tx.Body | None) -> None:
         """End the trades and orders that expired, or that another party's transaction cancelled."""
         for name, id_ in receipt.data:
             if name == "dvp":
-                self._end_trade(id_, f"cancelled by {receipt.type}" if body else EXPIRED)
+                self._end_trade(id_, Ending("overruled", receipt.type) if body else _EXPIRED)
         for offer in self._books.offers.values():
             if offer.ended:
                 self._end_shares(offer)
 
-    def _end_trade(self, id_: str, reason: str, *, is_void: bool = False) -> None:
+    def _end_trade(self, id_: str, ending: Ending) -> None:
         if id_ in self._trades:
-            self._end(self._with_deadline(self._trades.pop(id_)[1]), reason, is_void=is_void)
+            self._end(self._with_deadline(self._trades.pop(id_)[1]), ending)
 
     def _queue(self, receipt: Receipt, body: tx.PaymentQueue) -> None:
         id_ = dict(receipt.data)["payment"]
         due_us = None if body.deadline_us is None else self._books.clock_us(body.deadline_us)
-        batch = deals.payment(id_, body, due_us, self._requested_us())
-        batch.request = batch.opened_by = self._request
-        self._payments[id_] = batch
+        row = deals.payment(id_, body, due_us, self._requested_us())
+        self._payments[id_] = replace(row, opened_by=self._request, paid_by=self._request)
 
     def _end_payment(self, receipt: Receipt, body: tx.PaymentCancel | None) -> None:
-        reasons = {"PAYMENT_EXPIRE": EXPIRED, "PAYMENT_CANCEL": f"cancelled by {receipt.client}"}
-        if batch := self._payments.pop(dict(receipt.data)["payment"], None):
-            batch.due_us = self._with_deadline(batch).due_us
-            self._end(batch, reasons.get(receipt.type, ""), is_void=body is not None)
+        if row := self._payments.pop(dict(receipt.data)["payment"], None):
+            ending = _EXPIRED if receipt.type == "PAYMENT_EXPIRE" else _SETTLED
+            ending = Ending("cancelled", receipt.client) if body else ending
+            self._end(self._with_deadline(row), ending)
 
-    def _with_deadline(self, batch: Movement) -> Movement:
+    def _with_deadline(self, row: Movement) -> Movement:
         """A trade or payment with its deadline extended by the time the ledger was paused."""
-        if batch.due_us is None:
-            return batch
-        return replace(batch, due_us=batch.due_us - self._books.clock_us(0))
+        if row.due.at_us is None:
+            return row
+        return replace(row, due=replace(row.due, at_us=row.due.at_us - self._books.clock_us(0)))
 
     _HANDLERS: ClassVar[dict[str, Callable[[Register, Receipt, Any], None]]] = {
         **dict.fromkeys(tx.types_with("cancels trades"), _drop_trades),

@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-from sys import intern
 from typing import Final
+
+from msgspec.structs import replace
 
 from chainsim.checks.money.books import Books
 from chainsim.checks.results import ENVELOPE_CODES, body_in
+from chainsim.results.money.ending import Ending, refusal
 from chainsim.results.money.movement import Leg, Movement
 from chainsim.results.money.rows import deals
 from chainsim.results.money.summary.obligations import Kind
-from chainsim.text.amounts import unit_of
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.references import REPEAT, shown_code
+from nodes.ledger.references import shown_code
 
 PAYMENTS: Final = tx.types_with("payment")
 IMMEDIATE: Final = (PAYMENTS - tx.types_with("queues")) | {"SECURITIES_CANCEL"}
@@ -31,29 +32,12 @@ def row_of(books: Books, body: tx.Body | None, at_us: int) -> Movement | None:
     if isinstance(body, tx.DvpPropose):
         return deals.proposal(books, body, body.deadline_us, at_us)
     if isinstance(body, tx.PaymentQueue):
-        batch = deals.payment(body.id or "", body, body.deadline_us, at_us)
-        batch.is_owed = False
-        return batch
-    if not (movement := _movement(body)):
-        return None
-    kind, leg = movement
-    target, asset = intern(leg.target), intern(leg.asset)
-    batch = Movement(
-        kind=kind,
-        series="",
-        debtor=intern(leg.source),
-        amounts={target: leg.amount},
-        currency=asset,
-        is_owed=False,
-        requested_us=at_us,
-    )
-    if security := books.securities.get(asset):
-        batch.series, batch.currency, batch.unit = asset, "", unit_of(security.terms)
-        batch.amounts[target], batch.quantities = 0, {target: leg.amount}
-    return batch
+        return replace(deals.payment(body.id or "", body, body.deadline_us, at_us), is_owed=False)
+    stated = _kind_and_leg(body)
+    return stated and deals.immediate(books, *stated, at_us)
 
 
-def _movement(body: tx.Body | None) -> tuple[Kind, Leg] | None:
+def _kind_and_leg(body: tx.Body | None) -> tuple[Kind, Leg] | None:
     match body:
         case tx.Transfer() | tx.ForcedTransfer():
             leg = Leg(body.source, body.target, body.amount.asset, body.amount.amount)
@@ -83,11 +67,12 @@ class Requested:
         types = IMMEDIATE if receipt.code == OK else REQUESTING
         if request is None or receipt.type not in types or receipt.code in ENVELOPE_CODES:
             return
-        if batch := row_of(self._books, body_in(request), record.at_us):
-            batch.ended_us, batch.opened_by = record.at_us, request.digest
-            if receipt.code == OK:
-                self.settled.append(batch)
-            else:
-                batch.reason = shown_code(receipt.code, receipt.detail)
-                batch.is_void = batch.reason == REPEAT
-                self.refused.setdefault(request.digest, batch)
+        if not (row := row_of(self._books, body_in(request), record.at_us)):
+            return
+        if receipt.code == OK:
+            ending = Ending("settled", at_us=record.at_us)
+            self.settled.append(replace(row, ending=ending, opened_by=request.digest))
+        else:
+            ending = refusal(shown_code(receipt.code, receipt.detail), record.at_us)
+            row = replace(row, ending=ending, opened_by=request.digest)
+            self.refused.setdefault(request.digest, row)

@@ -7,7 +7,7 @@ and an order in an offer has one with its price. A bid or order that missed its 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -15,22 +15,19 @@ from msgspec.structs import asdict, replace
 
 from chainsim.checks.money import offers, terms
 from chainsim.checks.money.books import Books, Unknown
+from chainsim.checks.money.entries import Share
 from chainsim.results.money.clock import BusinessClock
-from chainsim.results.money.movement import Leg, Movement
+from chainsim.results.money.ending import Ending
+from chainsim.results.money.movement import Due, Movement, Plan
 from chainsim.results.money.rows import deals
-from chainsim.results.money.rows.intentions import Intentions, refusal_of, void
+from chainsim.results.money.rows.intentions import Intentions, refusal_of
+from chainsim.results.money.rows.offers import filled
 from chainsim.results.request_log import RequestRow
-from chainsim.text.amounts import unit_of
-from consensus.types import Digest
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK
 from nodes.ledger.records import Series
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE
-
-NOT_ALLOTTED: Final = "not allotted"
-MISSED_OFFER: Final = "missed the offer's close"
-MISSED_AUCTION: Final = "planned to win, but missed the auction"
 
 _OPERATORS_STEPS: Final = frozenset(
     {"SERIES_DEFINE", "AUCTION_OPEN", "AUCTION_CLOSE", "AUCTION_ALLOT", "OFFER_OPEN", "OFFER_CLOSE"}
@@ -44,8 +41,8 @@ class Sales:
         self._steps: Final = steps
         self._books: Final = books
         self._intentions: Final = intentions
-        self._series: Final = {id_: it.terms for id_, it in books.securities.items()}
-        self._offers: Final = {id_: it.terms for id_, it in books.offers.items()}
+        self._series: Final = {id_: security.terms for id_, security in books.securities.items()}
+        self._offers: Final = {id_: offer.terms for id_, offer in books.offers.items()}
         self._cancelled: Final[set[str]] = set()
         """The offers that the plan cancels."""
         self._openings: Final[dict[str, tuple[RequestRow, tx.AuctionOpen]]] = {}
@@ -56,13 +53,12 @@ class Sales:
         """The position in the plan of each auction's AUCTION_ALLOT."""
         self._sold: Final = {
             id_
-            for id_, it in books.auctions.items()
-            if any(e.allotted for e in it.entries.values())
+            for id_, auction in books.auctions.items()
+            if any(entry.allotted for entry in auction.entries.values())
         }
-        operators = (it for it in steps if it.type in _OPERATORS_STEPS)
-        for step in sorted(
-            operators, key=lambda it: (not it.succeeded, bool(intentions.excuse(it)))
-        ):
+        operators = [step for step in steps if step.type in _OPERATORS_STEPS]
+        operators.sort(key=lambda step: (not step.succeeded, bool(intentions.excuse(step))))
+        for step in operators:
             names_sale = step.type in ("SERIES_DEFINE", "AUCTION_OPEN")  # its bids need rows anyway
             if step.plan and (names_sale or not intentions.expected_refusal(step)):
                 self._note(step, body_of(step.plan))
@@ -80,17 +76,17 @@ class Sales:
             case tx.AuctionClose():
                 self._closes.setdefault(body.auction, body)
             case tx.AuctionAllot():
-                faces = {(it.dealer, it.reference): it.amount for it in body.allotments}
+                faces = {(won.dealer, won.reference): won.amount for won in body.allotments}
                 self._winners.setdefault(body.auction, faces)
                 self._allotting.setdefault(body.auction, step.step)
 
     def _would_cancel(self, step: RequestRow, body: tx.OfferClose) -> bool:
         """Whether a cancellation has no result, and no step before it settles its offer."""
-        earlier = (
-            it.plan for it in self._steps[: step.step] if it.type == "OFFER_SETTLE" and it.plan
-        )
-        return not step.code and all(
-            getattr(body_of(it), "offer", "") != body.offer for it in earlier
+        return not step.code and not any(
+            earlier.type == "OFFER_SETTLE"
+            and earlier.plan
+            and getattr(body_of(earlier.plan), "offer", "") == body.offer
+            for earlier in self._steps[: step.step]
         )
 
     def unallotted(self, clock: BusinessClock) -> Iterator[Movement]:
@@ -103,33 +99,30 @@ class Sales:
             auction, close = books.auctions.get(id_), self._closes.get(id_)
             step, opening = self._openings.get(id_, (None, None))
             face = auction.target if auction else opening.target if opening else 0
-            face = close.amount if close and close.amount else face
-            batch = self._unsold(id_, series, face)
+            row = self._unsold(id_, series, close.amount if close and close.amount else face)
             if auction and auction.status in ("allotted", "settled"):
-                batch.reason = "no bid was accepted"
+                row = replace(row, ending=Ending("no-bid-accepted"))
             elif not auction and step and opening:
                 lag = opening.settlement_days if isinstance(opening.settlement_days, int) else 1
                 day = clock.today(step.due_us)
-                batch.due_date = day and terms.business_day(day, lag, books.closed)
-                batch.reason = refusal_of(step)
-                if excuse := self._intentions.excuse(step):
-                    void(batch, excuse)
+                due = Due(day and terms.business_day(day, lag, books.closed))
+                row = replace(row, due=due, ending=_untimed_refusal(step))
+                row = row.excused(self._intentions.excuse(step))
             if close and not close.amount:
-                void(batch, "planned to accept no bid")
-            batch.is_owed = bool(self._winners.get(id_)) and not batch.is_void
-            yield batch
+                row = row.excused(Ending("planned-unsold"))
+            yield replace(row, is_owed=bool(self._winners.get(id_)) and not row.is_void)
 
     def _unsold(self, id_: str, series: Series, face: int) -> Movement:
         auction = self._books.auctions.get(id_)
+        opening, _ = self._openings.get(id_, (None, None))
         return Movement(
             kind="auction",
             series=series.id,
             reference=id_,
             amounts={series.issuer_account: face},
             currency=series.currency,
-            due_date=auction.due if auction else None,
-            origin=self._openings[id_][0] if id_ in self._openings else None,
-            step=self._allotting.get(id_),
+            due=Due(auction.due if auction else None),
+            plan=Plan(opening, self._allotting.get(id_)),
             is_owed=False,
             is_binding=False,
         )
@@ -140,31 +133,27 @@ class Sales:
         opening = self._openings.get(auction)
         return self._series.get(opening[1].series) if opening else None
 
-    def bids(self, known: Mapping[Digest, Movement]) -> Iterator[Movement]:
-        """Link the ``known`` allotments to their planned bids, and yield void rows for other bids.
+    def bids(self, steps: Iterable[RequestRow]) -> Iterator[Movement]:
+        """Yield a void row for each bid among ``steps``, which have won no allotment.
 
         If planned winners missed an auction, the face value that no other bid took is unsold.
         """
         missed: dict[str, Series] = {}
-        for step in self._steps:
+        for step in steps:
             bid = step.type in ("BID", "BID_REVEAL") and step.plan and body_of(step.plan)
             if step.plan is None or not isinstance(bid, tx.Bid | tx.BidReveal):
                 continue
-            if step.digest in known:
-                known[step.digest].origin = step
-            elif series := self._series_of(bid.auction):
-                reason = self._intentions.excuse(step)
-                if not reason and self._has_missed(bid.auction, (step.plan.party, bid.reference)):
-                    reason, missed[bid.auction] = MISSED_AUCTION, series
-                batch = replace(
-                    deals.allotment(series, bid, bid.amount, 0), origin=step, is_owed=False
-                )
-                void(batch, reason or NOT_ALLOTTED)
-                yield batch
+            if series := self._series_of(bid.auction):
+                excuse = self._intentions.excuse(step)
+                if not excuse and self._has_missed(bid.auction, (step.plan.party, bid.reference)):
+                    excuse, missed[bid.auction] = Ending("missed-auction"), series
+                row = deals.allotment(series, bid, bid.amount, 0)
+                ending = excuse or Ending("not-allotted")
+                yield replace(row, is_owed=False, plan=Plan(step), ending=ending)
         for id_, series in missed.items():
-            sold = sum(it.allotted for it in self._books.auctions[id_].entries.values())
+            sold = sum(entry.allotted for entry in self._books.auctions[id_].entries.values())
             if (face := sum(self._winners[id_].values()) - sold) > 0:
-                yield replace(self._unsold(id_, series, face), reason="winning bids were missing")
+                yield replace(self._unsold(id_, series, face), ending=Ending("winners-missing"))
 
     def _has_missed(self, auction: str, bid: tuple[str, int]) -> bool:
         """Whether a bid was planned to win, and its auction sold only to others."""
@@ -175,11 +164,11 @@ class Sales:
 
     def orders(self, owed: Iterable[Movement]) -> Iterator[Movement]:
         """Yield a row for each planned order in an offer that has none among ``owed``."""
-        filled = Counter(
-            (batch.reference, account)
-            for batch in (owed if self._offers else ())
-            if batch.kind in ("allotment", "buy-back")
-            for account in batch.amounts
+        shares = Counter(
+            (row.reference, account)
+            for row in (owed if self._offers else ())
+            if row.kind in ("allotment", "buy-back")
+            for account in row.amounts
         )
         demand, unfilled = Counter[str](), []
         for step in self._steps:
@@ -189,8 +178,8 @@ class Sales:
             is_valid = step.code in ("", OK, *TOO_LATE) or order.offer not in self._books.offers
             if is_valid and not self._intentions.expected_refusal(step):
                 demand[order.offer] += order.amount.amount
-            if step.succeeded and filled[order.offer, order.cash_account]:
-                filled[order.offer, order.cash_account] -= 1
+            if step.succeeded and shares[order.offer, order.cash_account]:
+                shares[order.offer, order.cash_account] -= 1
             elif series := self._series.get(order.amount.asset):
                 unfilled.append((step, order, series))
         for step, order, series in unfilled:
@@ -199,44 +188,38 @@ class Sales:
     def _order(self, order: tx.Subscribe | tx.Tender, series: Series, demand: int) -> Movement:
         """The row of an order, scaled pro rata if the planned ``demand`` exceeds the offer."""
         opening, sells = self._offers.get(order.offer), isinstance(order, tx.Tender)
-        account, face, cash = order.cash_account, order.amount.amount, None
+        face, cash = order.amount.amount, None
         if opening and demand > opening.amount.amount:
             face = face * opening.amount.amount // demand
         if opening and opening.settlement_date < series.maturity_date:
             with suppress(Unknown):  # the ledger never defined the series
                 price = offers.unit_price(self._books, opening, opening.settlement_date)
                 cash = terms.rounded(series, face * price)
-        ends = (order.securities_account, "") if sells else ("", order.securities_account)
-        return Movement(
-            kind="buy-back" if sells else "allotment",
-            series=series.id,
-            reference=order.offer,
-            debtor=series.issuer_account if sells else "",
-            creditor="" if sells else series.issuer_account,
-            amounts={account: cash},
-            currency=series.currency,
-            quantities={account: face},
-            unit=unit_of(series),
-            deliveries={account: Leg(*ends, series.id, face)},
-            is_owed=False,
-            due_date=opening.settlement_date if opening else None,
-        )
+        accounts = order.cash_account, order.securities_account
+        source, target = accounts[::-1] if sells else accounts
+        row = filled(series, order.offer, [Share(source, target, face, cash, 0)], sells)
+        return replace(row, is_owed=False, due=Due(opening.settlement_date if opening else None))
 
     def _judged_order(
-        self, step: RequestRow, order: tx.Subscribe | tx.Tender, batch: Movement
+        self, step: RequestRow, order: tx.Subscribe | tx.Tender, row: Movement
     ) -> Movement:
-        offer = self._books.offers.get(order.offer)
+        offer, row = self._books.offers.get(order.offer), replace(row, plan=Plan(step=step.step))
         is_closed = offer is not None and offer.status != "OPEN"
         source = order.securities_account if isinstance(order, tx.Tender) else order.cash_account
-        batch.step = step.step
         if excuse := self._intentions.excuse(step):
-            void(batch, excuse)
-        elif order.offer in self._cancelled:
-            void(batch, "cancelled")
-        elif not step.succeeded:
-            batch.reason = refusal_of(step) or (MISSED_OFFER if is_closed else "")
-            is_sale_lost = not batch.reason or (offer is None and order.offer in self._offers)
-            batch.is_owed, batch.is_binding = is_sale_lost, False
-        elif is_closed or (offer and source not in offer.orders):
-            void(batch, NOT_ALLOTTED)
-        return batch
+            return row.excused(excuse)
+        if order.offer in self._cancelled:
+            return row.excused(Ending("cancelled"))
+        if not step.succeeded:
+            ending = _untimed_refusal(step) or (Ending("missed-offer") if is_closed else None)
+            is_sale_lost = not ending or (offer is None and order.offer in self._offers)
+            return replace(row, ending=ending, is_owed=is_sale_lost, is_binding=False)
+        if is_closed or (offer and source not in offer.orders):
+            return row.excused(Ending("not-allotted"))
+        return row
+
+
+def _untimed_refusal(step: RequestRow) -> Ending | None:
+    """The refusal of a step, as the ending of a sale's row that has no time of its own."""
+    ending = refusal_of(step)
+    return ending and replace(ending, at_us=None)

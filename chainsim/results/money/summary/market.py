@@ -62,10 +62,10 @@ def cancelled_by(receipt: Receipt) -> int:
 
 
 def settlement(
-    scenario: Scenario, blocks: Iterable[Block], requests: Requests | None = None
+    scenario: Scenario, blocks: Iterable[Block], requests: Requests, late_us: int
 ) -> Settlement:
-    """Summarises the DvP trades and auctions in ``blocks``, given in order of height. Without
-    ``requests``, it reports no extensions and no late bids."""
+    """Summarises the DvP trades and auctions in ``blocks``, given in order of height. A close or
+    bid is late if it waits longer than ``late_us``."""
     steps: Counter[str] = Counter()
     auctions: list[Receipt] = []
     meter = QueueMeter()
@@ -86,7 +86,6 @@ def settlement(
         for workload in scenario.workload
         if isinstance(workload, AuctionWorkload) and isinstance(workload.bids, str)
     }
-    late_us = scenario.consensus.block_interval + scenario.consensus.request_timeout
     delays = AuctionDelays(requests, late_us)
     if delays.settled_us and (clock := clock_of(scenario)).is_real:
         # After an outage, the ledger's date lags behind the real one.

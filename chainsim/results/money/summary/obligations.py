@@ -8,6 +8,7 @@ from typing import Final, Literal, TypeAlias, get_args
 import msgspec
 
 from chainsim.results.changes.values import Cause
+from chainsim.results.money.ending import Ending, stored_failure
 
 Kind: TypeAlias = Literal[
     "coupon",
@@ -82,7 +83,7 @@ class Comparison(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class Obligation(msgspec.Struct, frozen=True, kw_only=True):
-    """One row of the table of settlements; the fields are those of ``Movement``."""
+    """One row of the table of settlements; the values are those of its ``Movement``."""
 
     kind: Kind
     series: str
@@ -110,6 +111,11 @@ class Obligation(msgspec.Struct, frozen=True, kw_only=True):
     baseline: Comparison | None = None
     limit: Limit | None = None
     """The limit that refused the row, if ``reason`` is E_CAP."""
+
+    @property
+    def failure(self) -> Ending | None:
+        """Why the row failed, or why an attempt to pay it did."""
+        return stored_failure(self.reason) if self.reason else None
 
 
 class Delayed(msgspec.Struct, frozen=True, kw_only=True):

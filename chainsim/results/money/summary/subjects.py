@@ -48,7 +48,7 @@ def summarise(
         key = (batch.kind, batch.series, _shared_reference(batch), batch.currency, batch.outcome)
         groups.setdefault(key, []).append(batch)
     totals = [_total(group, day_us) for group in groups.values()]
-    totals.sort(key=lambda it: it.due_date or date.max)
+    totals.sort(key=lambda total: total.due_date or date.max)
     if by_value:
         totals.sort(key=lambda it: -(it.amount or it.quantity))
     totals.sort(key=lambda it: OUTCOMES.index(it.outcome))
@@ -76,7 +76,7 @@ def late_coupon_days(batches: Iterable[Movement], day_us: int) -> int:
     for batch in batches:
         if batch.kind == "coupon":
             key = (batch.series, batch.reference)
-            business_us = batch.late_us - batch.closed_us
+            business_us = batch.lateness.business_us
             longest_us[key] = max(longest_us[key], business_us, batch.outcome in BREACHES)
     return sum(-(-us // day_us) for us in longest_us.values())
 
@@ -95,7 +95,7 @@ def _latest(batches: Sequence[Movement], day_us: int) -> Iterator[Obligation]:
     """The obligations that have the longest delay, then the largest amount."""
     ranks = (
         (
-            -(batch.delay_us or 0) if batch.is_delayed else -batch.late_us,
+            -(batch.delay_us or 0) if batch.is_delayed else -batch.lateness.us,
             -(amount or 0),
             place,
             account,
@@ -118,7 +118,7 @@ def _shared_reference(batch: Movement) -> str:
 def _total(group: Sequence[Movement], day_us: int) -> Total:
     first = group[0]
     count, amount = _sum(group)
-    tax = sum(sum(batch.taxes.values()) for batch in group)
+    tax = sum(sum(batch.payout.taxes.values()) for batch in group)
     return Total(
         kind=first.kind,
         series=first.series,
@@ -127,14 +127,14 @@ def _total(group: Sequence[Movement], day_us: int) -> Total:
         count=count,
         amount=amount,
         currency=first.currency,
-        due_date=min((batch.due_date for batch in group if batch.due_date), default=None),
-        last_due_date=max((batch.due_date for batch in group if batch.due_date), default=None),
-        late_minutes=business_minutes(max(batch.late_us for batch in group), day_us),
+        due_date=min((batch.due.date for batch in group if batch.due.date), default=None),
+        last_due_date=max((batch.due.date for batch in group if batch.due.date), default=None),
+        late_minutes=business_minutes(max(batch.lateness.us for batch in group), day_us),
         delayed=_delayed([batch for batch in group if batch.is_delayed]),
         tax=tax,
         net=net_of(amount, tax),
-        quantity=sum(sum(batch.quantities.values()) for batch in group),
-        unit=first.unit,
+        quantity=sum(sum(batch.goods.quantities.values()) for batch in group),
+        unit=first.goods.unit,
     )
 
 
@@ -148,7 +148,7 @@ def _delayed(group: Sequence[Movement]) -> Delayed | None:
     if not group:
         return None
     count, amount = _sum(group)
-    planned, ended = [it.planned_us or 0 for it in group], [it.ended_us or 0 for it in group]
+    planned, ended = [it.plan.at_us or 0 for it in group], [it.ended_us or 0 for it in group]
     return Delayed(
         count=count,
         amount=amount,
@@ -160,7 +160,7 @@ def _delayed(group: Sequence[Movement]) -> Delayed | None:
 
 def _row(batch: Movement, account: str, day_us: int) -> Obligation:
     debtor, creditor = batch.sides(account)
-    tax = batch.taxes.get(account, 0)
+    tax = batch.payout.taxes.get(account, 0)
     return Obligation(
         kind=batch.kind,
         series=batch.series,
@@ -169,20 +169,20 @@ def _row(batch: Movement, account: str, day_us: int) -> Obligation:
         creditor=creditor,
         amount=batch.amounts[account],
         currency=batch.currency,
-        quantity=batch.quantities.get(account, 0),
-        due_date=batch.due_date,
-        due_us=batch.due_us,
+        quantity=batch.goods.quantities.get(account, 0),
+        due_date=batch.due.date,
+        due_us=batch.due.at_us,
         outcome=batch.outcome,
         ended_us=batch.ended_us,
-        late_us=batch.late_us,
-        late_minutes=business_minutes(batch.late_us, day_us),
-        reason=batch.reason or batch.refusal,
+        late_us=batch.lateness.us,
+        late_minutes=business_minutes(batch.lateness.us, day_us),
+        reason=batch.reason,
         limit=_limit(batch),
-        planned_us=batch.planned_us,
+        planned_us=batch.plan.at_us,
         delay_us=batch.delay_us,
         tax=tax,
         net=net_of(batch.amounts[account], tax),
-        unit=batch.unit,
+        unit=batch.goods.unit,
         baseline=batch.comparisons.get(account),
     )
 
@@ -194,6 +194,6 @@ def _limit(batch: Movement) -> Limit | None:
         details.SUPPLY_LIMIT: "series",
         details.MINTER_LIMIT: "minter",
     }
-    detail = batch.origin.detail if batch.reason and batch.origin else batch.refusal_detail
-    parsed = details.parse(detail) if detail else None
+    refused = batch.plan.origin if batch.ending else batch.plan.attempt
+    parsed = details.parse(refused.detail) if refused and batch.reason else None
     return limits.get(parsed[0]) if parsed else None

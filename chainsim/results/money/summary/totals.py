@@ -15,7 +15,6 @@ from msgspec.structs import replace
 from chainsim.results.changes import wording
 from chainsim.results.changes.values import MAX_CAUSES, Cause
 from chainsim.results.money.movement import Movement
-from chainsim.results.money.rows.sales import MISSED_AUCTION
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.subjects import summarise
 from chainsim.results.money.summary.values import (
@@ -93,7 +92,7 @@ def overview(table: SettlementTable) -> Settlements:
         if entry.is_second_leg:
             exchanges.update(("due", *entry.parts))
     assets = sorted(totals, key=lambda it: (it in table.units, it))
-    due = [it for it in table.batches if it.outcome in COLUMN_OF]
+    due = [it for it in table.rows if it.outcome in COLUMN_OF]
     return Settlements(
         source="plan" if table.clock.timed else "chain",
         is_compared=is_compared,
@@ -103,7 +102,7 @@ def overview(table: SettlementTable) -> Settlements:
         causes=_causes(table),
         units={it: table.units[it] for it in assets if it in table.units},
         exchanges=dict(exchanges),
-        missed_bids=sum(it.reason == MISSED_AUCTION for it in table.batches),
+        missed_bids=sum(it.ending.kind == "missed-auction" for it in table.rows if it.ending),
         impacts=table.impacts,
     )
 
@@ -111,7 +110,7 @@ def overview(table: SettlementTable) -> Settlements:
 def _entries(table: SettlementTable) -> Iterator[_Entry]:
     """Yield an entry for each row that was due, and one for the second currency of an exchange."""
     is_compared = table.baseline_liquidity is not None
-    for batch in table.batches:
+    for batch in table.rows:
         if not (column := COLUMN_OF.get(batch.outcome)):
             continue
         own: tuple[Part, ...] = (column, "delayed") if batch.is_delayed else (column,)
@@ -122,7 +121,7 @@ def _entries(table: SettlementTable) -> Iterator[_Entry]:
             caused = batch.value_due_to_faults(account) or 0
             yield _Entry(batch.asset, value, sides, parts, delay_us, due_to_faults=caused)
             if batch.kind == "trade" and batch.series in table.currencies:
-                leg = batch.deliveries[account]
+                leg = batch.goods.legs[account]
                 yield _Entry(leg.asset, leg.amount, leg[:2], parts, delay_us, is_second_leg=True)
 
 
@@ -173,10 +172,12 @@ def _by_party(table: SettlementTable, assets: Iterable[str], side: int) -> tuple
 
 
 def _has_missed_close(table: SettlementTable) -> bool:
-    hours, late = table.clock.hours, [it for it in table.batches if it.outcome == "late"]
+    hours, late = table.clock.hours, [it for it in table.rows if it.outcome == "late"]
     if hours is None or not late:
         return False
-    return all(hours.close_after(max(0, (it.due_us or 0) - 1)) <= (it.ended_us or 0) for it in late)
+    return all(
+        hours.close_after(max(0, (it.due.at_us or 0) - 1)) <= (it.ended_us or 0) for it in late
+    )
 
 
 def _causes(table: SettlementTable) -> tuple[Cause, ...]:
@@ -184,7 +185,7 @@ def _causes(table: SettlementTable) -> tuple[Cause, ...]:
     value. Amounts in different assets can't be added, but these shares can."""
     rows = [
         (batch, it.cause, batch.value(account) or it.value or 1)
-        for batch in table.batches
+        for batch in table.rows
         for account, it in batch.comparisons.items()
         if it.cause
     ]

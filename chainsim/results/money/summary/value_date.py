@@ -29,7 +29,7 @@ def value_date(
     for batch in batches:
         if batch.outcome != "open" or _is_awaited(batch, clock, end_us):
             counts[batch.outcome] += len(batch.amounts)
-        if clock.hours and batch.requested_us is not None and batch.outcome in COLUMN_OF:
+        if clock.hours and batch.due.requested_us is not None and batch.outcome in COLUMN_OF:
             payments.append(batch)
     return ValueDate(
         on_time=counts["on-time"],
@@ -43,15 +43,15 @@ def value_date(
 
 
 def _is_awaited(batch: Movement, clock: BusinessClock, end_us: int) -> bool:
-    if batch.requested_us is not None:
+    if batch.due.requested_us is not None:
         return True
-    has_day = batch.due_date is None or clock.start_of(batch.due_date) is not None
-    return has_day and batch.planned_us is not None and batch.planned_us <= end_us
+    has_day = batch.due.date is None or clock.start_of(batch.due.date) is not None
+    return has_day and batch.plan.at_us is not None and batch.plan.at_us <= end_us
 
 
 def cut_off_outcome(batch: Movement) -> str | None:
     """A payment's ``cut_off_outcome`` in the table of requests; None for other rows."""
-    if batch.requested_us is None:
+    if batch.due.requested_us is None:
         return None
     if batch.outcome == "failed" and came_too_late(batch):
         return "expired"
@@ -63,8 +63,8 @@ def _missed_close(payments: Sequence[Movement], tokens: Decimals) -> MissedClose
     missed = [it for it in payments if cut_off_outcome(it) in ("late", "unpaid", "expired")]
     by_sender: dict[str, list[Movement]] = defaultdict(list)
     for batch in missed:
-        if batch.origin and batch.origin.plan:
-            by_sender[batch.origin.plan.party].append(batch)
+        if batch.plan.origin and batch.plan.origin.plan:
+            by_sender[batch.plan.origin.plan.party].append(batch)
     payers = (Payer(party=it, count=len(own), amounts=_cash(own)) for it, own in by_sender.items())
     unsettled = [it for it in missed if it.settled_us is None]
     return MissedClose(
