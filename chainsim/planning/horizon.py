@@ -4,17 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import date, timedelta
-from itertools import pairwise
 from numbers import Real
 from typing import Final, NamedTuple
 
 import msgspec
 
 from chainsim.exit_codes import Refused
-from nodes.ledger.calendar import add_months, is_business_day
+from nodes.ledger.calendar import add_months
 from nodes.ledger.closed_days import ClosedDays
-from scenarios.genesis import closed_days, first_business_day, merged
-from scenarios.plan.openings import hours_of
+from scenarios.plan.openings import business_year, hours_of, planned_days
 from scenarios.schema import Scenario
 from scenarios.weekdays import show_week
 from scenarios.workload.base import HOUR_US
@@ -77,21 +75,15 @@ def horizon_of(
         market_us = round(float(market_hours) * HOUR_US)
     else:
         raise Refused(f"market hours: expected a number from 0.25 to 24, got {market_hours!r}")
-    spec = merged(scenario)
-    first, closed = first_business_day(scenario, spec), closed_days(spec)
+    first, closed, _ = planned_days(scenario)
     if first.year + (years or 1) > date.max.year:
         raise Refused(f"years: the projection can't extend beyond {date.max.year}")
-    starts = [add_months(first, 12 * n) for n in range((years or 1) + 1)]
-    spans = [[a + timedelta(n) for n in range((b - a).days)] for a, b in pairwise(starts)]
-    counted = tuple(
-        Year(len(days), business_days or sum(is_business_day(day, closed) for day in days))
-        for days in spans
-    )
-    basis = (
-        "as given" if business_days else _basis(closed, range(first.year, spans[-1][-1].year + 1))
-    )
+    lengths = (business_year(first, closed, number) for number in range(years or 1))
+    counted = tuple(Year(days, business_days or open_days) for days, open_days in lengths)
+    last = add_months(first, 12 * len(counted)) - timedelta(1)
+    basis = "as given" if business_days else _basis(closed, range(first.year, last.year + 1))
     total = sum(year.business_days for year in counted)
-    return Horizon(market_us, counted, f"{total:,} from {first} to {spans[-1][-1]}: {basis}")
+    return Horizon(market_us, counted, f"{total:,} from {first} to {last}: {basis}")
 
 
 def _basis(closed: ClosedDays, years: range) -> str:

@@ -20,6 +20,7 @@ from chainsim.results.request_log import RequestRow
 from chainsim.results.service.periods import OUTAGE_STATES, Service, State
 from chainsim.results.spans import NEVER_US
 from chainsim.results.tables import Tables
+from scenarios.business_days import CLOCK_DAY_US
 from scenarios.units import PPM
 
 HOUR_US: Final = 3_600_000_000
@@ -133,6 +134,23 @@ def _against_baseline(name: str, tables: Tables) -> Value:
     if isinstance(one, AtLeast):
         return AtLeast(one.value * PPM // other, one.at_most and one.at_most * PPM // other)
     return one * PPM // other
+
+
+def _throughput_against_baseline(tables: Tables) -> Value:
+    """In real days, the planned transactions that were final on their day, against those of the run
+    without faults. A rate would leave out nights, so a longer outage could raise it."""
+    if tables.baseline is None or tables.value_date.day_us != CLOCK_DAY_US:
+        return _against_baseline("throughput", tables)
+    end_of_day = tables.settlements.clock.days.end_after
+    one, other = (
+        sum(
+            (row.final_us or NEVER_US) < end_of_day(row.due_us)
+            for row in run.requests.planned
+            if row.workload is not None
+        )
+        for run in (tables, tables.baseline)
+    )
+    return min(PPM, one * PPM // other) if other else None
 
 
 # Service
@@ -250,7 +268,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "receipts_proven": lambda t: sum(watcher.receipts for watcher in t.watchers),
     "balances_proven": lambda t: sum(watcher.balances for watcher in t.watchers),
     "proven_height": lambda t: min((watcher.height for watcher in t.watchers), default=0),
-    "beside_throughput_ppm": partial(_against_baseline, "throughput"),
+    "beside_throughput_ppm": _throughput_against_baseline,
     "beside_finality_p50_ppm": partial(_against_baseline, "finality_p50"),
     "beside_finality_p99_ppm": partial(_against_baseline, "finality_p99"),
 }

@@ -7,7 +7,6 @@ workload and faults.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from datetime import timedelta
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -15,7 +14,7 @@ from msgspec.structs import replace
 
 from chainsim.results.coalitions import to_halt
 from chainsim.results.downtime.leaders import LeaderFailure, leader_failures
-from chainsim.results.downtime.model import YEAR_HOURS, units_of
+from chainsim.results.downtime.model import units_of
 from chainsim.results.downtime.yearly import Downtime, Failover, downtime, no_quorum, within_hours
 from chainsim.runs.setup import Setup
 from chainsim.trace.recorder import Recorder
@@ -23,12 +22,11 @@ from chainsim.trace.records import Final as Result
 from chainsim.trace.records import Reached
 from consensus.declaration import LEADER_ELECTED
 from consensus.protocol import declaration_of
-from nodes.ledger.calendar import is_business_day
 from nodes.ledger.memo import ExecutionMemo, Memo
 from scenarios import loader
 from scenarios.faults.process import Crash
 from scenarios.genesis_spec import AccountSpec, GenesisSpec, PartySpec
-from scenarios.plan.openings import hours_of, planned_days
+from scenarios.plan.openings import business_year, hours_of, planned_days
 from scenarios.reliability_spec import Reliability
 from scenarios.schema import Scenario, Validator, conduct
 from scenarios.workload.base import HOUR_US
@@ -87,7 +85,7 @@ def yearly_downtime(
     if (hours := hours_of(scenario)) is None:
         return whole
     first, closed, _ = planned_days(scenario)
-    days = sum(is_business_day(first + timedelta(n), closed) for n in range(YEAR_HOURS // 24))
+    days = business_year(first, closed)[1]
     return within_hours(whole, hours.text, hours.clock_us / HOUR_US, days)
 
 

@@ -6,7 +6,7 @@ import datetime
 
 from msgspec import UNSET
 
-from nodes.ledger.calendar import next_business_day
+from nodes.ledger.calendar import add_months, is_business_day, next_business_day
 from nodes.ledger.closed_days import ClosedDays
 from scenarios.business_days import CLOCK_DAY_US, Timetable
 from scenarios.genesis import closed_days, first_business_day, merged
@@ -40,6 +40,13 @@ def hours_of(scenario: Scenario) -> OpeningHours | None:
     coming = tuple(sorted(day for day in closed.holidays if day >= first))
     weeks = StoredWeeks(first, coming, closed.weekend) if has_real_weeks(scenario) else UNSET
     return OpeningHours(calendar.hours, calendar.day, tuple(openings_us), weeks)
+
+
+def business_year(first: datetime.date, closed: ClosedDays, number: int = 0) -> tuple[int, int]:
+    """(days, business days) of the twelve months that begin ``number`` years after ``first``."""
+    start, end = add_months(first, 12 * number), add_months(first, 12 * number + 12)
+    days = [start + datetime.timedelta(offset) for offset in range((end - start).days)]
+    return len(days), sum(is_business_day(day, closed) for day in days)
 
 
 def planned_days(scenario: Scenario) -> tuple[datetime.date, ClosedDays, list[int]]:
