@@ -168,6 +168,11 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """Names of the proposal and vote message types."""
         return (self.proposal.TYPE, *(vote.TYPE for vote in self.votes))
 
+    @property
+    def needed(self) -> tuple[str, ...]:
+        """Names of the message types without which no block is decided, the proposal first."""
+        return self.agreement
+
     @lazy
     def moves(self) -> tuple[str, ...]:
         """Names of the view-change message types."""

@@ -40,6 +40,12 @@ class OpaqueDeclaration(Declaration, frozen=True, kw_only=True, dict=True):
     milestones: Mapping[str, str] = msgspec.field(
         default_factory=lambda: {LEADER_ELECTED: "it became the leader of a term"}
     )
+    replication: tuple[type[Message], ...] = ()
+    """The types among ``others`` that carry a batch and that acknowledge it, if they are known."""
+
+    @property
+    def needed(self) -> tuple[str, ...]:
+        return tuple(kind.TYPE for kind in self.replication)
 
     @property
     def messages(self) -> tuple[type[Message], ...]:

@@ -167,6 +167,8 @@ class Causes:
             yield from self._slow_return(outage)
         elif origin.state == "changing-leader":
             yield self._failed_leader(origin)
+        elif origin.reason.kind == "day-not-opened":
+            yield f"{origin.cause}{self._during(origin)}"
         else:
             yield f"enough validators were running, but nothing was completed{self._during(origin)}"
 

@@ -41,7 +41,7 @@ from chainsim.results.service.periods import Service
 from chainsim.results.service.tracker import ServiceTracker
 from chainsim.results.summary import Baseline, Ending
 from chainsim.results.tables import Tables
-from chainsim.results.window import window_end_us
+from chainsim.results.window import hours_by_day, window_end_us
 from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World
 from chainsim.trace.availability import Availability
@@ -91,8 +91,16 @@ class Measurement:
         self.history: Final = History(context.committee, context.protocol, context.honest)
         self.log: Final = RequestLog(self.history)
         hours = None if plan is None else hours_of(scenario)
-        self.service: Final = ServiceTracker(suite.cluster, self.log, world.faults.fault, hours)
         days = None if plan is None else planned_openings(plan)
+        users = {client_of(step.party) for step in plan or () if step.workload is not None}
+        self.service: Final = ServiceTracker(
+            suite.cluster,
+            self.log,
+            world.faults.fault,
+            hours,
+            users.intersection(context.clients),
+            hours_by_day(scenario, days) if days else {},
+        )
         weeks = None if plan is None else real_weeks_of(scenario)
         self.obligations: Final = Register(
             suite, scenario.calendar.day, days, hours, self.log.planned_us, weeks

@@ -197,7 +197,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def _serving(self) -> Spans:
-        return self.service.spans("serving")
+        return self.service.of_network.spans("serving")
 
     @lazy
     def _outages(self) -> Spans:

@@ -7,14 +7,31 @@ With compressed days, ``duration`` is only a limit, which is often far beyond th
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from datetime import date
+
+from chainsim.results.money.clock import starts_of
 from scenarios.business_days import CLOCK_DAY_US
 from scenarios.opening_hours import OpeningHours
+from scenarios.plan.openings import hours_of, planned_days
 from scenarios.schema import Scenario
 
 
 def has_real_days(scenario: Scenario) -> bool:
     """Whether a business day takes 24 hours of virtual time."""
     return scenario.calendar.day == CLOCK_DAY_US
+
+
+def hours_by_day(
+    scenario: Scenario, openings: Iterable[tuple[int, date]]
+) -> dict[date, tuple[int, int]]:
+    """The opening hours of each day that the plan opens. Without ``calendar.hours``, a real day is
+    open for 24 hours, and a compressed one has none: even a healthy network may open it late."""
+    first, closed, _ = planned_days(scenario)
+    starts = starts_of(openings, {}, first, closed)
+    if hours := hours_of(scenario):
+        return {day: hours.of_day(number) for number, day in enumerate(starts)}
+    return {day: (us, us + CLOCK_DAY_US) for day, us in starts.items() if has_real_days(scenario)}
 
 
 def window_end_us(scenario: Scenario, hours: OpeningHours | None, stopped_us: int) -> int:

@@ -356,6 +356,8 @@ class Hindered(Record, frozen=True, tag="hindered"):
     """Links on which a fault that selects their client may lose or delay requests or replies."""
     shared: tuple[int, int] = (0, 0)
     """``latency_us`` and ``loss_ppm`` without the links of clients that the faults select."""
+    dropped: tuple[tuple[tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()
+    """(message types, links) wherever every message of these types is dropped; none means all."""
 
 
 Queue = Literal["cpu", "requests", "link", "downlink", "disk"]

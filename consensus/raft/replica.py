@@ -39,6 +39,7 @@ class Replica:
 
     DECLARATION: ClassVar[Declaration] = OpaqueDeclaration(
         others=(AppendEntries, AppendReply, RequestVote, VoteReply),
+        replication=(AppendEntries, AppendReply),
         log_record=Entry | TermAndVote,
         fault_model="crash",
         links="ordered",

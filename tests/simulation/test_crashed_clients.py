@@ -34,13 +34,12 @@ def figure_s(name, *faults, protocol="pbft"):
     ],
 )
 def test_the_crash_of_the_waiting_client_does_not_end_an_outage(shared, protocol, own):
-    assert 49.5 < figure_s("longest_recovery", shared, own, protocol=protocol) < 55
+    assert 55 <= figure_s("longest_recovery", shared, own, protocol=protocol) < 55.5
 
 
-@pytest.mark.parametrize(("at", "until", "seconds"), [(4, 60, 50), (20, 40, 20)])
-def test_cutting_off_all_running_clients_is_an_outage(at, until, seconds):
-    faults = fault("isolate", "a", *OTHERS[:-1]), fault("crash", "c", at=at, until=until)
-    assert figure_s("time_down", *faults) == pytest.approx(seconds, abs=0.5)
+@pytest.mark.parametrize("others", [[], [fault("crash", "b")], [fault("isolate", "c")]])
+def test_a_cut_of_all_parties_with_business_counts_from_its_start_whatever_idle_ones_do(others):
+    assert 55 <= figure_s("time_down", fault("isolate", "a", "cb"), *others) < 55.5
 
 
 @pytest.mark.parametrize("crashed", [("a",), OTHERS, ("a", *OTHERS)])

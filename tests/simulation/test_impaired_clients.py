@@ -72,8 +72,9 @@ def test_a_fault_of_the_only_active_client_hides_no_outage(own, shared):
     ],
 )
 def test_a_fault_of_every_client_is_an_outage(protocol, fault):
-    [period] = impaired(payment(fault, RARE_LOSS, protocol=protocol))
-    assert period.length_us == pytest.approx(27 * SECOND, abs=4 * SECOND)
+    [outage] = payment(fault, RARE_LOSS, protocol=protocol).service.outages()
+    assert outage.from_us == 5 * SECOND
+    assert 30 * SECOND <= outage.length_us < 35 * SECOND
 
 
 def test_random_loss_of_all_clients_datagrams_is_an_outage():
@@ -104,5 +105,5 @@ def test_the_back_off_of_a_client_after_its_own_fault_is_no_outage():
 def test_a_bad_link_of_one_client_does_not_excuse_the_wait_of_others(change):
     own = f'{{ kind = "link", from = "dealer-a", {change}, at = "1s", for = "15s" }}'
     shared = '{ kind = "mangle", type = "reply", drop = true, at = "5s", for = "10s" }'
-    [period] = impaired(run(f"{own}, {shared}"))
-    assert period.length_us == pytest.approx(10 * SECOND, abs=SECOND)
+    [outage] = run(f"{own}, {shared}").service.outages()
+    assert outage.length_us == pytest.approx(10 * SECOND, abs=SECOND)

@@ -157,9 +157,9 @@ def test_a_client_that_is_cut_off_does_not_lower_availability():
 
 def test_lost_replies_are_a_stall_although_blocks_are_decided():
     faults = '{ kind = "mangle", type = "reply", drop = true, at = "2s", for = "20s" }'
-    [period] = impaired(run(faults, stop="5s"))
-    assert period.state == "stalled"
-    assert 19 * SECOND < period.length_us < 29 * SECOND
+    [outage] = run(faults, stop="5s").service.outages()
+    assert outage.origin.state == "stalled"
+    assert 20 * SECOND <= outage.length_us < 29 * SECOND
 
 
 @pytest.mark.slow
@@ -220,4 +220,5 @@ def test_back_off_of_ordered_links_after_a_cut_is_named_as_the_cause():
     assert (period.state, period.cause) == ("stalled", "connections recover after a fault")
     assert 2_800_000 <= period.from_us < period.until_us <= 3_900_000
     assert (cut.until_us, cut.cause) == (2_800_000, "all clients are cut off from the validators")
-    assert [it.cause for it in impaired(run(faults, fast, stop="1300ms"))] == [cut.cause]
+    kinds = [period.reason.kind for period in impaired(run(faults, fast, stop="1300ms"))]
+    assert kinds == ["clients-cut-off", "recovering"]

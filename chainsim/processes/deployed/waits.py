@@ -17,7 +17,13 @@ from typing import Final
 
 from chainsim.checks.context import CheckContext
 from chainsim.results.history import History
-from chainsim.results.service.periods import OUTAGE_STATES, Period, extend, overlay, uncovered
+from chainsim.results.service.periods import (
+    OUTAGE_STATES,
+    Period,
+    append_uncovered,
+    overlay,
+    uncovered,
+)
 from chainsim.results.service.reasons import Reason
 from chainsim.results.service.tracker import ServiceTracker
 from chainsim.results.spans import Spans
@@ -139,9 +145,4 @@ def _leaderless(history: History, untraced: Container[NodeId], end_us: int) -> I
 
 def _union(periods: Iterable[Period]) -> list[Period]:
     """Sorts the periods and makes them disjoint; the earlier one wins where two overlap."""
-    found: list[Period] = []
-    for period in sorted(periods, key=lambda it: it.from_us):
-        for part in uncovered([period], found[-1:]):
-            if not found or part.from_us >= found[-1].until_us:
-                extend(found, part)
-    return found
+    return append_uncovered([], sorted(periods, key=lambda period: period.from_us))

@@ -45,10 +45,10 @@ class Delays:
         self._censorship: Final = Censorship(requests, faults)
         self._funds: Final = funds
         self._late_us: Final = late_us
-        self._unserved: Final = requests.service.spans(*OUTAGE_STATES)
+        self._unserved: Final = requests.service.of_network.spans(*OUTAGE_STATES)
         self._outages: Final = [
             replace(it.origin, from_us=it.from_us, until_us=it.until_us)
-            for it in requests.service.outages()
+            for it in requests.service.of_network.outages()
         ]
         self._cut_off_us: Final = {it.id: it.cut_off_us for it in requests.service.clients}
         self._origins: Final[dict[int | None, RequestRow]] = {}

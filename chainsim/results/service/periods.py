@@ -28,6 +28,7 @@ LABELS: Final[dict[State, str]] = {
 }
 """Display names of the states, from best to worst."""
 OUTAGE_STATES: Final[tuple[State, ...]] = ("stalled", "changing-leader", "no-quorum")
+DECISIVE: Final = ("clients-cut-off", "messages-lost", "day-not-opened")
 MAX_CAUSES: Final = 2
 """The number of causes that the explanation of an outage names."""
 
@@ -75,8 +76,14 @@ class Outage(msgspec.Struct, frozen=True):
 
     @property
     def origin(self) -> Period:
-        """The period that best explains the outage: the longest one of the worst state."""
-        return max(self.periods, key=lambda it: (OUTAGE_STATES.index(it.state), it.length_us))
+        """The period that best explains the outage: the longest one of the worst state. A stall
+        whose reason alone rules out service ranks like a loss of the quorum."""
+
+        def rank(period: Period) -> tuple[int, int]:
+            state = "no-quorum" if period.reason.kind in DECISIVE else period.state
+            return OUTAGE_STATES.index(state), period.length_us
+
+        return max(self.periods, key=rank)
 
     @property
     def explanation(self) -> str:
@@ -144,6 +151,17 @@ class Service(msgspec.Struct, frozen=True):
     def availability_ppm(self) -> int:
         """The share of the time in the state ``serving``, rounded down."""
         return self.share_ppm("serving")
+
+    @property
+    def of_network(self) -> Service:
+        """The service as if every day had been opened in time, which is up to one party."""
+        periods = (
+            Period("serving", period.from_us, period.until_us)
+            if period.reason.kind == "day-not-opened"
+            else period
+            for period in self.periods
+        )
+        return replace(self, periods=tuple(periods))
 
     def counted_us(self, from_us: int, until_us: int) -> int:
         """The length of an interval, counting only opening hours if the run has them."""
@@ -223,10 +241,20 @@ def uncovered(periods: Iterable[Period], cover: Sequence[Period]) -> Iterator[Pe
             yield replace(period, from_us=from_us)
 
 
+def append_uncovered(periods: list[Period], later: Iterable[Period]) -> list[Period]:
+    """Append the part of each later period that follows the last of ``periods``; return these."""
+    for period in later:
+        from_us = max(period.from_us, periods[-1].until_us if periods else 0)
+        extend(periods, period if from_us == period.from_us else replace(period, from_us=from_us))
+    return periods
+
+
 def extend(periods: list[Period], period: Period) -> None:
     """Append a period unless it is empty, merging it with an equal neighbour."""
     last = periods[-1] if periods and periods[-1].until_us == period.from_us else None
+    if period.length_us <= 0:
+        return
     if last and (last.state, last.reason) == (period.state, period.reason):
         periods[-1] = replace(last, until_us=period.until_us)
-    elif period.length_us > 0:
+    else:
         periods.append(period)

@@ -12,8 +12,9 @@ from chainsim.text.quantities import plural, seconds
 Kind = Literal[
     "none", "validators-out", "links-cut", "leader-out", "leader-abandoned", "term-lost",
     "first-election", "elections", "recovering", "rounds-apart", "next-round", "reconnecting",
-    "clients-cut-off", "empty-blocks", "queue-stuck", "unexplained", "unanswered", "queue-full",
-    "blocks-full", "windows-full", "untraced", "unrecorded", "recorded",
+    "clients-cut-off", "messages-lost", "day-not-opened", "empty-blocks", "queue-stuck",
+    "unexplained", "unanswered", "queue-full", "blocks-full", "windows-full", "untraced",
+    "unrecorded", "recorded",
 ]  # fmt: skip
 TEMPLATES: Final[dict[Kind, str]] = {
     "links-cut": "links between validators are cut",
@@ -25,6 +26,8 @@ TEMPLATES: Final[dict[Kind, str]] = {
     "next-round": "validators wait for the next round, as lost messages are not sent again",
     "reconnecting": "connections recover after a fault",
     "clients-cut-off": "all clients are cut off from the validators",
+    "messages-lost": "no {subject} message reaches a quorum",
+    "day-not-opened": "the business day {subject} was not opened",
     "empty-blocks": "only empty blocks are decided",
     "queue-stuck": "the {subject} of {nodes} is saturated",
     "unexplained": "a quorum is up, but no request becomes final",
@@ -56,7 +59,7 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
     states: tuple[str, ...] = ()
     """For validators that can't take part: the state of each of ``nodes``, such as ``down``."""
     subject: str = ""
-    """The resource, setting or party that the kind refers to."""
+    """The resource, setting, party, message type or date that the kind refers to."""
     elections: int = 0
     """The number of elections that failed during a change of leader."""
     outlasted_us: int = 0

@@ -43,6 +43,7 @@ def hindered(
     by_fault: dict[int, list[tuple[int, int]]] = {}
     filtered: list[tuple[int, int]] = []
     degraded: list[tuple[int, int]] = []
+    dropped: list[tuple[tuple[str, ...], list[tuple[int, int]]]] = []
     latency_us = shared_us = 0
     shared: set[tuple[int, int]] = set()
     for window in active:
@@ -65,6 +66,8 @@ def hindered(
                     cut[source, target] = None
                     if world.network.ORDERED:
                         cut[target, source] = None
+            if rule.mangler and rule.mangler.action.drop and _filters_all(rule):
+                dropped.append((rule.mangler.action.types, links))
             if rule.flapping:
                 flapping.setdefault(rule.flapping, []).extend(links)
             if not window.touched.counts:
@@ -107,6 +110,7 @@ def hindered(
         named(filtered),
         named(degraded),
         (shared_us, loss_ppm(shared)),
+        tuple((types, named(links)) for types, links in dropped),
     )
 
 
