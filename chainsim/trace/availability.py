@@ -76,15 +76,11 @@ class Availability:
         """The clients that can't reach enough of the working members."""
         self.blocked: frozenset[NodeId] = frozenset()
         """The clients that can get no result: they are cut off, or their messages are filtered."""
-        self.unheard: frozenset[NodeId] = frozenset()
-        """The blocked clients that lose their requests, and not only the replies."""
         self._unlinked: frozenset[NodeId] = frozenset(clients)
         """The clients whose requests reach no working member."""
         self.singled_out: frozenset[NodeId] = frozenset()
         """The clients that are blocked, or whose own links or machines are degraded. What happens
         to all clients singles out none."""
-        self.sound: frozenset[NodeId] = frozenset()
-        """The honest members that form a quorum without slow machines and unreliable links."""
         self.revision = 0
         """Grows whenever the members, their processes or their links change."""
 
@@ -110,11 +106,6 @@ class Availability:
     def quorum_works(self) -> bool:
         """Whether a quorum can exchange votes, and is not replacing its leader."""
         return bool(self.working) and not self.is_changing
-
-    @property
-    def is_unreachable(self) -> bool:
-        """Whether several clients are cut off from a working quorum, and any others are down."""
-        return self._leaves_none(self.cut_off)
 
     @property
     def blocks_all(self) -> bool:
@@ -223,7 +214,6 @@ class Availability:
         self.cut_off = self._clients_on(links.cut, spare)
         self.blocked = self._clients_on(lost, spare)
         outgoing = [link for link in lost if link[0] in clients]
-        self.unheard = self._clients_on(outgoing, spare)
         self._unlinked = (
             self._clients_on(outgoing, len(self.working) - 1)
             if self.working
@@ -238,9 +228,6 @@ class Availability:
             self.singled_out = self.blocked
         else:
             self.singled_out = affected
-        out = {*self.out, *links.machines, *(it for it in committee.ids if it not in self.honest)}
-        unreliable = frozenset((*links.cut, *links.lines))
-        self.sound = frozenset(voters(committee, out, unreliable, gossip=self._gossip))
 
     def _clients_on(self, links: Iterable[Link], spare: int) -> frozenset[NodeId]:
         """The clients that ``links`` join to more than ``spare`` working members, either way."""

@@ -93,6 +93,9 @@ class ClusterState:
         self.before_view_change: Final[list[Callable[[Reached], None]]] = []
         self.before_block: Final[list[Callable[[Executed], None]]] = []
         """Called for the first execution of each height."""
+        self.outage_since_us: Callable[[int], int] = lambda _now_us: 0
+        """Maps the present time to the start of the current outage of the service periods, or to
+        itself without one. Only notes read it; no verdict does."""
 
     def listen(self, recorder: Recorder) -> None:
         subscribe = recorder.subscribe

@@ -102,7 +102,10 @@ class Diagnosis:
         if self._views and quorums and waiting_us is not None:
             since_us = max(waiting_us, quorums[0].since_us, cluster.block_us[cluster.top])
             timeout_us = cluster.timeout_us(quorums[-1], record.at_us)
-            if record.at_us - since_us > self._outage_us and timeout_us > cluster.bounds.timeout_us:
+            is_grown = timeout_us > cluster.bounds.timeout_us
+            if is_grown and record.at_us - since_us > self._outage_us:
+                since_us = max(since_us, cluster.outage_since_us(record.at_us))
+            if is_grown and record.at_us - since_us > self._outage_us:
                 self._outage_us = record.at_us - since_us
                 length = long_duration(self._outage_us)
                 if since_us and since_us == quorums[0].since_us:

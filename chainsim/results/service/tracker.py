@@ -80,6 +80,7 @@ class ServiceTracker:
 
     def listen(self, recorder: Recorder) -> None:
         subscribe, gaps = recorder.subscribe, self._gaps
+        self._cluster.outage_since_us = self._outage_since_us
         for kind in (records.Submitted, records.Refused):
             subscribe(kind, lambda record: gaps.update(record.at_us))
         subscribe(records.Final, self._on_final)
@@ -108,6 +109,10 @@ class ServiceTracker:
         return Service(
             self._with_faults(periods), clients, hours=self.hours or UNSET, down_and_cut_off=both
         )
+
+    def _outage_since_us(self, now_us: int) -> int:
+        outages = self.read(now_us).of_network.outages()
+        return outages[-1].from_us if outages and not outages[-1].is_over else now_us
 
     def _unopened(self, until_us: int) -> Iterator[Period]:
         """The opening hours that passed before the ledger opened their day."""
