@@ -9,7 +9,9 @@ The public names are imported on first use, so that the command line starts quic
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
-from chainsim import _compat  # noqa: F401
+from chainsim import _packages
+
+_packages.check_on_first_use()
 
 __version__: Final = "0.7.0"
 

@@ -9,7 +9,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from chainsim.cli.installation import PACKAGES
+from chainsim._packages import PACKAGES
 
 Result = dict[str, Any]
 

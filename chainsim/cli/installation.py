@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import sys
 from importlib import import_module
-from importlib.util import find_spec
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
+from chainsim import _packages
 from chainsim.exit_codes import Refused
-
-PACKAGES: Final = ("consensus", "nodes", "scenarios", "chainsim")
 
 
 def problem() -> str:
@@ -20,33 +18,7 @@ def problem() -> str:
             "chainsim relies on its assertions, and python -O (or PYTHONOPTIMIZE) strips them: "
             "run it without that option."
         )
-    return misplaced({name: folder_of(name) for name in PACKAGES})
-
-
-def folder_of(package: str) -> Path | None:
-    """The folder that an import of ``package`` would read; None if there is none."""
-    spec = find_spec(package)
-    if spec is None or not spec.origin:
-        return None
-    return Path(spec.origin).resolve().parent
-
-
-def misplaced(folders: dict[str, Path | None]) -> str:
-    """An error message if a package is missing or not next to ``chainsim``; otherwise empty.
-
-    The package names are generic, so another project's ``nodes`` may shadow this one.
-    """
-    own = folders["chainsim"]
-    assert own is not None
-    for package, folder in folders.items():
-        if folder is None:
-            return f"chainsim is incomplete: the package {package!r} is missing beside {own}."
-        if folder.parent != own.parent:
-            return (
-                f"the package {package!r} comes from {folder}, not from beside {own}: "
-                "run from the root of the checkout, or in a virtual environment of its own."
-            )
-    return ""
+    return _packages.problem()
 
 
 def run_from_checkout(command: str, module: str, options: dict[str, Any]) -> int:
@@ -58,8 +30,8 @@ def run_from_checkout(command: str, module: str, options: dict[str, Any]) -> int
     advice = f"chainsim {command} is a tool for contributors: run it from the root of a clone"
     if not roots:
         raise Refused(advice)
-    if folder_of("tools") not in (None, roots[0] / "tools"):  # it would hide the clone's package
-        sys.path.insert(0, str(roots[0]))
+    if _packages.location_of("tools") not in (None, roots[0] / "tools"):
+        sys.path.insert(0, str(roots[0]))  # or it would hide the clone's package
     elif str(roots[0]) not in sys.path:
         sys.path.append(str(roots[0]))
     try:

@@ -10,7 +10,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Final
 
-from chainsim.cli.installation import PACKAGES
+from chainsim._packages import PACKAGES
 
 LOADED: Final[ContextVar[str]] = ContextVar("protocol", default="")
 """``consensus.protocol`` of the scenario that the command loaded last."""

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from chainsim._packages import PACKAGES
 from chainsim.cli import installation
 from chainsim.exit_codes import Refused
 
@@ -34,7 +35,7 @@ def python(*arguments: str, cwd: Path = ROOT) -> subprocess.CompletedProcess[str
 def imports() -> dict[str, set[str]]:
     """For each module of the clone, the names that it imports from ``tests`` and ``tools``."""
     found = {}
-    for package in (*installation.PACKAGES, "tests", "tools"):
+    for package in (*PACKAGES, "tests", "tools"):
         for path in (ROOT / package).rglob("*.py"):
             name = ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__")
             found[name] = {

@@ -6,7 +6,11 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
+from chainsim._packages import PACKAGES, misplaced
 from chainsim.cli import installation
+from tests.unit.cli.conftest import environment
 
 ROOT = Path(__file__).parents[3]
 
@@ -16,14 +20,55 @@ def test_this_checkout_passes_the_startup_checks() -> None:
 
 
 def test_startup_check_names_a_shadowed_or_missing_package() -> None:
-    here, elsewhere = Path("/here"), Path("/elsewhere")
-    folders: dict[str, Path | None] = {name: here / name for name in installation.PACKAGES}
-    assert installation.misplaced(folders) == ""
-    wrong = installation.misplaced({**folders, "nodes": elsewhere / "nodes"})
-    assert "'nodes' comes from /elsewhere/nodes, not from beside /here/chainsim" in wrong
-    assert "package 'scenarios' is missing" in installation.misplaced(
-        {**folders, "scenarios": None}
-    )
+    folders: dict[str, Path | None] = {name: Path("/here", name) for name in PACKAGES}
+    assert misplaced(folders) == ""
+    for other in ("/elsewhere/nodes", "/elsewhere/nodes.py"):
+        wrong = misplaced({**folders, "nodes": Path(other)})
+        assert wrong.startswith(f"{other} hides chainsim's own package 'nodes'")
+    assert "package 'scenarios' is missing" in misplaced({**folders, "scenarios": None})
+
+
+def python_in(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    """Runs Python in a project's folder, which comes before chainsim on the import path."""
+    command, env = [sys.executable, *arguments], environment(PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
+    return subprocess.run(command, cwd=folder, env=env, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("file", "use"),
+    [
+        ("consensus.py", "from chainsim import run"),
+        ("nodes/__init__.py", "import chainsim.testing"),
+        ("scenarios.py", "import chainsim.runs.costs"),
+    ],
+)
+def test_api_and_command_line_name_a_module_that_hides_a_package(
+    tmp_path: Path, file: str, use: str
+) -> None:
+    (tmp_path / file).parent.mkdir(exist_ok=True)
+    (tmp_path / file).write_text("raise SystemExit('imported')")
+    message = f"{tmp_path / file.removesuffix('/__init__.py')} hides chainsim's own package"
+    assert f"ImportError: {message}" in python_in(tmp_path, "-c", use).stderr
+    done = python_in(tmp_path, "-m", "chainsim", "list")
+    assert (done.returncode, done.stderr[: len(message)]) == (2, message)
+
+
+@pytest.mark.slow
+def test_plugin_leaves_a_project_its_own_modules_with_the_names_of_packages(tmp_path: Path) -> None:
+    """With ``-P``, as under the command ``pytest``, the project joins the path after the plugin."""
+    for name in ("consensus", "nodes", "scenarios"):
+        (tmp_path / f"{name}.py").write_text("X = 1")
+    test = "def test_own():\n    assert consensus.X == nodes.X == scenarios.X == 1"
+    (tmp_path / "test_own.py").write_text(f"import consensus, nodes, scenarios\n{test}")
+    done = python_in(tmp_path, "-P", "-m", "pytest", "-q", "-p", "chainsim.pytest_plugin")
+    assert "1 passed" in done.stdout, done.stdout + done.stderr
+
+
+@pytest.mark.slow
+def test_released_path_of_a_moved_module_works_as_the_first_import(tmp_path: Path) -> None:
+    done = python_in(tmp_path, "-c", "import chainsim.cli.house as it; print(it.__name__)")
+    assert done.stdout == "chainsim.cli.installation\n", done.stderr
 
 
 def test_python_without_assertions_is_refused() -> None:

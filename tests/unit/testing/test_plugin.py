@@ -282,12 +282,11 @@ def test_marker_overrides_the_seed_of_a_scenario(cluster, chainsim_seed: int) ->
 
 
 @pytest.mark.slow
-def test_importing_the_plugin_loads_only_the_import_aliases() -> None:
+def test_importing_the_plugin_loads_none_of_the_other_packages() -> None:
     code = """if True:
         import sys, chainsim.pytest_plugin
         print(*[name for name in sys.modules if name.startswith(("chainsim.", "consensus"))])
     """
     command = [sys.executable, "-c", code]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
-    aliases = {"chainsim._compat", "consensus", "consensus._compat", "consensus.module_aliases"}
-    assert set(done.stdout.split()) - aliases == {"chainsim.pytest_plugin"}
+    assert set(done.stdout.split()) == {"chainsim._packages", "chainsim.pytest_plugin"}

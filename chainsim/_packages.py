@@ -1,0 +1,76 @@
+"""Finds another project's ``consensus``, ``nodes`` or ``scenarios`` in place of chainsim's own.
+
+These names are generic, and pytest loads chainsim's plugin into every project. So ``import
+chainsim`` imports none of the three, and they are checked when the first module needs them.
+"""
+
+from __future__ import annotations
+
+import sys
+from importlib import import_module
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Final
+
+PACKAGES: Final = ("consensus", "nodes", "scenarios", "chainsim")
+SELF_CONTAINED: Final = frozenset(
+    {
+        *("pytest_plugin", "__main__", "exit_codes", "text", "text.foreign"),
+        *("cli", "cli.entry", "cli.installation", "cli.output", "cli.own_protocol"),
+    }
+)
+"""The modules that load without the other packages: the plugin, and what the command line needs to
+report a problem."""
+
+
+def location_of(name: str) -> Path | None:
+    """The folder of the package, or the file of the module, that an import of ``name`` gives."""
+    try:
+        spec = find_spec(name)
+    except ValueError:  # a stand-in without a file was put into sys.modules
+        return None
+    places = [*(spec.submodule_search_locations or ()), spec.origin] if spec else []
+    return next((Path(place).resolve() for place in places if place), None)
+
+
+def misplaced(locations: dict[str, Path | None]) -> str:
+    """An error message if a package is missing or not next to ``chainsim``; otherwise empty."""
+    own = locations["chainsim"]
+    assert own is not None
+    for package, location in locations.items():
+        if location is None:
+            return f"chainsim is incomplete: the package {package!r} is missing beside {own}."
+        if location != own.with_name(package):
+            return (
+                f"{location} hides chainsim's own package {package!r}, which is beside {own}. "
+                "Rename it, or use chainsim from a folder and an environment without it."
+            )
+    return ""
+
+
+def problem() -> str:
+    """The reason why chainsim can't import its other packages; empty if it can."""
+    return misplaced({name: location_of(name) for name in PACKAGES})
+
+
+class _FirstUse:
+    """An import hook that finds no module itself. Before the first module that needs the other
+    packages, it raises ``ImportError`` if one is hidden, and else installs the released paths."""
+
+    def __init__(self) -> None:
+        self._is_ready = False
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> None:
+        package, _, module = name.partition(".")
+        if self._is_ready or package != "chainsim" or not module or module in SELF_CONTAINED:
+            return
+        if message := problem():
+            raise ImportError(message, name=name)
+        self._is_ready = True
+        if module != "_compat":
+            import_module("chainsim._compat")
+
+
+def check_on_first_use() -> None:
+    """Makes the first import that needs the other packages check them."""
+    sys.meta_path.insert(0, _FirstUse())
