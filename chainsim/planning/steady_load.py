@@ -13,7 +13,9 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
+from chainsim.results.figures import measure
 from chainsim.results.requests import Requests
+from chainsim.results.tables import Tables
 from nodes.client import QUEUE_FULL
 from scenarios.opening_hours import OpeningHours
 from scenarios.plan.openings import hours_of, real_weeks_of
@@ -38,6 +40,8 @@ NOISE_DIVISOR: Final = 10
 """A backlog counts as steady within ``NOISE_REQUESTS`` plus its size divided by this."""
 NOISE_DEVIATIONS: Final = 3
 """Standard deviations by which random arrivals may further vary a steady backlog."""
+RATES: Final = ("offered_rate", "sent_rate", "final_rate", "throughput")
+"""The figures whose period spans all requests of a run."""
 _WORKLOAD: Final = re.compile(r"workload\[([0-9]+)\]")
 
 
@@ -130,6 +134,13 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
             expect=replace(scenario.expect, receipts=(), balance=(), metric=()),
         )
         return replace(self, scenario=scenario, workloads=longer, stop_us=stop_us)
+
+    def rates(self, tables: Tables) -> dict[str, int]:
+        """The ``RATES`` of the requests that are due during the load. A step at another time, such
+        as the opening of the day, would spread the load over idle hours."""
+        rows = [row for row in tables.requests.rows if self.start_us <= row.due_us < self.stop_us]
+        during = replace(tables, requests=replace(tables.requests, rows=rows))
+        return {name: rate.value for name in RATES if (rate := measure(name, during))}
 
     def backlog(self, requests: Requests) -> Backlog:
         """Compares the lowest backlog in the load's last quarter with that in its second quarter.

@@ -166,9 +166,10 @@ def measure(
     progress: Callable[[object], None] = checkpoint,
 ) -> Row:
     """Runs and measures a scenario to which the overrides in ``point`` are already applied.
-    ``steady`` is the load whose backlog to measure, by default the one that stops last. Raises
+    ``steady`` is the load of a capacity search, whose backlog and rates are measured. Without it,
+    the backlog is that of the load that stops last, and rates cover the whole run. Raises
     ``Abandoned`` after the deadline."""
-    steady = steady or steady_load(scenario)
+    searched, steady = steady, steady or steady_load(scenario)
     meter = Meter(scenario)
     with abandonable():
         simulation = build(scenario, meter.recorder, memoise=True, baseline="shared")
@@ -176,18 +177,19 @@ def measure(
         utilisation = Utilisation(simulation, *period)
         result = simulation.run(progress)
     figures, outcome = result.measures.figures, outcome_of(result)
+    metrics = result.metrics | (searched.rates(result.measures.tables) if searched else {})
     inner = list(product(meter.work, meter.work))
     row = Row(
         point=point,
         seed=scenario.seed,
         exit_code=int(result.exit_code),
         verdict=_verdict(outcome),
-        metrics=result.metrics,
+        metrics=metrics,
         rising=frozenset(name for name, figure in figures.items() if figure.at_least),
         idle=tuple(_idle(result.measures.faults)),
-        offered_per_hour=result.metrics.get("offered_rate"),
-        sent_per_hour=result.metrics.get("sent_rate"),
-        final_per_hour=result.metrics.get("final_rate"),
+        offered_per_hour=metrics.get("offered_rate"),
+        sent_per_hour=metrics.get("sent_rate"),
+        final_per_hour=metrics.get("final_rate"),
         bytes_sent=meter.bytes.total(),
         agreement_messages=sum(meter.messages[link] for link in inner),
         agreement_bytes=sum(meter.bytes[link] for link in inner),

@@ -114,6 +114,20 @@ def test_open_requests_of_a_crashed_client_do_not_count_as_a_growing_backlog(at:
     assert not row.is_growing
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("hours", [', hours="06:30-17:00"', ""])
+def test_rates_of_a_lengthened_load_leave_out_the_hours_since_the_day_opened(hours: str) -> None:
+    day = ("duration=421m", f'calendar={{start=2027-05-03, day="24h"{hours}}}')
+    transfers = '{kind="transfers", rate="20/s", start="420m", stop="25201s"}'
+    workloads = f'workload=[{transfers}, {{kind="days", start="0s"}}]'
+    load = steady_load(network((*day, workloads)), RATE)
+    assert load is not None
+    longer = load.lasting(2 * SECOND_US)
+    row = measure(longer.scenario, (), longer)
+    assert (row.offered_per_hour, row.sent_per_hour) == pytest.approx((72_000, 72_000), rel=0.01)
+    assert row.final_per_hour == row.metrics["throughput"] > 50_000  # the last block ends later
+
+
 def test_long_run_extends_concurrent_loads_and_outlasts_the_faults() -> None:
     loads = ",".join(
         f'{{kind="transfers",rate="50/s",start="{start}s",stop="{stop}s"}}'
