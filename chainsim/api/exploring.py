@@ -19,7 +19,7 @@ from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.generate.budget import explorable
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.journal import Journal, folder_of
+from chainsim.explore.sweep.journal import Journal, folder_of, namesakes
 from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
@@ -107,13 +107,8 @@ def _sweep(
     first, last, out = plan.first, plan.last, plan.out
     title = ", ".join(f"{path}={value}" for path, value in row.items()) or job.base.name
     journal = Journal(folder_of(out, job), job, resume=plan.resume)
-    if journal.is_outdated:
-        observer.note("The protocol's code has changed, so all seeds of this sweep run again.")
-    elif journal.version != __version__:
-        observer.note(
-            f"Version {journal.version} began this sweep, and its results count as recorded. "
-            f"To run all seeds with version {__version__}, leave out --resume."
-        )
+    if plan.resume and (notice := _resumption_notice(journal, job, plan, title)):
+        observer.note(notice)
     with closing(journal), observer.watching_sweep(title, last - first) as show:
 
         def tell(found: Sweep) -> None:
@@ -126,6 +121,27 @@ def _sweep(
             job, first, last, executor, jobs=jobs, journal=journal, tell=tell, search=search
         )
     return report(job, first, row, found), found
+
+
+def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> str:
+    """Says why ``--resume`` uses no saved result, or that another version saved them."""
+    if journal.changed:
+        what = "protocol's code" if journal.changed == "program" else "scenario's schema"
+        return f"The {what} has changed, so all seeds of this sweep run again."
+    if journal.has_results(plan.first, plan.last):
+        if journal.version == __version__:
+            return ""
+        return (
+            f"Version {journal.version} began this sweep, and its results count as recorded. "
+            f"To run all seeds with version {__version__}, leave out --resume."
+        )
+    if not journal.is_new:
+        reason = "its journal has no result for this range of seeds"
+    elif others := namesakes(plan.out, job):
+        reason = f"the journal in {others[0]} is of another scenario text or other settings"
+    else:
+        reason = f"{plan.out} has no journal of it"
+    return f"Nothing to resume for {title}: {reason}. The sweep starts from its first seed."
 
 
 def _saved(

@@ -56,6 +56,7 @@ def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, rele
     assert json.loads(done.stdout)["sweeps"][0]["resumed"] == resumed
     assert journal.read_bytes().startswith(stored)
     assert ("began this sweep" in done.stderr) == (resumed > 0 and header["version"] != __version__)
+    assert ("is of another scenario text or other settings" in done.stderr) == (not resumed)
 
 
 def test_a_released_benchmark_file_loads_without_loss(release: Path) -> None:

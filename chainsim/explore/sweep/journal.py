@@ -13,7 +13,7 @@ from contextlib import suppress
 from hashlib import sha256
 from inspect import getmodule
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final, Literal, TypeVar
 
 import msgspec
 
@@ -60,6 +60,8 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
     chunk: int
     program: str = ""
     """The ``program_digest`` of the protocol; empty in the journals of releases up to 0.4.0."""
+    schema: int = 0
+    """The schema of the base, which ``job`` leaves out; 0 in the journals up to 0.6.0."""
 
 
 def program_digest(protocol: str) -> str:
@@ -81,7 +83,7 @@ def program_digest(protocol: str) -> str:
 
 def base_text(base: Scenario) -> str:
     """Return the scenario as TOML without its ``[explore]`` table, to identify it in a journal."""
-    # The schema and warnings concern only the reading of data files, which is done.
+    # Released journals were hashed without the schema, so the header has it.
     text = resolved_toml(msgspec.structs.replace(base, explore=None, schema=1, warnings=None))
     return text.replace("\nper_usd = 0\n", "\n")  # once loaded, that is the same as no rate
 
@@ -117,10 +119,15 @@ class Journal:
         self.path: Final = folder / NAME
         program = program_digest(job.base.consensus.protocol)
         self._header: Final = Header(
-            version=__version__, job=job_digest(job), chunk=CHUNK, program=program
+            version=__version__,
+            job=job_digest(job),
+            chunk=CHUNK,
+            program=program,
+            schema=job.base.schema,
         )
-        self.is_outdated = False
-        """Whether the protocol's code has changed, so that no saved result is used."""
+        self.is_new: Final = not self.path.exists()
+        self.changed: Literal["", "program", "schema"] = ""
+        """What has changed since the journal was begun, so that no saved result is used."""
         self.version = __version__
         """The version of chainsim that began the journal."""
         self._resumes: Final = resume
@@ -128,7 +135,7 @@ class Journal:
         try:
             folder.mkdir(parents=True, exist_ok=True)
             header = msgspec.json.encode(self._header)
-            if self.path.exists() and (resume or self.path.read_bytes().startswith(header)):
+            if not self.is_new and (resume or self.path.read_bytes().startswith(header)):
                 self._read()
             self._file = self.path.open("ab")
             if self._done:
@@ -141,6 +148,16 @@ class Journal:
     def done(self, first: int, count: int) -> Chunk | None:
         """The saved result of the batch of ``count`` seeds from ``first``, if any."""
         return self._done.get((first, count)) if self._resumes else None
+
+    def has_results(self, first: int, last: int) -> bool:
+        """Whether a sweep of the seeds ``first`` to ``last - 1`` uses any saved result: that of a
+        single seed, or of a batch with the same bounds as one of its own."""
+        for start, count in self._done if self._resumes else ():
+            boundary = start - start % CHUNK
+            batch = max(first, boundary), min(last, boundary + CHUNK)
+            if (start, start + count) == batch or (count == 1 and first <= start < last):
+                return True
+        return False
 
     def add(self, chunk: Chunk, count: int) -> None:
         """Append and flush the result of a chunk of ``count`` seeds, unless it is saved."""
@@ -177,8 +194,11 @@ class Journal:
         self.version = header.version
         if (header.job, header.chunk) != (self._header.job, self._header.chunk):
             raise WrongJournal(f"{self.path} belongs to another sweep: scenario or settings differ")
-        self.is_outdated = header.program not in ("", self._header.program)
-        for line in () if self.is_outdated else complete_lines(lines, Line):
+        if header.program not in ("", self._header.program):
+            self.changed = "program"
+        elif header.schema and header.schema != self._header.schema:
+            self.changed = "schema"
+        for line in () if self.changed else complete_lines(lines, Line):
             if self._header.program and line.chunk.failures:
                 continue  # it may have been fixed in a file that the digest doesn't cover
             if line.format == FORMAT or (line.count > 1 and not line.chunk.failures):
@@ -214,4 +234,14 @@ def as_begun(runs: Path, job: Job, *, any_checks: bool = True, any_sizes: bool =
 
 def folder_of(runs: Path, job: Job) -> Path:
     """The folder of a sweep's journal; hidden, because it isn't a run."""
-    return runs / f".explore-{job.base.name}-{job.strategy}-{job_digest(job)[:8]}"
+    return runs / f"{_stem(job)}-{job_digest(job)[:8]}"
+
+
+def namesakes(runs: Path, job: Job) -> list[Path]:
+    """The folders of other sweeps with the same strategy and name of the base."""
+    own = folder_of(runs, job)
+    return sorted(it for it in runs.glob(f"{_stem(job)}-{'?' * 8}") if it != own)
+
+
+def _stem(job: Job) -> str:
+    return f".explore-{job.base.name}-{job.strategy}"

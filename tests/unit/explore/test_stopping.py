@@ -12,6 +12,7 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim import stopping, wall_clock
 from chainsim.cli import sweeping
@@ -120,6 +121,24 @@ def test_sweep_that_starts_again_runs_all_seeds_and_keeps_the_saved_ones(in_seed
     assert (again.runs, again.resumed) == (2, 0)
     assert swept(tmp_path).resumed == 5
     assert (tmp_path / "journal.jsonl").read_text().count('"count"') == 5
+
+
+@pytest.mark.parametrize(("first", "last"), [(0, 5), (0, 3), (0, 20), (2, 5), (16, 20)])
+@pytest.mark.parametrize("limit_s", [None, 1], ids=["batch", "singly"])
+def test_journal_knows_whether_a_sweep_will_use_it(in_seed, clock, tmp_path, first, last, limit_s):
+    swept(tmp_path, limit_s=limit_s)
+    job = a_job("random")
+    with closing(Journal(tmp_path, job, resume=True)) as journal:
+        promised = journal.has_results(first, last)
+        assert promised == bool(sweep(job, first, last, Here(), journal=journal).resumed)
+
+
+def test_results_saved_under_another_schema_are_dropped(in_seed, clock, tmp_path):
+    swept(tmp_path)
+    job = a_job("random")
+    later = replace(job, base=replace(job.base, schema=3))
+    with closing(Journal(tmp_path, later, resume=True)) as journal:
+        assert (journal.changed, journal.has_results(0, 5)) == ("schema", False)
 
 
 @pytest.mark.parametrize("change", ["result", "version"])
