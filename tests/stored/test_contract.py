@@ -21,6 +21,8 @@ OUTPUTS = [
 STRESS_TEST = STORED / "4401baa/stress-test"
 LAST_DOCUMENTED = "4401baa"
 """The last release in which a mention on any page or in an example made a name public."""
+HOMONYMS = {"chainsim.results.obligations.batch:EXPIRED"}
+"""Listed by mistake: the page meant a payment's status in ``chainsim submit``."""
 
 
 def resolves(name: str) -> bool:
@@ -48,7 +50,7 @@ def test_public_api_page_shows_only_public_names() -> None:
 @pytest.mark.parametrize("commit", releases_with("documented.txt"))
 def test_names_in_released_docs_and_examples_import_at_their_old_paths(commit: str) -> None:
     released = (STORED / commit / "documented.txt").read_text("utf-8").split()
-    missing = [name for name in released if not resolves(name)]
+    missing = [name for name in released if name not in HOMONYMS and not resolves(name)]
     assert not missing, " ".join(missing)
 
 
