@@ -14,7 +14,6 @@ from chainsim.results.money.summary.row_wording import time_scale
 from chainsim.results.money.summary.values import COLUMNS, Column, Line, Settlements, Sum
 from chainsim.results.summary import RunSummary
 from chainsim.text.quantities import long_duration
-from nodes.ledger.codes import E_LATE
 
 ANYWAY: Final = "also without the faults"
 MAX_UNFOLDED: Final = 3
@@ -113,9 +112,6 @@ def _notes(summary: RunSummary) -> Iterator[str]:
         yield "an exchange of two currencies counts in both"
     if any(it.kind == "refund" for it in found.details.totals):
         yield "a refund of reserved cash counts as a payment of the issuer"
-    failures = filter(None, (row.failure for row in found.details.worst))
-    if any(it.kind == "missed-offer" or it.code == E_LATE for it in failures):
-        yield "if an order missed an oversubscribed offer, other orders took its share"
     if found.count("delayed"):
         yield "“Delayed” is later than planned, but before the deadline"
     if found.count("late"):

@@ -260,9 +260,36 @@ def test_order_that_misses_its_offer_fails_with_the_absence_as_its_cause():
     assert list(map(wording.cause, summary.money.causes)) == ["birch was absent"]
 
 
-def test_order_that_misses_an_oversubscribed_offer_fails_with_its_planned_share():
-    summary = run(OFFER, down("birch", 9, 14), 'workload[1].min_order="2000.00 EUR"')
-    assert euros(summary) == {"on_time": 1900, "failed": 950}
+def test_order_that_others_replace_in_an_offer_is_amber_and_no_failure():
+    summary = run(OFFER, down("birch", 9, 14), BESIDE, 'workload[1].min_order="2000.00 EUR"')
+    assert euros(summary) == {"on_time": 1900}
+    assert (summary.money.missed_orders, summary.money.impacts[0].value_failed_or_late) == (1, 0)
+    assert "missed-bids" in summary.outcome.concerns
+
+
+@pytest.mark.parametrize(
+    ("fault", "values"),
+    [
+        (down("birch", 9, 14), {"on_time": 1900, "failed": 950}),
+        (down("birch cb", 9.5), {"failed": 2850}),
+    ],
+)
+def test_order_that_others_replace_in_part_fails_only_with_what_stays_unsold(fault, values):
+    settings = 'workload[1].amount="3000.00 EUR"', 'workload[1].min_order="2000.00 EUR"'
+    assert euros(run(OFFER, fault, *settings)) == values
+
+
+@pytest.mark.parametrize("sale", [AUCTION, OFFER], ids=["auction", "offer"])
+@pytest.mark.parametrize(
+    "limit",
+    [
+        'genesis.policies.programme_cap="1000.00 USD"',
+        'genesis.series[1].rules.supply_limit="1000.00 EUR"',
+    ],
+)
+def test_issue_that_a_limit_refuses_counts_for_the_issuer(sale, limit):
+    payers = run(sale, limit).money.payers
+    assert [line.party for line in payers if line.failed] == ["treasury"]
 
 
 def test_payment_that_fails_in_both_runs_is_not_attributed_to_the_outage():

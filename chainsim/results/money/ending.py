@@ -30,6 +30,7 @@ Excuse = Literal[
     "never-agreed",
     "not-allotted",
     "missed-auction",
+    "replaced",
     "not-due",
     "only-without-faults",
 ]
@@ -52,6 +53,7 @@ _PHRASES: Final[dict[Failure | Excuse, str]] = {
     "never-agreed": "never agreed",
     "not-allotted": "not allotted",
     "missed-auction": "planned to win, but missed the auction",
+    "replaced": "replaced by other orders",
     "not-due": "not due before the run ended",
     "only-without-faults": "owed only without the faults",
 }

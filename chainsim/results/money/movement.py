@@ -14,6 +14,7 @@ from chainsim.results.money.ending import Ending
 from chainsim.results.money.summary.obligations import BREACHES, Comparison, Kind, Outcome
 from chainsim.results.request_log import RequestRow
 from consensus.types import Digest
+from nodes.ledger.codes import E_CAP
 
 _EMPTY: Final[Mapping[str, Any]] = MappingProxyType({})
 """A default that all movements share, since a run may have a million."""
@@ -72,7 +73,7 @@ class Plan(msgspec.Struct, frozen=True, gc=False):
     at_us: int | None = None
     """When the scenario planned to settle it."""
     attempt: RequestRow | None = None
-    """The first step that tried to pay it and did not succeed."""
+    """The step that a limit on issuance refused, or else the first that failed to pay it."""
 
 
 class Lateness(msgspec.Struct, frozen=True, gc=False):
@@ -176,6 +177,17 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         if account in self.payout.cash_accounts:
             return self.debtor, self.payout.cash_accounts[account]
         return (account, self.creditor) if self.creditor else (self.debtor, account)
+
+    def responsible(self, account: str) -> str:
+        """The account for which a row counts as a payment: that of its debtor or, if a limit on
+        issuance held up an issue, that of the issuer."""
+        debtor, creditor = self.sides(account)
+        if self.kind not in ("allotment", "auction") or self.outcome not in BREACHES:
+            return debtor
+        ending, attempt = self.ending, self.plan.attempt
+        has_own_reason = ending and (not self.is_owed or ending.kind in ("lapsed", "overruled"))
+        codes = ending and ending.code, attempt and not has_own_reason and attempt.code
+        return creditor if E_CAP in codes else debtor
 
     def accounts(self, account: str) -> tuple[str, str]:
         """(source, target) of a row's value. A refund only releases the holder's own cash."""

@@ -112,7 +112,7 @@ class SettlementLog:
             # In a run with a plan, only an attacker sends requests that have no origin.
             if digest not in known and (origin.plan is None if origin else not clock.timed):
                 rows.append(linked(row, origin))
-        trades, attempts = Trades(rows, steps, intentions), Attempts(steps)
+        trades, attempts = Trades(rows, steps, intentions), Attempts(steps, requests.rows)
         return SettlementTable(
             rows=[deadlines.judge(attempts.planned(trades.followed(row))) for row in rows],
             clock=clock,

@@ -11,7 +11,7 @@ from chainsim.results.money.movement import Movement
 from chainsim.results.request_log import RequestRow
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import E_FUNDS
+from nodes.ledger.codes import E_CAP, E_FUNDS
 from scenarios.plan.order import body_of
 
 PAYING: Final = tx.types_with("meets obligations")
@@ -23,8 +23,8 @@ Subject = tuple[str, ...]
 class Attempts:
     """The planned steps that pay obligations, or that put them into the queue."""
 
-    def __init__(self, steps: Iterable[RequestRow]) -> None:
-        """``steps`` are sorted by time."""
+    def __init__(self, steps: Iterable[RequestRow], sent: Iterable[RequestRow]) -> None:
+        """``steps`` are sorted by time. ``sent`` also has the refusals of repeated steps."""
         self._paid: Final[dict[Digest, RequestRow]] = {}
         """For each successful step: itself, or an earlier attempt that it made up for."""
         self._unmet: Final[dict[Subject, RequestRow]] = {}
@@ -37,6 +37,7 @@ class Attempts:
                 self._failed.setdefault(subject := _paid_by(step), step)
                 if step.code in ("", E_FUNDS):
                     self._unmet.setdefault(subject, step)
+        self._failed.update((_paid_by(step), step) for step in sent if step.code == E_CAP)
 
     def planned(self, row: Movement) -> Movement:
         """The row with the step that was to pay it, and with the first one that failed to."""
@@ -49,7 +50,7 @@ class Attempts:
 
 
 def _paid_by(step: RequestRow) -> Subject:
-    """Identifies the obligations that a planned transaction pays."""
+    """Identifies the obligations that a planned transaction pays, or the sale that it opens."""
     match body_of(step.plan) if step.plan else None:
         case tx.CouponPay(series=series, number=number):
             return "coupon", series, str(number)
@@ -57,7 +58,7 @@ def _paid_by(step: RequestRow) -> Subject:
             return "redemption", series, ""
         case tx.DvpSettle(id=id_):
             return "trade", id_
-        case tx.AuctionSettle(auction=id_) | tx.OfferSettle(offer=id_):
+        case tx.AuctionSettle(auction=id_) | tx.OfferSettle(offer=id_) | tx.OfferOpen(id=id_):
             return "sale", id_
     return ()
 

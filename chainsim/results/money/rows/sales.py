@@ -1,7 +1,8 @@
 """The rows of auctions and offers that no obligation covers.
 
 An allotment is owed only once it is made. Until then an auction has one row with its face value,
-and an order in an offer has one with its price. A bid or order that missed its sale keeps a row.
+and an order in an offer has one with its price. A bid or order that missed its sale keeps a row,
+but only the face value that stays unsold fails.
 """
 
 from __future__ import annotations
@@ -24,10 +25,10 @@ from chainsim.results.money.rows.intentions import Intentions, refusal_of
 from chainsim.results.money.rows.offers import filled
 from chainsim.results.request_log import RequestRow
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
 from nodes.ledger.records import Series
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import TOO_LATE
+
+Order = tx.Subscribe | tx.Tender
 
 _OPERATORS_STEPS: Final = frozenset(
     {"SERIES_DEFINE", "AUCTION_OPEN", "AUCTION_CLOSE", "AUCTION_ALLOT", "OFFER_OPEN", "OFFER_CLOSE"}
@@ -170,53 +171,81 @@ class Sales:
             if row.kind in ("allotment", "buy-back")
             for account in row.amounts
         )
-        demand, unfilled = Counter[str](), []
+        allotted = {id_ for id_, _ in shares}
+        demand = Counter({id_: offer.demand for id_, offer in self._books.offers.items()})
+        unfilled, left_out = [], Counter[str]()
         for step in self._steps:
             order = step.type in ("SUBSCRIBE", "TENDER") and step.plan and body_of(step.plan)
-            if not isinstance(order, tx.Subscribe | tx.Tender):
+            if not isinstance(order, Order):
                 continue
-            is_valid = step.code in ("", OK, *TOO_LATE) or order.offer not in self._books.offers
-            if is_valid and not self._intentions.expected_refusal(step):
-                demand[order.offer] += order.amount.amount
             if step.succeeded and shares[order.offer, order.cash_account]:
                 shares[order.offer, order.cash_account] -= 1
-            elif series := self._series.get(order.amount.asset):
-                unfilled.append((step, order, series))
-        for step, order, series in unfilled:
-            yield self._judged_order(step, order, self._order(order, series, demand[order.offer]))
+            elif order.amount.asset in self._series:
+                ending = self._ending(step, order, order.offer in allotted)
+                is_left_out = ending is not None or order.offer in allotted
+                unfilled.append((step, order, ending, is_left_out))
+                if not step.succeeded and not (ending and ending.is_void):
+                    (left_out if is_left_out else demand)[order.offer] += order.amount.amount
+        for step, order, ending, is_left_out in unfilled:
+            id_, face = order.offer, order.amount.amount
+            if id_ not in self._offers or (ending and ending.is_void):
+                yield self._order(step, order, face, ending)
+                continue
+            size = self._offers[id_].amount.amount
+            if not is_left_out:
+                yield self._order(step, order, _scaled(face, size, demand[id_]), ending)
+            elif unsold := _scaled(face, max(0, size - demand[id_]), left_out[id_]):
+                yield self._order(step, order, unsold, ending)
+            else:
+                yield self._order(step, order, face, Ending("replaced", step.code))
 
-    def _order(self, order: tx.Subscribe | tx.Tender, series: Series, demand: int) -> Movement:
-        """The row of an order, scaled pro rata if the planned ``demand`` exceeds the offer."""
-        opening, sells = self._offers.get(order.offer), isinstance(order, tx.Tender)
-        face, cash = order.amount.amount, None
-        if opening and demand > opening.amount.amount:
-            face = face * opening.amount.amount // demand
+    def _ending(self, step: RequestRow, order: Order, is_allotted: bool) -> Ending | None:
+        """Why an order that has no allotment will never get one; None if it still may."""
+        offer = self._books.offers.get(order.offer)
+        is_closed = offer is not None and offer.status != "OPEN"
+        if excuse := self._intentions.excuse(step):
+            return excuse
+        if order.offer in self._cancelled:
+            return Ending("cancelled")
+        if not step.succeeded:
+            return _untimed_refusal(step) or (Ending("missed-offer") if is_closed else None)
+        is_withdrawn = offer is not None and _ends(order)[0] not in offer.orders
+        return Ending("not-allotted") if is_closed or is_allotted or is_withdrawn else None
+
+    def _order(self, step: RequestRow, order: Order, face: int, ending: Ending | None) -> Movement:
+        """The row of ``face`` of an order. It is owed if a timely offer would have taken it."""
+        series, opening, cash = (
+            self._series[order.amount.asset],
+            self._offers.get(order.offer),
+            None,
+        )
         if opening and opening.settlement_date < series.maturity_date:
             with suppress(Unknown):  # the ledger never defined the series
                 price = offers.unit_price(self._books, opening, opening.settlement_date)
                 cash = terms.rounded(series, face * price)
-        accounts = order.cash_account, order.securities_account
-        source, target = accounts[::-1] if sells else accounts
-        row = filled(series, order.offer, [Share(source, target, face, cash, 0)], sells)
-        return replace(row, is_owed=False, due=Due(opening.settlement_date if opening else None))
+        never_opened = opening is not None and order.offer not in self._books.offers
+        is_lost = not step.succeeded and (ending is None or (never_opened and not ending.is_void))
+        share = Share(*_ends(order), face, cash, reserved=0)
+        return replace(
+            filled(series, order.offer, [share], is_buyback=isinstance(order, tx.Tender)),
+            is_owed=is_lost,
+            is_binding=step.succeeded,
+            due=Due(opening.settlement_date if opening else None),
+            ending=ending,
+            plan=Plan(step=step.step),
+        )
 
-    def _judged_order(
-        self, step: RequestRow, order: tx.Subscribe | tx.Tender, row: Movement
-    ) -> Movement:
-        offer, row = self._books.offers.get(order.offer), replace(row, plan=Plan(step=step.step))
-        is_closed = offer is not None and offer.status != "OPEN"
-        source = order.securities_account if isinstance(order, tx.Tender) else order.cash_account
-        if excuse := self._intentions.excuse(step):
-            return row.excused(excuse)
-        if order.offer in self._cancelled:
-            return row.excused(Ending("cancelled"))
-        if not step.succeeded:
-            ending = _untimed_refusal(step) or (Ending("missed-offer") if is_closed else None)
-            is_sale_lost = not ending or (offer is None and order.offer in self._offers)
-            return replace(row, ending=ending, is_owed=is_sale_lost, is_binding=False)
-        if is_closed or (offer and source not in offer.orders):
-            return row.excused(Ending("not-allotted"))
-        return row
+
+def _ends(order: Order) -> tuple[str, str]:
+    """The account from which an order reserves, and the one that gets what it asks for."""
+    if isinstance(order, tx.Tender):
+        return order.securities_account, order.cash_account
+    return order.cash_account, order.securities_account
+
+
+def _scaled(face: int, available: int, demand: int) -> int:
+    """An order's pro-rata share of what is available."""
+    return face * available // demand if demand > available else face
 
 
 def _untimed_refusal(step: RequestRow) -> Ending | None:

@@ -93,6 +93,7 @@ def overview(table: SettlementTable) -> Settlements:
             exchanges.update(("due", *entry.parts))
     assets = sorted(totals, key=lambda it: (it in table.units, it))
     due = [it for it in table.rows if it.outcome in COLUMN_OF]
+    endings = Counter(row.ending.kind for row in table.rows if row.ending)
     return Settlements(
         source="plan" if table.clock.timed else "chain",
         is_compared=is_compared,
@@ -102,7 +103,8 @@ def overview(table: SettlementTable) -> Settlements:
         causes=_causes(table),
         units={it: table.units[it] for it in assets if it in table.units},
         exchanges=dict(exchanges),
-        missed_bids=sum(it.ending.kind == "missed-auction" for it in table.rows if it.ending),
+        missed_bids=endings["missed-auction"] + endings["replaced"],
+        missed_orders=endings["replaced"] or msgspec.UNSET,
         impacts=table.impacts,
     )
 
@@ -127,7 +129,7 @@ def _entries(table: SettlementTable) -> Iterator[_Entry]:
 
 def _sides(batch: Movement, account: str) -> tuple[str, str]:
     """A mint or burn counts for its one account on both sides; unsold securities have no payer."""
-    debtor, creditor = batch.sides(account)
+    debtor, creditor = batch.responsible(account), batch.sides(account)[1]
     return debtor or (creditor if batch.kind == "mint" else ""), creditor or debtor
 
 

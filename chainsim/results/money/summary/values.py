@@ -153,7 +153,9 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     exchanges: dict[Part, int] = {}
     """For each part, the trades of two currencies; each counts in the lines of both."""
     missed_bids: int = 0
-    """The number of bids that were planned to win, and missed an auction that went ahead."""
+    """The number of planned winners that missed an auction, and of ``missed_orders``."""
+    missed_orders: int | msgspec.UnsetType = msgspec.UNSET
+    """The number of orders that did not get into an offer which other orders filled."""
     impacts: tuple[Impact, ...] = ()
     """What the faults cost, the home currency first; empty without ``expect.beside``."""
 

@@ -130,9 +130,12 @@ def extra(found: Settlements) -> str:
 
 
 def missed_bids(found: Settlements) -> str:
-    """A phrase on the planned winners that missed their auctions; empty if there is none."""
-    count = found.missed_bids
-    return f"{plural(count, 'bid')} that would have won missed the auction" if count else ""
+    """A phrase on the bids and orders that their sales went ahead without; empty without any."""
+    orders = found.missed_orders or 0
+    bids = found.missed_bids - orders
+    phrases = [f"{plural(bids, 'bid')} that would have won missed the auction"] * bool(bids)
+    phrases += [f"{plural(orders, 'order')} missed an offer that others filled"] * bool(orders)
+    return " and ".join(phrases)
 
 
 def changed(changes: Changes, *, with_party: bool = True) -> str:
