@@ -129,4 +129,5 @@ class Expect(Table, frozen=True, kw_only=True):
     obligations: Literal["on-time", "paid"] | None = None
     """``on-time``: no coupon, redemption, allotment, queued payment or planned trade may be unpaid,
     failed or late. ``paid``: all that became binding on the ledger must settle, though perhaps
-    late. Left out: they are reported, and don't fail the run."""
+    late. Left out: they are reported, and don't fail the run. Transfers are no obligations; the
+    metric ``final_by_value_date_ppm`` covers both."""

@@ -61,6 +61,7 @@ from scenarios.timetable import timetable_of
 from scenarios.validation.closed_days import closed_day_warnings
 from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
+from scenarios.validation.expect import placement_warnings
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.issue_rates import rate_warnings
 from scenarios.validation.old_rules import upgrade_warnings
@@ -189,7 +190,7 @@ def load_text(
         read += (*notation.warnings(imported), *code_warnings(document))
         read += (*parsed.warnings, *override_warnings(scenario, parsed))
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
-        read += market_warnings(scenario)
+        read += (*market_warnings(scenario), *placement_warnings(scenario))
         read += scripted_rate_warnings(scenario)
         read += rollover_warnings(scenario, programmes.auctions)
         read += closed_day_warnings(scenario, timetable_of(scenario, drawn=False))

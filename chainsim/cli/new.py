@@ -80,8 +80,11 @@ safety = "holds"
 liveness = "recovers"                     # all requests must become final …
 within = "20s"                            # … within this time after the last fault ends
 sometimes = ["view-change"]               # events that must occur at least once
-obligations = "on-time"                   # no coupon, redemption or trade is late or unpaid
 beside = "undisturbed"                    # also run without the faults, and show the differences
+
+[[expect.metric]]
+name = "final_by_value_date_ppm"          # the share of transfers, trades, coupons … on time
+value = 1000000                           # in millionths: none is late, unpaid or refused
 """
 
 

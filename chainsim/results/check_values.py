@@ -85,10 +85,12 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     wanted: str
     got: str
     applicable: bool = True
-    """False if the protocol doesn't show what is expected; ``ok`` is then vacuously true."""
+    """False if the run can't show what is expected; ``ok`` is then vacuously true."""
     subject: Subject | None = None
     readable: Shown | msgspec.UnsetType = msgspec.UNSET
     """Set where it differs from ``wanted`` and ``got``, which are in a scenario's notation."""
+    covered: str = ""
+    """What the expectation examined, and what it left out."""
 
     @property
     def shown(self) -> Shown:

@@ -191,6 +191,20 @@ def _obligations(outcome: str, tables: Tables) -> Value:
     return sum(len(batch.amounts) for batch in tables.obligations if batch.outcome == outcome)
 
 
+def _late_coupon_days(tables: Tables) -> Value:
+    days = late_coupon_days(tables.obligations, tables.value_date.day_us)
+    is_unpaid = any(it.kind == "coupon" and it.outcome == "unpaid" for it in tables.obligations)
+    return AtLeast(days) if is_unpaid else days
+
+
+def _longest_delay(tables: Tables) -> Value:
+    """The longest delay of an obligation; a lower bound while another one is unpaid."""
+    delays_us = [it.delay_us for it in tables.obligations if it.delay_us is not None]
+    if not delays_us:
+        return None
+    return AtLeast(max(delays_us)) if _obligations("unpaid", tables) else max(delays_us)
+
+
 def _by_value_date(tables: Tables) -> Value:
     counts = tables.value_date
     if not (total := counts.total + counts.waiting):
@@ -242,14 +256,12 @@ FORMULAS: Final[dict[str, Formula]] = {
     "recovery_target": lambda t: t.value_date.day_us // RECOVERIES_PER_DAY,
     "final_by_value_date_ppm": _by_value_date,
     "payments_missed_close": lambda t: it.count if (it := t.value_date.missed_close) else None,
-    "late_coupon_days": lambda t: late_coupon_days(t.obligations, t.value_date.day_us),
+    "late_coupon_days": _late_coupon_days,
     "obligations_unpaid": partial(_obligations, "unpaid"),
     "obligations_failed": partial(_obligations, "failed"),
     "obligations_late": partial(_obligations, "late"),
     "obligations_delayed": lambda t: sum(len(it.amounts) for it in t.obligations if it.is_delayed),
-    "obligation_delay_max": lambda t: max(
-        (it.delay_us for it in t.obligations if it.delay_us is not None), default=None
-    ),
+    "obligation_delay_max": _longest_delay,
     "dvp_settled": lambda t: sum(
         it.kind == "trade" and it.settled_us is not None for it in t.obligations
     ),

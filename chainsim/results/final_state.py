@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache
 
 from chainsim.checks.context import BalanceKey, LedgerStatus, NodeStatus, RunEnd
+from chainsim.results.run_result import receipts_of
 from chainsim.simulation.world import World
 from consensus.common.waits import Idle
 from consensus.types import NodeId
+from nodes.block import Block
 from nodes.client import Client
 from nodes.ledger.execution import Ledger
 from nodes.validator import Validator
@@ -86,12 +90,23 @@ def ledger_status(validator: Validator) -> LedgerStatus:
     return LedgerStatus(height=validator.ledger.height, balances=balances_of(validator.ledger))
 
 
-def balance_of(end: RunEnd) -> Callable[[str, str, str], int]:
-    """Returns a function that looks up final balances at the most advanced honest validator."""
-    if not end.ledgers:
-        return lambda account, asset, partition: 0
-    balances = max(end.ledgers.values(), key=lambda ledger: ledger.height).balances
-    return lambda account, asset, partition: balances.get((account, asset, partition), 0)
+def agreed_balance(
+    end: RunEnd, chain: Sequence[Block], opening: Mapping[BalanceKey, int]
+) -> Callable[[str, str, str], int]:
+    """Returns a function that looks up a balance after the last block of ``chain``. If the
+    validators that have this block are down, the postings of the missing blocks are added."""
+    ledgers = (*end.ledgers.values(), LedgerStatus(height=0, balances=opening))
+    furthest = max(ledgers, key=lambda ledger: ledger.height)
+
+    @cache
+    def missing() -> Counter[BalanceKey]:
+        deltas = Counter[BalanceKey]()
+        for receipt in receipts_of(chain[furthest.height :]):
+            for posting in receipt.postings:
+                deltas[posting.account, posting.asset, posting.partition] += posting.delta
+        return deltas
+
+    return lambda *key: furthest.balances.get(key, 0) + missing()[key]
 
 
 def balances_of(ledger: Ledger) -> dict[BalanceKey, int]:

@@ -58,7 +58,9 @@ class Measured(NamedTuple):
         compare = OPERATORS[sign]
         if not self.at_least:
             return compare(self.value, bound)
-        if self.value >= bound and sign in (">", ">=", "!="):  # it can only grow
+        # An open wait is longer than it has been so far; a count or share may stay as it is.
+        lowest = self.value + (self.metric.unit == "duration")
+        if lowest >= bound and sign in (">", ">=", "!=") and compare(lowest, bound):
             return True
         high = self.at_most
         return (

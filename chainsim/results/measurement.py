@@ -87,6 +87,7 @@ class Measurement:
         self._plan: Final = plan
         self._client_of: Final = client_of
         self._downtime: Final = downtime
+        self._parties: Final = audit.books.parties
         self._window: Final = audit.books.genesis.policies.request_window
         self.history: Final = History(context.committee, context.protocol, context.honest)
         self.log: Final = RequestLog(self.history)
@@ -229,9 +230,13 @@ class Measurement:
             submissions=[(row.plan, row.number or -row.ticket) for row in planned if row.plan],
             requests=tables.requests,
             committees=self.history.epochs.all(),
-            balance=final_state.balance_of(end),
+            balance=final_state.agreed_balance(end, chain, self._context.opening),
             obligations=obligations,
             downtime=None if ended == "interrupted" else self._downtime(),
+            settlements=tables.settlements.batches,
+            value_date=tables.value_date,
+            parties=self._parties,
+            interrupted=ended == "interrupted",
         )
         rows = evaluate(scenario, facts)
         lines = tuple(log_lines(scenario, tables, chain))
@@ -247,7 +252,7 @@ class Measurement:
             log_delays=log_delays(lines, scenario.calendar.day),
             log_lines=lines,
             epochs=self.history.epochs.begun(),
-            exit_code=exit_code(scenario, facts, rows, interrupted=ended == "interrupted"),
+            exit_code=exit_code(scenario, facts, rows),
             beside=_beside(tables, baseline, changes) if baseline else None,
             settling_us=last.at_us - at_us,
             world=world.KIND,

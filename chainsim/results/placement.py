@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import Final, Literal
 
 from chainsim.results.coalitions import closest, to_fork, to_halt
-from chainsim.results.downtime.model import HOUR_US
+from chainsim.results.downtime.model import HOUR_US, YEAR_HOURS
 from chainsim.results.downtime.wording import cause, length
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.summary import ExpectationLine
 from chainsim.text.quantities import plural
 from consensus.types import Committee
 from scenarios.expect_spec import Group
+from scenarios.reliability_spec import OVERRIDES
 from scenarios.schema import Scenario
 from scenarios.table import ROLES
 from scenarios.units import show_duration
@@ -36,12 +38,17 @@ def alone(
     if harm == "fork" and share.spare <= 0 and committees[0].fault_model == "crash":
         got += "; the protocol tolerates only crashes, so any one validator can fork it"
     name = f"{harm}_alone_never {group}"
-    return ExpectationLine(name=name, ok=share.spare > 0, wanted=wanted, got=got)
+    covered = f"among {plural(share.n, 'validator')}"
+    if group not in ROLES:
+        groups = {"city": "cities", "owner": "owners"}[group] if len(share.counts) > 1 else group
+        covered += f" and {len(share.counts)} {groups}"
+    return ExpectationLine(name=name, ok=share.spare > 0, wanted=wanted, got=got, covered=covered)
 
 
 def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
     """Checks that the expected downtime per year is certainly within a bound. An incomplete total
-    fails, and so does an estimate whose confidence interval exceeds the bound."""
+    fails, and so do an estimate whose confidence interval exceeds the bound, and a network in which
+    nothing can fail."""
     hours, quorum = downtime.hours_per_year, downtime.no_quorum
     error = quorum.error_hours
     error += error * downtime.recovery_hours_per_year / (quorum.hours_per_year or 1)
@@ -54,9 +61,18 @@ def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
         got += f", of which {length(largest)} from {name}"
     if downtime.failover_problem:
         got = f"at least {got}; the total is unknown: {downtime.failover_problem}"
+    if not downtime.units:
+        got = "nothing measured: no time in [reliability] applies to a validator"
+    is_known = bool(downtime.units) and not downtime.failover_problem
+    counts = Counter(unit.kind for unit in downtime.units)
+    units = (
+        f"{counts[kind]} {kind if counts[kind] == 1 else it}" for kind, it in OVERRIDES.items()
+    )
+    when = "; only opening hours count" if downtime.counted_hours_per_year < YEAR_HOURS else ""
     return ExpectationLine(
         name="max_downtime_per_year",
-        ok=not downtime.failover_problem and (hours + error) * HOUR_US <= bound_us,
+        ok=is_known and (hours + error) * HOUR_US <= bound_us,
+        covered=f"failures of {', '.join(units)}{when}",
         wanted=f"at most {show_duration(bound_us)}",
         got=got,
     )

@@ -1,11 +1,11 @@
 """Finds workload steps that the ledger refused unexpectedly.
 
 A refusal is expected where the scenario names its code (``expect_code`` of a step, a row of
-``[[expect.receipts]]``), counts refusals (the metric ``transactions_failed``), or where another
-attempt completed the same task; a page that leaves accounts unpaid doesn't. All others are
-reported. They fail the run if the workload is a procedure, like an auction that nobody can settle,
-or if ``expect.refusals`` is "named". A bid or order that a fault made miss the close is a result of
-the run, and no mistake in its procedure.
+``[[expect.receipts]]``), counts refusals (the metric ``transactions_failed``) but doesn't demand
+their names, or where another attempt completed the same task; a page that leaves accounts unpaid
+doesn't. All others are reported. They fail the run if the workload is a procedure, like an auction
+that nobody can settle, or if ``expect.refusals`` is "named". A bid or order that a fault made miss
+the close is a result of the run, and no mistake in its procedure.
 """
 
 from __future__ import annotations
@@ -38,7 +38,8 @@ def refused_steps(
 ) -> Iterator[ExpectationLine]:
     """Report rows for unexpectedly refused transactions, one per workload, type and code."""
     expect = scenario.expect
-    if expect.refusals == "ignore" or any(m.name == "transactions_failed" for m in expect.metric):
+    is_counted = any(metric.name == "transactions_failed" for metric in expect.metric)
+    if expect.refusals == "ignore" or (is_counted and expect.refusals == "report"):
         return
     refused: dict[tuple[str, int], Receipt] = {}
     partial: set[tuple[str, int]] = set()

@@ -14,7 +14,14 @@ from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, Failure, Outcome, idle_faults, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import OUTAGE_STATES, Outage, Service
-from chainsim.results.summary import CheckLine, FaultLine, NodeLine, RunSummary, Transactions
+from chainsim.results.summary import (
+    IGNORED,
+    CheckLine,
+    FaultLine,
+    NodeLine,
+    RunSummary,
+    Transactions,
+)
 from chainsim.simulation.meter import ResourceUse
 from chainsim.text.amounts import amount
 from chainsim.text.quantities import long_duration, plural
@@ -246,7 +253,7 @@ def losses(summary: RunSummary) -> Iterator[str]:
                 f"the auction of {auction.series} left {unsold} "
                 "of accepted bids unsold, because pro-rata shares are rounded (pro_rata_step)"
             )
-    if any(line.subject == "refusals" and line.ok for line in summary.expectations):
+    if any(line.subject == "refusals" and line.wanted == IGNORED for line in summary.expectations):
         yield f"the ledger refused {plural(summary.transactions.failed, 'transaction')}"
 
 

@@ -206,6 +206,6 @@ def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
         if watcher.liars:
             yield f"{watcher.id} got invalid answers from {fit_names(watcher.liars, room // 2)}"
     for line in summary.expectations:
-        if not line.asked and line.subject in OF_WORKLOAD:
+        if line.applicable and not line.asked and line.subject in OF_WORKLOAD:
             yield f"refused: {line.name}: {line.got}"
     yield from (it for it in without_effect(summary.faults) if it not in headline(summary))

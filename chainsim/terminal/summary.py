@@ -338,6 +338,8 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
         words.append(f": {line.shown.wanted}", style="dim")
         if not line.ok or not (line.got == line.wanted or line.subject == "liveness"):
             words.append(f", got {line.shown.got}")
+        if line.covered:
+            words.append(f" ({line.covered})", style="dim")
         table.add_row(_mark(line.ok, marks), words)
     if smooth:
         steps = "1 scripted step" if smooth == 1 else f"{smooth:,} scripted steps"

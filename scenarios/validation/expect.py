@@ -18,6 +18,7 @@ from scenarios.expect_spec import (
 )
 from scenarios.faults import FAULTS
 from scenarios.metrics import COMPARISON, METRICS, comparable
+from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Scenario, declared, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.units import parse_amount
@@ -59,6 +60,25 @@ def _placement(scenario: Scenario) -> Iterator[ScenarioError]:
         example = 'reliability.city = { mtbf = "1y", mttr = "8h" }'
         message = f"this limit needs failure and repair times, like {example}"
         yield ScenarioError("expect.max_downtime_per_year", message)
+
+
+def placement_warnings(scenario: Scenario) -> Iterator[str]:
+    """Warn of owners and cities that count as several although they are probably one."""
+    nodes = ledger_nodes(scenario)
+    named = named_owners(nodes)
+    groups = {"owners": map(owner_of, nodes) if named else (), "cities": (it.city for it in nodes)}
+    for kind, names in groups.items():
+        spellings: dict[str, str] = {}
+        for name in dict.fromkeys(names):
+            first = spellings.setdefault("".join(filter(str.isalnum, name.casefold())), name)
+            if first != name:
+                yield f'"{first}" and "{name}" count as two {kind}; if they are one, use one name'
+    for node in nodes:
+        if node.id in named and owner_of(node) != node.id:
+            yield (
+                f'owner = "{node.id}" does not include the validator {node.id}, whose owner is '
+                f'"{node.owner}"; if they are one group, give all of them that owner'
+            )
 
 
 def _receipts(expect: Expect) -> Iterator[ScenarioError]:

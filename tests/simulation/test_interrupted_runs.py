@@ -37,10 +37,11 @@ def interrupted(at_s: int, faults: str, expect: str = "", protocol: str = "pbft"
 def test_interruption_during_a_planned_outage_leaves_liveness_unjudged(
     protocol: str, fault: str
 ) -> None:
-    result = interrupted(30, fault, 'sometimes = ["restart"]', protocol)
+    result = interrupted(30, fault, 'sometimes = ["restart"], min_height = 3', protocol)
     checks = {check.name: check for check in result.checks}
     assert [name for name, check in checks.items() if not check.ok] == []
     assert (checks["liveness"].judged, checks["sometimes"].judged) == (False, False)
+    assert [line.name for line in result.expectations if line.asked] == []
     assert (result.exit_code, outcome_of(result).tone) == (ExitCode.INTERRUPTED, "warning")
 
 
@@ -48,3 +49,10 @@ def test_interruption_before_the_last_fault_does_not_judge_the_deadline_after_it
     first = '{ kind = "crash", node = "v0", at = "5s" }'
     last = '{ kind = "restart", node = "v0", at = "50s" }'
     assert outcome_of(interrupted(20, f"{first}, {last}", 'within = "500ms"')).violated == ()
+
+
+def test_interruption_keeps_a_violation_that_has_already_happened() -> None:
+    simulation = build(loader.load("colluders-fork", ["consensus.signatures=fast"]))
+    result = simulation.run(until_failed="agreement")
+    assert (result.ended, outcome_of(result).violated) == ("interrupted", ("safety",))
+    assert [line.name for line in result.expectations if line.asked] == ["safety"]

@@ -93,7 +93,8 @@ class Durability(Check):
         for height in sorted(self._acknowledged):
             holders = self._holders[height]
             keeping = [node for node in sorted(holders) if self._reaches(node, height, end)]
-            if len(keeping) < enough:
+            # A holder that has fallen behind may still fetch the block again.
+            if len(holders if end.interrupted else keeping) < enough:
                 party, number, _ = next(iter(self._acknowledged[height].values()))
                 was = ", ".join(sorted(holders)) or "no honest validator"
                 what = "request {} of {} was acknowledged when {} held its block; {}"

@@ -79,6 +79,7 @@ def test_run_json_is_one_object_with_the_documented_fields(chainsim: Chainsim, s
         "got",
         "applicable",
         "subject",
+        "covered",
     }
     assert result["views"] == {f"v{index}": 0 for index in range(4)}
 

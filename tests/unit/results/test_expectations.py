@@ -30,9 +30,9 @@ def facts(checks: tuple[CheckResult, ...] = (), **metrics: int) -> Facts:
 def outcome(expect: Expect, broken: str, height: int = 5, *, interrupted: bool = False) -> int:
     kinds: tuple[Kind, ...] = ("safety", "liveness", "money", "coverage")
     checks = tuple(CheckResult(kind, kind, kind not in broken.split(), "") for kind in kinds)
-    found = facts(checks, height=height)
+    found = msgspec.structs.replace(facts(checks, height=height), interrupted=interrupted)
     scenario = msgspec.structs.replace(SCENARIO, expect=expect)
-    return exit_code(scenario, found, evaluate(scenario, found), interrupted=interrupted)
+    return exit_code(scenario, found, evaluate(scenario, found))
 
 
 @pytest.mark.parametrize(
@@ -125,3 +125,8 @@ def test_sometimes_expectation_names_the_events_that_never_happened() -> None:
     block = executed(5, "v0", story.block(1, [Act("alice", 1)]))
     check = judge("sometimes", story.context(sometimes=names), [block], story.end(9))
     assert got(Expect(sometimes=names), facts((check,))) == "no view-change, no crash"
+
+
+@pytest.mark.parametrize(("sign", "met"), [(">=", True), (">", False), ("!=", False)])
+def test_share_that_is_a_lower_bound_need_not_grow(sign: str, met: bool) -> None:
+    assert Measured("final_by_value_date_ppm", 0, True, 1_000_000).meets(sign, 0) is met

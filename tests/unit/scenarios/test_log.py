@@ -94,7 +94,7 @@ def replayed(scenario: Scenario) -> tuple[dict[str, Any], Any]:
         line.reference: line
         for line in log_lines(simulation.scenario, result.measures.tables, result.chain)
     }
-    return lines, final_state.balance_of(result.end)
+    return lines, final_state.agreed_balance(result.end, result.chain, {})
 
 
 def generated(seed: int) -> tuple[str, Counter[tuple[str, str]]]:

@@ -112,7 +112,9 @@ def loaded(name: str) -> Scenario:
 
 def that_cannot_fail(scenario: Scenario) -> list[str]:
     """The names of expectations that pass against both synthetic results."""
-    asked = replace(scenario, expect=replace(scenario.expect, halt_alone_never=()))
+    asked = replace(
+        scenario, expect=replace(scenario.expect, halt_alone_never=(), refusals="report")
+    )
     planned = plan(scenario)
     rows = zip(
         evaluate(asked, nothing(asked)), evaluate(asked, everything(asked, planned)), strict=False

@@ -1,0 +1,95 @@
+"""Compares a run with its scenario's ``[expect]``: a line for each demand, and the exit code.
+
+Every line says what it covered, so that a reader sees when it was met by an empty run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+import msgspec
+
+from chainsim.checks import CheckResult
+from chainsim.exit_codes import ExitCode, decisive
+from chainsim.results import placement
+from chainsim.results.expectations import bounds, ledger, properties
+from chainsim.results.expectations.bounds import metric_wanted
+from chainsim.results.expectations.facts import Facts, unjudged
+from chainsim.results.expectations.ledger import receipts_wanted
+from chainsim.results.outcome import SAFETY_KINDS
+from chainsim.results.summary import CheckLine, ExpectationLine, Subject
+from scenarios.expect_spec import Expect
+from scenarios.schema import Scenario
+
+__all__ = ["Facts", "evaluate", "exit_code", "metric_wanted", "receipts_wanted", "tolerated"]
+
+
+def evaluate(scenario: Scenario, facts: Facts) -> tuple[ExpectationLine, ...]:
+    """Compare a run with its scenario's expectations: one row per assertion or ``expect_code``.
+    In an interrupted run, only a violation has a verdict: more time could change all others."""
+    is_broken = {"safety": facts.violated, "liveness": facts.stalled}
+    rows = []
+    for subject, rule in _RULES.items():
+        is_open = facts.interrupted and not is_broken.get(subject)
+        for row in rule(scenario, facts):
+            judged = unjudged(row, "the run was interrupted") if is_open and row.asked else row
+            rows.append(msgspec.structs.replace(judged, subject=subject))
+    return tuple(rows)
+
+
+def tolerated(check: CheckResult | CheckLine, expect: Expect) -> bool:
+    """Whether the scenario expects or ignores that this property is broken."""
+    if check.kind in SAFETY_KINDS:
+        return expect.safety != "holds"
+    return check.kind == "liveness" and expect.liveness != "recovers"
+
+
+def exit_code(scenario: Scenario, facts: Facts, rows: Sequence[ExpectationLine]) -> ExitCode:
+    """The exit code of a run (docs/reference/commands.md)."""
+    expect = scenario.expect
+    codes = []
+    if facts.interrupted:
+        codes.append(ExitCode.INTERRUPTED)
+    if facts.violated and expect.safety == "holds":
+        codes.append(ExitCode.SAFETY)
+    if facts.stalled and expect.liveness == "recovers":
+        codes.append(ExitCode.LIVENESS)
+    if not all(row.ok for row in rows):
+        codes.append(ExitCode.EXPECTATION)
+    return decisive(codes)
+
+
+def _halting(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    for group in scenario.expect.halt_alone_never:
+        yield placement.alone(scenario, "halt", group, facts.committees)
+
+
+def _forking(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    for group in scenario.expect.fork_alone_never or ():
+        yield placement.alone(scenario, "fork", group, facts.committees)
+
+
+def _downtime(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    if facts.downtime is not None and (bound := scenario.expect.max_downtime_per_year) is not None:
+        yield placement.downtime_within(facts.downtime, bound)
+
+
+_RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine]]]] = {
+    "safety": properties.safety,
+    "liveness": properties.liveness,
+    "min_height": bounds.min_height,
+    "max_view_changes": bounds.max_view_changes,
+    "finality_p99": bounds.finality_p99,
+    "obligations": ledger.obligations,
+    "culprits": properties.culprits,
+    "sometimes": properties.sometimes,
+    "halt_alone_never": _halting,
+    "fork_alone_never": _forking,
+    "max_downtime_per_year": _downtime,
+    "receipts": ledger.receipts,
+    "balance": ledger.balances,
+    "metric": bounds.metrics,
+    "step": ledger.steps,
+    "refusals": ledger.refusals,
+}

@@ -1,0 +1,85 @@
+"""The expectations that bound a figure. An unknown figure meets no bound."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from chainsim.results.expectations.coverage import of_figure
+from chainsim.results.expectations.facts import Facts, line
+from chainsim.results.measured import FORMATS
+from chainsim.results.summary import ExpectationLine, Shown
+from scenarios.expect_spec import ExpectMetric
+from scenarios.metrics import METRICS, NUMBER, comparable, shown
+from scenarios.schema import Scenario
+from scenarios.units import show_duration
+
+
+def min_height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Bounds the height of the agreed chain from below."""
+    if (bound := scenario.expect.min_height) is not None:
+        height, covered = facts.count("height"), of_figure("height", scenario, facts)
+        readable = Shown(f"at least {bound:,}", f"{height:,}")
+        yield line("min_height", height >= bound, f"at least {bound}", height, covered, readable)
+
+
+def max_view_changes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Bounds the number of views that were entered after the first."""
+    if (bound := scenario.expect.max_view_changes) is not None:
+        changes, covered = facts.count("view_changes"), of_figure("view_changes", scenario, facts)
+        yield line("max_view_changes", changes <= bound, f"at most {bound}", changes, covered)
+
+
+def finality_p99(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Bounds the 99th percentile of finality, with the waits that are still open."""
+    if (bound := scenario.expect.finality_p99) is not None:
+        ok, got = _compared(facts, "finality_p99", "<=", bound, missing="nothing became final")
+        covered = of_figure("finality_p99", scenario, facts)
+        yield line("finality_p99", ok, f"at most {show_duration(bound)}", got, covered)
+
+
+def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """A line for each ``[[expect.metric]]``."""
+    for metric in scenario.expect.metric:
+        bound = comparable(metric.name, metric.value)
+        assert bound is not None, "the loader has validated the bound"
+        ok, got = _compared(facts, metric.name, metric.op, bound)
+        readable = Shown(
+            metric_wanted(metric), _compared(facts, metric.name, metric.op, bound, separator=",")[1]
+        )
+        wanted, covered = f"{metric.op} {metric.value}", of_figure(metric.name, scenario, facts)
+        yield line(f"metric {metric.name}", ok, wanted, got, covered, readable)
+
+
+def metric_wanted(metric: ExpectMetric) -> str:
+    """The bound on a metric, for people: ``>= 10,000`` or ``< 2s``."""
+    return f"{metric.op} {metric.value:{',' if isinstance(metric.value, int) else ''}}"
+
+
+def _compared(
+    facts: Facts,
+    name: str,
+    sign: str,
+    bound: int,
+    missing: str = "nothing measured",
+    separator: str = "",
+) -> tuple[bool, str]:
+    """Whether a metric certainly satisfies a bound, and its formatted value."""
+    figure = facts.figures.get(name)
+    if figure is None:
+        return False, missing
+    got = _measured(name, figure.value, bound, separator)
+    if figure.at_most is not None and figure.meets(sign, bound):
+        got += f" to {_measured(name, figure.at_most, bound, separator)}"
+    elif figure.at_least:
+        got = f"at least {got}"
+    return figure.meets(sign, bound), got
+
+
+def _measured(name: str, value: int, bound: int, separator: str) -> str:
+    """Format a metric's value, unrounded if rounding would make it look equal to ``bound``."""
+    rounded = FORMATS[METRICS[name].unit]
+    if METRICS[name].value == NUMBER:
+        return f"{value:{separator}}"
+    if value != bound and rounded(value) == rounded(bound):
+        return shown(name, value)
+    return rounded(value)
