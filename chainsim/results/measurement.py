@@ -233,7 +233,7 @@ class Measurement:
             balance=final_state.agreed_balance(end, chain, self._context.opening),
             obligations=obligations,
             downtime=None if ended == "interrupted" else self._downtime(),
-            settlements=tables.settlements.batches,
+            settlements=tables.settlements.rows,
             value_date=tables.value_date,
             parties=self._parties,
             interrupted=ended == "interrupted",
