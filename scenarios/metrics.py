@@ -49,6 +49,11 @@ class Metric(NamedTuple):
     """The name of a similar figure; summaries omit this one if both show the same value."""
 
     @property
+    def plain_meaning(self) -> str:
+        """The definition without its Markdown, which is for the manual."""
+        return self.meaning.replace("`", "")
+
+    @property
     def value(self) -> str:
         """Describes how a scenario writes a bound on this figure, for error messages."""
         return {"duration": DURATION, "rate": RATE}.get(self.unit, NUMBER)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable
 from typing import Final
 
 import msgspec
@@ -13,6 +13,7 @@ from consensus.messages import Request
 from consensus.types import NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.receipts import CYCLE_TYPES, Receipt
+from nodes.ledger.references import REPEAT, shown_code
 from nodes.ledger.transactions import Body, decode
 
 ENVELOPE_CODES = frozenset({"E_SIG", "E_NONCE", "E_CHAIN", "E_EXPIRED", "E_SCHEMA"})
@@ -105,17 +106,15 @@ def all_receipts(block: Block) -> tuple[Receipt, ...]:
     return (*before, *block.receipts, *after)
 
 
-def successes(block: Block) -> Iterator[tuple[Request, Receipt, Body | None]]:
-    """The requests that succeeded, in order, each with its receipt and its body."""
-    for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-        if receipt.code == "OK":
-            yield request, receipt, body_in(request)
-
-
 def body_in(request: Request) -> Body | None:
     """The transaction body of a request, or None if it is malformed."""
     transaction = decode(request.operation)
     return None if transaction is None else transaction.body
+
+
+def is_resubmitted(receipt: Receipt) -> bool:
+    """Whether a receipt only repeats the result of an earlier transaction with its reference."""
+    return shown_code(receipt.code, receipt.detail) == REPEAT
 
 
 def label(receipt: Receipt) -> str:

@@ -24,6 +24,7 @@ from consensus.types import NodeId
 from scenarios.expect_spec import SOMETIMES
 
 _MILESTONES: Final = {"checkpoint-stable": "checkpoint", "state-transferred": "state-transfer"}
+_TIMEOUT_KEYS: Final = ("request", "new-view")
 
 HIDDEN: Final = (
     "checkpoint",
@@ -60,7 +61,7 @@ class Events:
         if type(record) is Executed:
             return "block" if record.transactions else "null-request"
         if type(record) is TimerExpired:
-            return "timeout" if record.key.startswith(("request", "new-view")) else ""
+            return "timeout" if record.key.startswith(_TIMEOUT_KEYS) else ""
         if type(record) is NodeChanged:
             if record.state == "down":
                 self._crashed.add(record.node)

@@ -90,17 +90,20 @@ class BlockRow(msgspec.Struct):
 def run_info(simulation: Simulation, given: int) -> RunInfo:
     """Collects a run's participants, settings and faults for display. Faults from index ``given``
     on were injected from the dashboard."""
-    scenario = simulation.scenario
+    scenario, context = simulation.scenario, simulation.context
+    # Panels translate whole rows, so a term that is also an id must stay as it is.
+    ids = {*(node.id for node in ledger_nodes(scenario)), *context.clients.values()}
+    words = {term: own for term, own in context.protocol.words.items() if term not in ids}
     return RunInfo(
         scenario=scenario.name,
         seed=scenario.seed,
         duration_us=scenario.duration,
         clock=clock_of(scenario),
         nodes=tuple(ledger_nodes(scenario)),
-        committee=simulation.context.committee,
-        protocol=simulation.context.protocol,
+        committee=context.committee,
+        protocol=msgspec.structs.replace(context.protocol, words=words),
         faults=planned(scenario.faults, given),
-        opening=simulation.context.opening,
+        opening=context.opening,
         party_names=obscured_names(merged(scenario).parties),
     )
 

@@ -207,7 +207,7 @@ def statements(result: RunResult) -> list[Statement]:
     outcome, code = outcome_of(result), int(result.exit_code)
     closing = f"{verdict.conclusion(outcome, code)}, exit code {code}; digest {result.digest[:8]}"
     closing += "; settled" if result.ended == "settled" else "; time is up"
-    concerns = "; ".join((*verdict.money(result), *verdict.concerns(result)))
+    concerns = "; ".join((*verdict.money(result), *(it.long for it in verdict.concerns(result))))
     first, *rest = filter(None, (closing, concerns) if code else (concerns, closing))
     return [
         Statement("RESULT", outcome.tone, first),

@@ -27,11 +27,10 @@ def settings(document: Raw, values: dict[str, str]) -> dict[str, str]:
     units = Units(series, token_decimals(document.get("genesis")))
     found = dict(values)
     for path, text in values.items():
-        if text[:1].isdecimal() and units.knows(text.rpartition(" ")[2]):
-            with suppress(UnitError):
-                stated = parse_amount(text, units.decimals)
-                if show_amount(stated, units.decimals) == text:
-                    found[path] = units.text(stated.minor, stated.asset)
+        with suppress(UnitError):
+            stated = parse_amount(text, units.decimals)
+            if units.knows(stated.asset) and show_amount(stated, units.decimals) == text:
+                found[path] = units.text(stated.minor, stated.asset)
     return found
 
 

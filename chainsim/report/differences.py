@@ -62,7 +62,8 @@ class Row(msgspec.Struct, frozen=True):
     @property
     def itemises_money(self) -> bool:
         """Whether the row is a detail of what the section ``MONEY`` sums up."""
-        return self.section == "settlement" and self.name.startswith(("obligations", "value_date"))
+        is_detail = self.name.startswith(("obligations.", "value_date."))
+        return self.section == "settlement" and is_detail
 
 
 class Divergence(msgspec.Struct, frozen=True):
@@ -105,7 +106,8 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
         readable = [READABLE[section](it) for it in summaries] if section in READABLE else []
         rows += _rows(section, [values_of(summary) for summary in summaries], readable)
     if len({summary.version for summary in summaries}) > 1:
-        rows = [row for row in rows if not _is_added_check(row)]
+        added = _added_checks(summaries)
+        rows = [row for row in rows if row.section != "checks" or row.name not in added]
     partings = tuple(_divergences(folders, summaries, names))
     compared = Comparison(names, (*settings, *rows), partings)
     if compared.equal:
@@ -159,10 +161,11 @@ def _identity(summary: RunSummary) -> dict[str, str]:
     return {name.replace("_", " "): str(getattr(summary, name)) for name in names}
 
 
-def _is_added_check(row: Row) -> bool:
-    """Whether a row is that of a check which some version lacks, and which fails in no run."""
-    has_failed = any(value.startswith("FAILS") for value in row.values)
-    return row.section == "checks" and ABSENT in row.values and not has_failed
+def _added_checks(summaries: Sequence[RunSummary]) -> set[str]:
+    """The checks that some version lacks, and that fail in no run."""
+    lines = [line for summary in summaries for line in summary.checks]
+    runs, failed = Counter(line.name for line in lines), {it.name for it in lines if not it.ok}
+    return {name for name, count in runs.items() if count < len(summaries)} - failed
 
 
 def _money(summaries: Sequence[RunSummary]) -> Iterator[Row]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final
@@ -35,8 +34,8 @@ def party_of(node: str) -> str:
 
 def city_name(city: str) -> str:
     """``Abu Dhabi`` for ``abu-dhabi``. A name with capitals or digits stays as it is written."""
-    is_id = city.islower() and not re.search(r"\d", city)
-    return re.sub("[_-]", " ", city).title() if is_id else city
+    is_id = city.islower() and not any(map(str.isdecimal, city))
+    return city.replace("_", " ").replace("-", " ").title() if is_id else city
 
 
 def unique_roles(roles: Mapping[str, str | None]) -> dict[str, str]:

@@ -19,10 +19,8 @@ from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, Outcome, idle_faults, outcome_of
 from chainsim.results.requests import Requests
 from chainsim.results.summary import CheckLine, FaultLine, RunSummary
-from chainsim.results.verdict import dropped, held, recorded_losses, short_outages, while_closed
+from chainsim.results.verdict import concerns, recorded_losses, while_closed
 from chainsim.text.quantities import plural, seconds
-
-SOUND: Final = "no money was misplaced"
 
 ASSUMED: Final = {
     "simulated": "The speeds of machines and connections are assumptions, and other random delays "
@@ -137,13 +135,8 @@ def _concerns(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
         span += while_closed(summary.service, outage)
         aside = "separately, there was " if _is_due_to_absence(summary) else ""
         yield f"{aside}no service for {outage.length}, from {span}"
-    if "short-outages" in outcome.concerns:
-        yield short_outages(summary.service)
-    yield from (check.doubt for check in summary.checks)
-    if "dropped" in outcome.concerns:
-        yield dropped(summary.transactions)
-    if "held" in outcome.concerns:
-        yield held(summary.transactions)
+    phrases = {phrase.topic: phrase.long for phrase in concerns(summary)}
+    yield from (phrases.get(topic, "") for topic in ("short-outages", "doubt", "dropped", "held"))
     if "liveness-not-judged" in outcome.concerns:
         yield "whether the network serves its users in time could not be judged"
     if "idle-faults" in outcome.concerns:
@@ -267,7 +260,7 @@ def _own_downtime(requests: Requests) -> str:
 # Money
 
 
-def holdings(summary: RunSummary) -> str:
+def holdings(summary: RunSummary, *, is_cut_short: bool = False) -> str:
     """Says in one clause whether the holdings of money and securities are correct."""
     money = {it.name: it.ok for it in summary.checks if it.kind == "money" and it.judged}
     wrong = {name for name, ok in money.items() if not ok}
@@ -283,13 +276,11 @@ def holdings(summary: RunSummary) -> str:
         return "the books add up, but not everything that was due settled"
     if summary.changes and summary.changes.balance_count:
         return "the books add up, but the faults changed who holds what"
-    return SOUND
+    return "no money was misplaced" + " until then" * is_cut_short
 
 
 def _money(summary: RunSummary, names: Names) -> Iterator[str]:
-    state = holdings(summary)
-    is_cut_short = summary.ended in ("interrupted", "failed")
-    yield f"{state} until then" if state == SOUND and is_cut_short else state
+    yield holdings(summary, is_cut_short=summary.ended in ("interrupted", "failed"))
     yield wording.extra(summary.money)
     yield still_due(summary.money.details)
     remarks = [it for auction in summary.settlement.auctions for it in names.remarks(auction)]

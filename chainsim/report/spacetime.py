@@ -113,7 +113,7 @@ def _window(observed: Observed) -> tuple[float, float]:
         signed = observed.recording.marks().values()
         sent = sorted([*sent, *(record.at_us for records in signed for record in records)])
     span_us = observed.summary.virtual_time_us
-    changes = (it.at_us for it in observed.timeline.moments if it.kind == "view change")
+    changes = (it.at_us for it in observed.timeline.moments if it.changes_view)
     at_us = next((it.from_us for it in observed.summary.effective_faults), next(changes, None))
     if observed.summary.first_violation is not None:
         at_us = observed.summary.first_violation.at_us

@@ -91,7 +91,7 @@ def _uptime(summary: RunSummary, day: Day) -> Number:
 def market(summary: RunSummary) -> list[Number]:
     """The market figures that have no display label, each titled with its definition."""
     return [
-        _figure(it.metric.meaning.replace("`", ""), it)
+        _figure(it.metric.plain_meaning, it)
         for it in summary.measured.values()
         if it.metric.field.startswith("settlement.market.") and not it.metric.label
     ]
@@ -149,7 +149,7 @@ def moments(observed: Observed) -> tuple[list[dict[str, Any]], int]:
     lines: list[dict[str, Any]] = []
     open_: dict[tuple[str, str], dict[str, Any]] = {}
     for moment in observed.timeline.moments:
-        key = (moment.kind, moment.event if moment.kind == "view change" else moment.text)
+        key = (moment.kind, moment.event if moment.changes_view else moment.text)
         line, node = open_.get(key), shown_node(moment.node)
         if line is not None and moment.at_us - line["at_us"] < BURST_US:
             if node not in line["nodes"]:
@@ -185,4 +185,4 @@ def figure_names(auction: Auction) -> dict[str, str]:
     Pakistani log, whatever the currency."""
     keys = (key for row in auction.rows for key in row.figures)
     unit = f"{auction.currency} m".lstrip()
-    return {key: key.replace("_", " ").replace("pkr m", unit) for key in keys}
+    return {key: key.replace("_pkr_m", f" {unit}").replace("_", " ") for key in keys}

@@ -46,6 +46,7 @@ class Moment(msgspec.Struct, frozen=True):
     node: str
     event: str
     cause: str = ""
+    changes_view: bool = False
 
     @property
     def text(self) -> str:
@@ -90,34 +91,33 @@ class Timeline:
 
     def _on_reached(self, record: Reached) -> None:
         if record.event not in ROUTINE:
-            text = EVENTS.get(record.event, "").format(record.view) or record.event.replace(
-                "-", " "
-            )
-            kind = "view change" if record.event in VIEW_EVENTS else "protocol"
-            self._note(record.at_us, kind, record.node, text, record.cause)
+            say, changes_view = self.history.protocol.say, record.event in VIEW_EVENTS
+            template = EVENTS.get(record.event)
+            text = say(template.format(record.view) if template else record.event.replace("-", " "))
+            kind = "view change" if changes_view else "protocol"
+            self._note(Moment(record.at_us, kind, record.node, text, record.cause, changes_view))
 
     def _on_node(self, record: NodeChanged) -> None:
         if record.at_us:  # skip the initial boot
-            self._note(record.at_us, "process", record.node, STATES[record.state])
+            self._note(Moment(record.at_us, "process", record.node, STATES[record.state]))
 
     def _on_fault(self, record: FaultChanged) -> None:
         words = "begins" if record.active else "ends"
         whom = f" ({', '.join(map(shown_node, record.nodes))})" if record.nodes else ""
-        self._note(record.at_us, "fault", "", f"{record.kind} {words}{whom}")
+        self._note(Moment(record.at_us, "fault", "", f"{record.kind} {words}{whom}"))
 
     def _on_accused(self, record: Accused) -> None:
         if (record.culprit, record.kind) not in self._accused:
             self._accused.add((record.culprit, record.kind))
             text = f"proves {record.kind} against {record.culprit}"
-            self._note(record.at_us, "evidence", record.node, text)
+            self._note(Moment(record.at_us, "evidence", record.node, text))
 
     def _on_violation(self, record: Violation) -> None:
         text = f"violation of {record.check}"
-        self._note(record.at_us, "violation", record.node, text, record.detail)
+        self._note(Moment(record.at_us, "violation", record.node, text, record.detail))
 
-    def _note(self, at_us: int, kind: str, node: str, event: str, cause: str = "") -> None:
+    def _note(self, moment: Moment) -> None:
         if len(self.moments) < MAX_MOMENTS:
-            say = self.history.protocol.say
-            self.moments.append(Moment(at_us, kind, node, say(event), say(cause)))
+            self.moments.append(moment)
         else:
             self.left_out += 1

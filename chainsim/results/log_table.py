@@ -176,7 +176,7 @@ def _judged(
             return replace(line, outcome="waiting", reason="not in a block")
         height, position, code, detail = receipts[order.digest]
         if code != OK and order.plan:
-            reason = f"{code}: {refusals.readable(detail, order.plan)}".removesuffix(": ")
+            reason = ": ".join(filter(None, (code, refusals.readable(detail, order.plan))))
             return replace(line, outcome="refused", reason=reason, height=height, position=position)
     outcome, reason = "failed" if batch.settled_us is None else "settled", batch.reason
     if batch.ended_us is None:

@@ -2,26 +2,19 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from textwrap import shorten, wrap
-from typing import Final
+from typing import Final, Literal, NamedTuple
 
 from chainsim.exit_codes import ExitCode
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.row_wording import still_due
-from chainsim.results.outcome import LONG_OUTAGE_US, Failure, Outcome, idle_faults, outcome_of
+from chainsim.results.outcome import LONG_OUTAGE_US, idle_faults, outcome_of
+from chainsim.results.outcome_values import Concern, Failure, Outcome
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import OUTAGE_STATES, Outage, Service
-from chainsim.results.summary import (
-    IGNORED,
-    CheckLine,
-    FaultLine,
-    NodeLine,
-    RunSummary,
-    Transactions,
-)
+from chainsim.results.summary import IGNORED, CheckLine, FaultLine, NodeLine, RunSummary
 from chainsim.simulation.meter import ResourceUse
 from chainsim.text.amounts import amount
 from chainsim.text.quantities import long_duration, plural
@@ -54,6 +47,18 @@ MIN_LAG: Final = 3
 """The lag, in blocks, from which the closing line names a validator as behind."""
 
 
+class Phrase(NamedTuple):
+    """A serious part of the closing line. The line falls back on its ``short`` form."""
+
+    topic: Concern | Literal["money", "repair"]
+    short: str
+    explanation: str = ""
+
+    @property
+    def long(self) -> str:
+        return self.short + self.explanation
+
+
 def verdict(summary: RunSummary) -> str:
     """The closing line of a run: its outcome, and the notes that fit beside it."""
     return "; ".join(_with_notes(summary)[0])
@@ -67,33 +72,38 @@ def outcome(summary: RunSummary) -> str:
 def headline(summary: RunSummary) -> tuple[str, ...]:
     """The phrases that begin the closing line: the result, the most serious others that fit, and
     the counts of checks if there is still room. Only a violation stands before the money."""
-    result, on_money = conclusion(outcome_of(summary), summary.exit_code), [*money(summary)]
-    serious = [*on_money, *concerns(summary)]
-    leading = {ExitCode.OK: serious, ExitCode.EXPECTATION: on_money}.get(
-        ExitCode(summary.exit_code), []
-    )
-    line, room = [result], (MAX_LINES - 1) * LINE_WIDTH + LINE_WIDTH // 2 - len(result)
-    for phrase in (*serious, *_repairs(summary)):
-        place = line.index(result) if phrase in leading else len(line)
-        forms = [phrase if line[1:] else shorten(phrase, room, placeholder=" ...")]
-        if phrase not in on_money:  # the explanation of a concern can stand in the notes
-            forms.append(re.split(r": | \(", phrase)[0])
-        longer = ([*line[:place], words, *line[place:]] for words in forms)
-        line = next(filter(_fits, longer), line)
-    with_counts = [f"{it}: {_counts(summary)}" if it == result else it for it in line]
-    return tuple(with_counts if _fits(with_counts) else line)
+    result = conclusion(outcome_of(summary), summary.exit_code)
+    room = (MAX_LINES - 1) * LINE_WIDTH + LINE_WIDTH // 2 - len(result)
+    before, after = list[str](), list[str]()
+    for phrase in _serious(summary):
+        leads = {
+            ExitCode.OK: phrase.topic != "repair",
+            ExitCode.EXPECTATION: phrase.topic == "money",
+        }.get(ExitCode(summary.exit_code))
+        long = phrase.long if before or after else shorten(phrase.long, room, placeholder=" ...")
+        for words in (long, phrase.short):
+            line = ([*before, words], after) if leads else (before, [*after, words])
+            if _fits((*line[0], result, *line[1])):
+                before, after = line
+                break
+    with_counts = (*before, f"{result}: {_counts(summary)}", *after)
+    return with_counts if _fits(with_counts) else (*before, result, *after)
+
+
+def _serious(summary: RunSummary) -> Iterator[Phrase]:
+    yield from (Phrase("money", words) for words in money(summary))
+    yield from concerns(summary)
+    yield from (Phrase("repair", it.repair) for it in counted(summary) if it.judged and it.repair)
 
 
 def _fits(phrases: Iterable[str]) -> bool:
     return len(wrap("ok " + "; ".join(phrases), LINE_WIDTH, break_on_hyphens=False)) <= MAX_LINES
 
 
-def omitted(summary: RunSummary) -> list[str]:
-    """The serious phrases that the closing line has no room for."""
+def omitted(summary: RunSummary) -> list[Phrase]:
+    """The serious phrases whose long form the closing line has no room for."""
     shown = headline(summary)
-    return [
-        it for it in (*money(summary), *concerns(summary), *_repairs(summary)) if it not in shown
-    ]
+    return [phrase for phrase in _serious(summary) if phrase.long not in shown]
 
 
 def notes(summary: RunSummary) -> list[str]:
@@ -104,7 +114,7 @@ def notes(summary: RunSummary) -> list[str]:
 def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     """The phrases of the closing line, and the notes that it has no room for."""
     found = (
-        *omitted(summary),
+        *(phrase.long for phrase in omitted(summary)),
         wording.late(summary.money),
         still_due(summary.obligations),
         wording.delayed(summary.money),
@@ -126,10 +136,6 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
 def full_verdict(summary: RunSummary) -> str:
     """The closing line followed by all notes, for outputs that have only one text."""
     return "; ".join((verdict(summary), *notes(summary)))
-
-
-def _repairs(summary: RunSummary) -> Iterator[str]:
-    return (check.repair for check in counted(summary) if check.judged and check.repair)
 
 
 def _counts(summary: RunSummary) -> str:
@@ -176,26 +182,30 @@ def money(run: RunResult | RunSummary) -> Iterator[str]:
     return filter(None, (changed, cause, *harms, waiting, *others))
 
 
-def concerns(run: RunResult | RunSummary) -> Iterator[str]:
+def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
     """A phrase for each concern of a run's outcome other than money, the most serious first."""
+    service, work = run.service, run.transactions
     for concern in outcome_of(run).concerns:
         if concern == "outage":
-            worst = run.service.worst_outage(LONG_OUTAGE_US)
+            worst = service.worst_outage(LONG_OUTAGE_US)
             assert worst is not None
-            since = run.clock.at(worst.from_us) + while_closed(run.service, worst)
-            yield f"no service for {worst.length} from {since} ({worst.explanation})"
+            since = run.clock.at(worst.from_us) + while_closed(service, worst)
+            outage = f"no service for {worst.length} from {since}"
+            yield Phrase(concern, outage, f" ({worst.explanation})")
         elif concern == "liveness-not-judged":
-            yield from (
-                f"liveness is not judged: {it.detail}" for it in run.checks if it.name == "liveness"
-            )
+            details = (check.detail for check in run.checks if check.name == "liveness")
+            yield Phrase(concern, "liveness is not judged", f": {next(details)}")
         elif concern == "short-outages":
-            yield short_outages(run.service)
+            length, count = long_duration(service.time_us(*OUTAGE_STATES)), len(service.outages())
+            yield Phrase(concern, f"no service for {length} in {count:,} short outages")
         elif concern == "doubt":
-            yield from filter(None, (check.doubt for check in run.checks))
+            yield from (Phrase(concern, check.doubt) for check in run.checks if check.doubt)
         elif concern == "dropped":
-            yield dropped(run.transactions)
+            lost, why = plural(work.dropped, "transaction"), ", ".join(work.without_result)
+            yield Phrase(concern, f"{lost} got no result", f" ({why})")
         elif concern == "held":
-            yield held(run.transactions)
+            steps = plural(work.held, "later step")
+            yield Phrase(concern, f"{steps} still waited for an earlier one")
         elif concern == "idle-faults":
             yield from without_effect(idle_faults(run), MAX_REASONS)
 
@@ -206,23 +216,7 @@ def while_closed(service: Service, outage: Outage) -> str:
     return ", while the market was closed" if is_outside else ""
 
 
-def short_outages(service: Service) -> str:
-    """A phrase that gives the number and total length of several short outages."""
-    length = long_duration(service.time_us(*OUTAGE_STATES))
-    return f"no service for {length} in {len(service.outages()):,} short outages"
-
-
-def dropped(work: Transactions) -> str:
-    """A phrase for the transactions that their clients gave up."""
-    return f"{plural(work.dropped, 'transaction')} got no result ({', '.join(work.without_result)})"
-
-
-def held(work: Transactions) -> str:
-    """A phrase for the steps that had not been sent by the end of the run."""
-    return f"{plural(work.held, 'later step')} still waited for an earlier one"
-
-
-def without_effect(faults: Iterable[FaultLine], max_reasons: int | None = None) -> Iterator[str]:
+def without_effect(faults: Iterable[FaultLine], max_reasons: int | None = None) -> Iterator[Phrase]:
     """Yields a phrase for each group of faults that had no effect, by kind and reason.
 
     After ``max_reasons`` phrases, the remaining faults are only counted.
@@ -230,9 +224,9 @@ def without_effect(faults: Iterable[FaultLine], max_reasons: int | None = None) 
     idle = Counter((fault.kind, fault.nothing) for fault in faults if fault.nothing)
     named = idle.most_common(max_reasons)
     for (kind, reason), count in named:
-        yield f"{plural(count, f'{kind} fault')} did nothing: {reason}"
+        yield Phrase("idle-faults", f"{plural(count, f'{kind} fault')} did nothing", f": {reason}")
     if others := idle.total() - sum(count for _, count in named):
-        yield f"{plural(others, 'other fault')} did nothing"
+        yield Phrase("idle-faults", f"{plural(others, 'other fault')} did nothing")
 
 
 def losses(summary: RunSummary) -> Iterator[str]:

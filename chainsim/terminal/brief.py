@@ -13,6 +13,7 @@ from chainsim.results.money.summary import wording as settlements
 from chainsim.results.money.summary.market_values import Auction
 from chainsim.results.money.summary.obligations import BREACHES, Obligations, Total
 from chainsim.results.money.summary.values import Settlements
+from chainsim.results.outcome import LONG_OUTAGE_US
 from chainsim.results.service.periods import Service
 from chainsim.results.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
 from chainsim.results.verdict import headline, lag, losses, omitted, saturation, without_effect
@@ -189,10 +190,9 @@ def _total(owed: Obligations, total: Total) -> str:
 
 
 def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
-    outage = summary.service.longest_outage()  # it has a row of its own
-    yield from (
-        it for it in omitted(summary) if not (outage and it.endswith(f"({outage.explanation})"))
-    )
+    service = summary.service
+    has_row = service.worst_outage(LONG_OUTAGE_US) == service.longest_outage()
+    yield from (it.long for it in omitted(summary) if not (it.topic == "outage" and has_row))
     yield from (note for note in summary.notes if note not in headline(summary))
     yield from losses(summary)
     yield from (fault.note for fault in summary.faults if fault.note)
@@ -208,4 +208,6 @@ def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
     for line in summary.expectations:
         if line.applicable and not line.asked and line.subject in OF_WORKLOAD:
             yield f"refused: {line.name}: {line.got}"
-    yield from (it for it in without_effect(summary.faults) if it not in headline(summary))
+    yield from (
+        it.long for it in without_effect(summary.faults) if it.long not in headline(summary)
+    )

@@ -61,7 +61,7 @@ _NAMES: Final[dict[type[Record], Iterable[str]]] = {
 
 def _rule(fault: str) -> str:
     """The PBFT rule that a violation's message names, used as the finding's category."""
-    return fault.partition(":")[0]
+    return fault.partition(": ")[0]
 
 
 class _Tracked(msgspec.Struct, frozen=True):

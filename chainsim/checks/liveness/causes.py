@@ -28,8 +28,12 @@ QUOTE_LENGTH: Final = 160
 """Maximum number of characters with which a sentence quotes a fault."""
 MIN_LOSS_PPM: Final = 10_000
 """A smaller loss is not named as a cause."""
-CUT_OFF: Final = "cut off"
-BYZANTINE: Final = "Byzantine"
+ABSENCES: Final = {
+    "down": "not running",
+    "cut-off": "cut off",
+    "wrong-clock": "too far off the right time",
+    "byzantine": "Byzantine",
+}
 ROUND_CAP: Final = "consensus.qbft.max_round_timeout"
 RESOURCES: Final[dict[Queue, tuple[str, str]]] = {
     "cpu": ("CPU", "[cpu]"),
@@ -130,17 +134,16 @@ class Causes:
         )
 
     def _absent(self) -> dict[NodeId, str]:
-        """Map each validator that is down, cut off or Byzantine to a phrase that says which."""
+        """Map each validator that is down, cut off or Byzantine to its key in ``ABSENCES``."""
         connectivity, group = self._connectivity, self._connectivity.largest_group()
         absent = {}
         for node in connectivity.committee.ids:
             if node not in connectivity.running:
-                absent[node] = "not running"
+                absent[node] = "down"
             elif node not in group:
-                absent[node] = CUT_OFF
+                absent[node] = "cut-off"
             elif node not in self._context.honest:
-                has_wrong_clock = node in self._cluster.wrong_clocks
-                absent[node] = "too far off the right time" if has_wrong_clock else BYZANTINE
+                absent[node] = "wrong-clock" if node in self._cluster.wrong_clocks else "byzantine"
         return absent
 
     def _no_quorum(self, wait: Wait) -> Cause | None:
@@ -149,13 +152,13 @@ class Causes:
         if left >= committee.quorum:
             return None
         groups = {why: [it for it in absent if absent[it] == why] for why in absent.values()}
-        who = " and ".join(f"{names(it)} {was(it)} {why}" for why, it in groups.items())
+        who = " and ".join(f"{names(it)} {was(it)} {ABSENCES[why]}" for why, it in groups.items())
         clause = (
             f"{who}, which left {left} of the {committee.quorum} validators that a quorum needs"
         )
         faults = self._faults(absent, wait.now_us) or self._faults(absent, 0)
-        name = "partition" if CUT_OFF in groups else "validators-down"
-        name = "byzantine" if BYZANTINE in groups else name
+        name = "partition" if "cut-off" in groups else "validators-down"
+        name = "byzantine" if "byzantine" in groups else name
         return Cause(name, clause, "" if faults else "validators", faults)
 
     def _cut_off(self, wait: Wait) -> Cause | None:
@@ -226,8 +229,9 @@ class Causes:
         leaders = (it.leader for node, it in wait.statuses.items() if node not in absent)
         if not (leader := next((it for it in leaders if it in absent), "")):
             return None
-        clause = f"the leader {leader} was {absent[leader]}, and the others had not replaced it"
-        name = "byzantine" if absent[leader] == BYZANTINE else "failed-leader"
+        how = ABSENCES[absent[leader]]
+        clause = f"the leader {leader} was {how}, and the others had not replaced it"
+        name = "byzantine" if absent[leader] == "byzantine" else "failed-leader"
         return Cause(name, clause, self._timeout.setting, self._faults([leader], wait.now_us))
 
     def _lost_turn(self, wait: Wait) -> Cause | None:

@@ -45,7 +45,7 @@ from chainsim.checks.money.step import (
     Step,
 )
 from chainsim.checks.money.versions import readable
-from chainsim.checks.results import ENVELOPE_CODES, label
+from chainsim.checks.results import ENVELOPE_CODES, is_resubmitted, label
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.block import Block
@@ -169,8 +169,7 @@ class Audit:
             for objection in objections:
                 self._report(record, label(receipt), objection)
         else:
-            is_repeat = receipt.code == "E_DUP" and receipt.detail.startswith("repeats request ")
-            books.counts["refusals"] += not is_repeat
+            books.counts["refusals"] += not is_resubmitted(receipt)
             if next(objections, None) is None:
                 what = "refused with {}, though no rule forbids it"
                 self._report(record, label(receipt), Objection(REFUSALS, what, receipt.code))

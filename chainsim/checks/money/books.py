@@ -39,7 +39,7 @@ from nodes.ledger.records import Account, Claim, Party, Series
 
 PARTITIONS: Final = ("free", "reserved", "frozen")
 
-FOREIGN: Final = "USD in "
+FOREIGN: Final = "USD/"
 """The prefix of a foreign currency's name among the fixings; no metal's name has it."""
 
 
@@ -214,7 +214,7 @@ class Books:
             return 10_000
         latest = self.latest_fixing.get(metal, date.min)
         if latest < self.day(-self.policies.fx_max_age_business_days):
-            raise Unknown(f"there is no recent {metal or 'exchange'} rate")
+            raise Unknown(f"there is no recent {metal.replace('/', ' in ') or 'exchange'} rate")
         return self.fixings[metal, latest]
 
     def rate_name(self, currency: str) -> str:
