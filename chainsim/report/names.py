@@ -72,7 +72,8 @@ class Names:
     def cause(self, found: Cause) -> str:
         """Describes why a result differs from the run without faults."""
         censor = found.censor and self.party(found.censor)
-        return wording.cause(replace(found, party=self.party(found.party), censor=censor))
+        party, *others = map(self.party, found.parties)
+        return wording.cause(replace(found, party=party, others=tuple(others), censor=censor))
 
     def causes(self, found: Iterable[Cause]) -> list[str]:
         """Describes several causes; those that read alike are given once."""

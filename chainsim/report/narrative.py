@@ -284,6 +284,7 @@ def _money(summary: RunSummary, names: Names) -> Iterator[str]:
     yield wording.extra(summary.money)
     yield still_due(summary.money.details)
     remarks = [it for auction in summary.settlement.auctions for it in names.remarks(auction)]
+    remarks += map(str, summary.settlement.extended_offers or ())
     yield "; ".join(first_few(remarks))
     late = summary.measured.get("late_coupon_days")
     if late and late.value and not summary.money.totals:  # an older summary

@@ -1,4 +1,4 @@
-"""Finds the auctions that were extended or closed late, and the bids that came too late."""
+"""Finds the auctions and offers that closed late, and the bids that came too late."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.money.summary.market_values import Auction, LateBid
+from chainsim.results.money.summary.market_values import Auction, ExtendedOffer, LateBid
 from chainsim.results.request_log import RequestRow
 from chainsim.results.requests import Requests
 from nodes.ledger import transactions as tx
@@ -22,15 +22,17 @@ _TYPES: Final = (
     "BID",
     "BID_COMMIT",
     "BID_REVEAL",
+    "OFFER_OPEN",
+    "OFFER_CLOSE",
 )
 
 
 class AuctionDelays:
     """The requests of each auction's close and bids."""
 
-    def __init__(self, requests: Requests | None, late_us: int) -> None:
+    def __init__(self, requests: Requests, late_us: int) -> None:
         """A request is late if it waits longer than ``late_us``."""
-        self._absent: Final = requests.absent if requests else {}
+        self._absent: Final = requests.absent
         self._late_us: Final = late_us
         self._closes: Final[dict[str, RequestRow]] = {}
         self.settled_us: Final[dict[str, int]] = {}
@@ -39,7 +41,9 @@ class AuctionDelays:
         """The ``closes_at`` of each auction that has one."""
         self._bids: Final[dict[str, list[tuple[RequestRow, str, str]]]] = defaultdict(list)
         """By auction: (request, bidder, reference) of each bid that was delayed."""
-        for row in requests.planned if requests else ():
+        self.extended_offers: Final[list[ExtendedOffer]] = []
+        series: dict[str, str] = {}
+        for row in requests.planned:
             if row.plan is None or row.plan.type not in _TYPES:
                 continue
             body = body_of(row.plan)
@@ -49,6 +53,12 @@ class AuctionDelays:
                 self.settled_us[body.auction] = row.executed_us
             elif isinstance(body, tx.AuctionOpen) and row.succeeded and body.closes_at_us:
                 self._ends_us[body.id] = body.closes_at_us
+            elif isinstance(body, tx.OfferOpen) and row.succeeded:
+                series[body.id] = body.amount.asset
+            elif isinstance(body, tx.OfferClose) and row.succeeded and not body.cancel:
+                if (delay_us := (row.executed_us or 0) - row.due_us) > late_us:
+                    offer = ExtendedOffer(body.offer, series.get(body.offer, body.offer), delay_us)
+                    self.extended_offers.append(offer)
             elif isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal) and self._is_delayed(row):
                 self._bids[body.auction].append((row, row.plan.party, str(body.reference)))
 

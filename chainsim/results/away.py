@@ -30,12 +30,12 @@ class AwayLog:
                 self._changes_us[node].append(record.at_us)
             self._away = away
 
-    def spans(self) -> defaultdict[NodeId, Spans]:
+    def spans(self) -> dict[NodeId, Spans]:
         """The intervals in which each node was away."""
-        spans = defaultdict[NodeId, Spans](Spans)
-        for node, times_us in self._changes_us.items():
-            spans[node] = Spans(zip(times_us[::2], [*times_us[1::2], NEVER_US], strict=False))
-        return spans
+        return {
+            node: Spans(zip(times_us[::2], [*times_us[1::2], NEVER_US], strict=False))
+            for node, times_us in self._changes_us.items()
+        }
 
 
 def _cut_off(now: Availability) -> set[NodeId]:

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from functools import reduce
-from operator import or_
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -49,9 +47,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
 from consensus.types import NodeId
 from scenarios.genesis import decimals_of, has_assets
-from scenarios.plan.attackers import client_parties
 from scenarios.plan.openings import hours_of, real_weeks_of
-from scenarios.plan.owners import owners
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
@@ -138,7 +134,8 @@ class Measurement:
         """The table of requests at the present time, ``at_us``."""
         service = service or self.service.read(at_us)
         plan = ((step, self._client_of(step.party)) for step in self._plan or ())
-        return read_requests(self.log, at_us, service, plan, self._window)
+        requests = read_requests(self.log, at_us, service, plan, self._window)
+        return replace(requests, away=self._away.spans())
 
     def tables(self, at_us: int) -> Tables:
         """The tables of requests, service and settlements of an unfinished run at ``at_us``."""
@@ -276,14 +273,10 @@ class Measurement:
         return replace(tables, settlements=join.table), compare(*runs, self._context, causes, join)
 
     def _with_impacts(self, tables: Tables) -> SettlementTable:
-        audit = self._suite.audit
+        audit, table = self._suite.audit, tables.settlements
         assert audit is not None
-        nodes, table = self._away.spans(), tables.settlements
-        away, owned = {}, owners(self._scenario)
-        for client, party in client_parties(self._scenario).items():
-            away[party] = reduce(or_, (nodes[it] for it in (client, party, *owned.get(party, ()))))
         valuation = Valuation(self._scenario, audit.books.genesis)
-        return replace(table, impacts=impacts(table, tables.requests.planned, away, valuation))
+        return replace(table, impacts=impacts(table, tables.requests, self._scenario, valuation))
 
     def _checks(
         self, end: RunEnd, instead: Sequence[CheckResult], *, is_interrupted: bool

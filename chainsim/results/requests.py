@@ -54,6 +54,8 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     history: History
     downtime: Mapping[NodeId, Spans] = {}
     """The downtime of each client that had any."""
+    away: Mapping[NodeId, Spans] = {}
+    """The times at which clients and validators were down or cut off."""
     service: Service = Service()
     planned: Sequence[RequestRow] = ()
     """The planned requests in the order of the plan, including those that were never due."""

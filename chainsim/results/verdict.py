@@ -239,6 +239,7 @@ def losses(summary: RunSummary) -> Iterator[str]:
         yield f"{plural(unsent, 'transaction')} could never be sent"
     if summary.settlements is None:
         yield from recorded_losses(summary)
+    yield from map(str, summary.settlement.extended_offers or ())
     for auction in summary.settlement.auctions:
         yield from auction.remarks()
         if auction.unsold:

@@ -122,7 +122,9 @@ def test_payments_that_wait_for_the_money_of_a_failed_trade_have_its_cause():
     onward = queued("16m", "b", "c", ', deadline = "17m"'), queued("18m", "b", "c")
     steps = script(*trade("9m", "10m", "12m"), large, *onward, pay("19m", "c", "a", "400.00 EUR"))
     causes = causes_of(steps, down("c", "8m", "14m"))
-    assert [wording.cause(causes.of_step(it)) for it in (4, 5, 6)] == ["c was absent"] * 3
+    assert [wording.cause(causes.of_change(it) or causes.of_delay(it)) for it in (4, 5, 6)] == [
+        "c was absent"
+    ] * 3
 
 
 def test_a_bid_that_is_accepted_too_late_to_count_names_its_absent_dealer():
@@ -159,5 +161,5 @@ def test_the_late_bid_of_an_absent_dealer_fails_only_if_refusals_must_be_named(r
 def test_a_mere_delay_passes_its_root_on_to_the_payment_that_waits_for_the_money(fault, root):
     steps = script(queued("7m", "b", "c"), pay("9m", "a", "b"), pay("16m", "c", "a"))
     causes = causes_of(steps, fault)
-    found = [it and wording.cause(it) for it in map(causes.of_step, range(5))]
+    found = [it and wording.cause(it) for it in map(causes.of_delay, range(5))]
     assert (causes.differences, found) == ([], [None, None, root, root, None])

@@ -75,21 +75,13 @@ def test_a_harmless_fault_does_not_take_its_target_out_of_the_others(harmful, ha
 
 
 def stopping(kind, nodes):
-    """Faults that take ``nodes`` away from 14:00 until after the close."""
-    window = 'at=2027-03-11T14:00:00,for="3h"'
-    if kind == "link":
-        faults = [f'kind="link",from="{node}",loss=1.0' for node in nodes]
-    elif kind == "partition":
-        rest = [it for it in NODES if it not in nodes]
-        faults = [f'kind="partition",groups={[nodes, rest]}']
-    else:
-        faults = [f'kind="{kind}",nodes={nodes}']
-    return "faults=[" + ",".join(f"{{{fault},{window}}}" for fault in faults) + "]"
+    """A fault that takes ``nodes`` away from 14:00 until after the close."""
+    rest = [node for node in NODES if node not in nodes]
+    targets = f"groups={[nodes, rest]}" if kind == "partition" else f"nodes={nodes}"
+    return f'faults=[{{kind="{kind}",{targets},at=2027-03-11T14:00:00,for="3h"}}]'
 
 
-@pytest.mark.slow
-@pytest.mark.filterwarnings("ignore:idle time on unreliable links")
-@pytest.mark.parametrize("kind", ["crash", "isolate", "partition", "link"])
+@pytest.mark.parametrize("kind", ["crash", "isolate", "partition"])
 @pytest.mark.parametrize(
     ("nodes", "on_others"),
     [

@@ -13,6 +13,7 @@ from functools import cached_property
 from typing import Final
 
 from msgspec import UNSET
+from msgspec.structs import replace
 
 from chainsim.checks.context import CheckContext
 from chainsim.results.changes import relations
@@ -21,13 +22,14 @@ from chainsim.results.changes.outcomes import NEVER, Outcomes
 from chainsim.results.changes.overtaking import Overtaking
 from chainsim.results.changes.pairs import Pair, pairs
 from chainsim.results.changes.relations import Needs
-from chainsim.results.changes.shortfalls import Shortfalls
-from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind
+from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind, joint
 from nodes.ledger.codes import E_LATE
-from nodes.ledger.transactions import AuctionOpen
+from nodes.ledger.issuance.auction_book import is_competitive
+from nodes.ledger.transactions import AuctionClose, AuctionOpen, Bid, BidReveal
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE, Key
 from scenarios.workload import Submission
+from scenarios.workload.auction_book import Books
 
 _MISSED: Final = TOO_LATE | {"expired"}
 
@@ -39,46 +41,70 @@ class Causes:
         self, undisturbed: Outcomes, disturbed: Outcomes, context: CheckContext, late_us: int
     ) -> None:
         """``context`` belongs to the run with faults. A delay of up to ``late_us`` is normal."""
-        self.pairs: Final = pairs(undisturbed, disturbed, context.places)
+        self.pairs: Final = pairs(undisturbed, disturbed, context.places, late_us)
         self._run: Final = disturbed
         self._funds: Final = Overtaking(self.pairs, relations.funds_moved)
         self._related: Final = Overtaking(self.pairs, relations.affected)
-        self._delays: Final = Delays(
-            self.pairs, disturbed.requests, context.faults, self._funds, late_us
-        )
-        self._shortfalls: Final = Shortfalls(self._funds)
+        self._delays: Final = Delays(self.pairs, disturbed.requests, context, late_us)
+        self._delays.trace(self.pairs)
         self._changed: Final[dict[Key, tuple[int, Cause]]] = {}
         """For each key, such as an account: the number and the cause of its latest difference."""
         self.differences: Final[list[tuple[Pair, Cause]]] = []
         """Each step or deal whose outcome differs, with the cause, in the order of the plan."""
+        self._missed: Final = defaultdict[str, list[tuple[Pair, Cause]]](list)
+        """By auction or offer: the steps that took effect only without faults."""
+        assert context.genesis is not None, "a run with assets has a genesis"
+        self._books: Final = Books(context.genesis)
         for request, receipt, _ in reversed(disturbed.foreign):
             step = Submission(0, request.sender, receipt.type, request.operation)
             keys = [("account", it.account) for it in receipt.postings]
             keys += (*relations.provided(step, None), *relations.funds(receipt.postings))
             self._note(keys, Cause("fault", request.sender, receipt.type))
         for pair in self.pairs:
+            if pair.disturbed.succeeded:
+                self._books.enter(pair.step.party, pair.step.type, pair.step.operation)
             if not pair.differs:
                 self._note_if_uncounted(pair)
                 continue
             cause = self._own_cause(pair) or self._cause_elsewhere(pair)
             self.differences.append((pair, cause))
-            self._shortfalls.note(pair, cause)
+            self._delays.known[pair.key] = cause
+            if pair.undisturbed.succeeded and not pair.disturbed.succeeded:
+                self._note_missed(pair, cause)
             moved = relations.funds(pair.disturbed.postings, pair.undisturbed.postings)
             self._note((*relations.affected(pair), *moved), cause)
+        self._delays.trace(self.pairs)
 
-    def of_step(self, index: int) -> Cause | None:
+    def of_change(self, index: int | None) -> Cause | None:
         """The root cause if the step at ``index`` of the plan, or its trade or queued payment, has
-        another outcome than without faults or came later; otherwise None."""
+        another outcome than without faults; otherwise None."""
         step = self._steps.get(index)
-        if step is None:
-            return None
-        if changed := self._first_causes.get(step.deal):
-            return changed
-        late = [it for it in self._deals[step.deal] if self._delays.is_late(it)]
-        if not late:
-            return None
-        root = self._delays.root(late[-1]) or self._shortfalls.behind(late[-1])
-        return root or _cause("unknown", step)
+        return step and self._first_causes.get(step.deal)
+
+    def of_delay(self, index: int | None, due_us: int | None = None) -> Cause | None:
+        """The reason why that step or its deal came later than without faults, or had not come by
+        ``due_us``; None if it was not late."""
+        step = self._steps.get(index)
+        late = [it for it in self._deals[step.deal] if it.is_late] if step else []
+        return self._delays.root(late[-1], due_us or NEVER) if late else None
+
+    def of_unsold(self, auction: str) -> Cause | None:
+        """The cause of the steps that an auction lacks: those of its operator, and each bid that
+        its close could have accepted."""
+        return joint(cause for pair, cause in self._missed[auction] if self._is_needed(pair))
+
+    def _is_needed(self, pair: Pair) -> bool:
+        """Whether a step bears on what an auction sells. A bid does unless the close would reject
+        it even as the only one."""
+        bid, close = body_of(pair.step), self._close_of(pair)
+        stated = close and body_of(close.step)
+        if not (close and isinstance(stated, AuctionClose) and isinstance(bid, Bid | BidReveal)):
+            return pair.step.type not in ("AUCTION_SETTLE", "BID_COMMIT")
+        if not (book := self._books.get(bid.auction)) or not is_competitive(bid):
+            return True
+        alone = replace(book, bids={(pair.step.party, bid.reference): bid})
+        decided = close.step.revised(alone) if close.step.revised else alone.fitted(stated)
+        return isinstance(decided, AuctionClose) and decided.amount > 0
 
     def of_holdings(self) -> dict[tuple[str, str], tuple[Cause, ...]]:
         """Map each (account, asset) to the causes of its changes, the largest effect first. Of the
@@ -129,6 +155,11 @@ class Causes:
         if pair.undisturbed.at_us <= decided_us < pair.disturbed.at_us:
             cause = _cause("race", pair, self._delays.root(pair, decided_us))
             self._note(relations.affected(pair), cause)
+            self._note_missed(pair, cause)
+
+    def _note_missed(self, pair: Pair, cause: Cause) -> None:
+        for _, sale in relations.sale_of(pair.step):
+            self._missed[sale].append((pair, cause))
 
     def _inherited(self, keys: Iterable[Key]) -> Cause | None:
         """The cause of the latest earlier difference on one of ``keys``."""
@@ -200,11 +231,14 @@ class Causes:
         found = self._lack_of_funds(pair)
         for keys in relations.circles(pair):
             found = found or self._through(pair, keys)
-        root = self._delays.root(pair) if self._delays.is_late(pair) else None
+        root = self._delays.root(pair) if pair.is_late else None
         return found or root or _cause("unknown", pair)
 
     def _lack_of_funds(self, pair: Pair) -> Cause | None:
-        needs = relations.funds_needed(pair)
+        needs, end_us = relations.funds_needed(pair), pair.disturbed.at_us or NEVER
+        lacked = self._delays.of_funds(pair, end_us) if needs.missing else None
+        if lacked and lacked.kind == "absent":
+            return lacked
         return self._inherited(needs.extra) or self._reordering(pair, needs, self._funds)
 
     def _through(self, pair: Pair, keys: list[Key]) -> Cause | None:
@@ -217,14 +251,11 @@ class Causes:
         swaps += [(pair, it) for it in index.got_ahead(pair, needs.extra)]
         roots = (self._delays.root(slow, fast.disturbed.at_us or NEVER) for slow, fast in swaps)
         root = max(filter(None, roots), key=lambda it: it.kind == "absent", default=None)
-        for slow, _ in () if root else swaps:
-            if self._delays.is_late(slow) and (shortfall := self._shortfalls.behind(slow)):
-                return shortfall
         return _cause("race", pair, root) if swaps else None
 
 
 def _cause(kind: Kind, pair: Pair, root: Cause | None = None) -> Cause:
     """The cause of a difference that begins at ``pair``, given the ``root`` of its delay."""
-    if root and root.kind == "absent":
+    if root and root.kind != "outage":
         return root
     return Cause(kind, pair.step.party, pair.step.type, root.outage if root else UNSET)

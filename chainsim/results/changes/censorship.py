@@ -28,16 +28,18 @@ class Censorship:
 
     def __init__(self, requests: Requests, faults: Sequence[Fault]) -> None:
         self._censors: Final = list(_censors(requests, faults))
+        self._away: Final = requests.away
 
     def of(self, row: RequestRow, from_us: int, until_us: int) -> Counter[NodeId]:
         """For each leader, the part of an interval in which it censored a request. That includes
-        the change of view that replaced it."""
+        the change of view that replaced it, but not the time in which the client was away."""
         found = Counter[NodeId]()
-        if row.plan and row.sent_us is not None:
+        if self._censors and row.plan and row.sent_us is not None:
             wait = max(from_us, row.sent_us), min(until_us, row.executed_us or NEVER_US)
+            present = ~self._away.get(row.client, Spans()).between(*wait)
             for it in self._censors:
                 if row.plan.party in it.parties or row.type in it.types:
-                    found[it.node] += it.leading.within(*wait)
+                    found[it.node] += (it.leading.between(*wait) & present).within(*wait)
         return +found
 
 

@@ -1,198 +1,175 @@
-"""Finds the root of a delay against the run without faults: an outage or an absent party.
+"""Finds the root of a delay against the run without faults: an outage, or absent parties.
 
-A held step is late for the same reason as the step that it waited for. A trade or queued payment is
-late for the same reason as the step or the money that it waited for.
+A step needs its own sender, the other steps of its deal, the opening of its day, and any step for
+which the dispatcher deferred it. A payment or trade also needs its money (``funds``).
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from functools import cached_property
+from collections.abc import Iterable, Iterator, Sequence
 from operator import attrgetter, itemgetter
 from typing import Final
 
-from msgspec import UNSET, UnsetType
+from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.changes import relations
+from chainsim.checks.context import CheckContext
 from chainsim.results.changes.censorship import Censorship
+from chainsim.results.changes.funds import Funds
 from chainsim.results.changes.outcomes import NEVER
-from chainsim.results.changes.overtaking import Overtaking
 from chainsim.results.changes.pairs import Pair
-from chainsim.results.changes.values import Cause
+from chainsim.results.changes.values import Cause, joint
 from chainsim.results.request_log import RequestRow
 from chainsim.results.requests import Requests
-from chainsim.results.service.periods import OUTAGE_STATES, Period
-from scenarios.faults import Fault
+from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.spans import Spans
 
 
 class Delays:
     """Explains why steps and deals came later, or never, in the run with faults."""
 
     def __init__(
-        self,
-        pairs: Sequence[Pair],
-        requests: Requests,
-        faults: Sequence[Fault],
-        funds: Overtaking,
-        late_us: int,
+        self, pairs: Sequence[Pair], requests: Requests, context: CheckContext, late_us: int
     ) -> None:
-        """``requests`` belong to the run with faults. A delay of up to ``late_us`` is normal."""
-        self._pairs: Final = pairs
-        self._requests: Final = requests
-        self._censorship: Final = Censorship(requests, faults)
-        self._funds: Final = funds
+        """``requests`` and ``context`` belong to the run with faults."""
         self._late_us: Final = late_us
+        self._requests: Final = requests
+        self._censorship: Final = Censorship(requests, context.faults)
+        self._funds: Final = Funds(pairs, context.opening)
         self._unserved: Final = requests.service.of_network.spans(*OUTAGE_STATES)
         self._outages: Final = [
             replace(it.origin, from_us=it.from_us, until_us=it.until_us)
             for it in requests.service.of_network.outages()
         ]
-        self._cut_off_us: Final = {it.id: it.cut_off_us for it in requests.service.clients}
+        self._openings: Final = [it for it in requests.planned if it.type == "DAY_OPEN"]
         self._origins: Final[dict[int | None, RequestRow]] = {}
+        self._late_steps: Final = defaultdict[object, list[Pair]](list)
+        """The late steps by their deal, and by the time of their block without faults."""
+        for pair in pairs:
+            for key in (pair.deal, pair.undisturbed.at_us) * (pair.is_late and not pair.is_deal):
+                self._late_steps[key].append(pair)
+        self.known: Final[dict[tuple[int | None, bool], Cause | None]] = {}
+        """The causes that a pair passes on to those that need its money, by its ``key``."""
 
-    def is_late(self, pair: Pair) -> bool:
-        """Whether an outcome of the run without faults came noticeably later, or never."""
-        one, other = pair.undisturbed, pair.disturbed
-        if not one.code or not other.code:
-            return bool(one.code)
-        # A deal expires at its deadline, whichever block records that.
-        return one.code != "expired" and other.at_us - one.at_us > self._late_us
+    def trace(self, pairs: Iterable[Pair]) -> None:
+        """Add the late deals to ``known``, each after those that funded it without faults."""
+        deals = (it for it in pairs if it.is_deal and it.is_late and not self.known.get(it.key))
+        for deal in sorted(deals, key=attrgetter("undisturbed.position")):
+            self.known[deal.key] = self.root(deal, deal.deadline_us)
 
     def root(self, pair: Pair, until_us: int = NEVER) -> Cause | None:
-        """The outage or absence that delayed a step or deal; None if neither did. Only the delay
-        before ``until_us`` counts, so that what happens after a deadline is not blamed for it."""
-        step = self._awaited.get(pair.undisturbed.position) if pair.is_deal else pair
-        if step is None or step.row is None:
-            return None
-        from_us = pair.undisturbed.at_us or step.row.due_us
-        until_us = min(until_us, step.disturbed.at_us or NEVER, self._requests.end_us)
-        origin = self._origin(step.row)
-        found = self._impairment((step.row, origin), from_us, until_us)
-        if found or (origin is step.row and step is pair):
-            return found
-        # The backlog of an outage or absence that was over when this step became due.
-        return self._impairment((origin,), origin.due_us, min(until_us, origin.final_us or NEVER))
+        """The reason why a step or deal had not happened just before ``until_us``, or before it
+        did; None if there is none. What happens after a deadline is thus not blamed for it."""
+        until_us = min(until_us, pair.disturbed.at_us or NEVER, self._requests.end_us)
+        if not pair.is_deal:
+            return joint((self._of_step(pair, until_us), self.of_funds(pair, until_us)))
+        own, triggers = self._late_steps[pair.deal], self._late_steps[pair.undisturbed.at_us]
+        return (
+            joint((self._of_missing(own, until_us), self.of_funds(pair, until_us)))
+            or self._of_missing(triggers, until_us)
+            or self.of_funds(pair, until_us, at_least=1)  # it may have queued behind a larger one
+            or joint(self._of_step(it, until_us) for it in own if pair.disturbed.succeeded)
+        )
 
-    def _impairment(self, rows: Sequence[RequestRow], from_us: int, until_us: int) -> Cause | None:
-        """The outage, or the absence of one of the rows' senders, that explains a wait."""
+    def of_funds(self, pair: Pair, until_us: int, at_least: int = 0) -> Cause | None:
+        """The cause of the deficit that a payment or trade had just before a time."""
+        return joint(
+            self.known.get(it.key) or (None if it.is_deal else self._of_step(it, until_us))
+            for it in self._funds.lacking(pair, until_us - 1, at_least)
+        )
+
+    def _of_missing(self, steps: Iterable[Pair], until_us: int) -> Cause | None:
+        missing = (it for it in steps if (it.disturbed.at_us or NEVER) >= until_us)
+        return next(filter(None, (self._of_step(it, until_us) for it in missing)), None)
+
+    def _of_step(self, step: Pair, until_us: int) -> Cause | None:
+        if (row := step.row) is None:
+            return None
+        until_us = min(until_us, step.disturbed.at_us or NEVER)
+        needed = [row, *(it.row for it in self._late_steps[step.deal] if it.row and it is not step)]
+        cause = self._impairment(needed, step.undisturbed.at_us or row.due_us, until_us)
+        if cause or (origin := self._origin(row)) is row:
+            return cause
+        # The backlog of an outage or absence that was over when this step became due.
+        return self._impairment([origin], origin.due_us, min(until_us, origin.final_us or NEVER))
+
+    def _impairment(self, rows: list[RequestRow], from_us: int, until_us: int) -> Cause | None:
+        """The outage, or else the absent senders of ``rows``, that explain most of a wait."""
         if until_us <= from_us:
             return None
-        for row in rows:
-            if censored := self._censored(row, from_us, until_us):
-                return censored
-        outage_us = self._unserved.within(from_us, until_us)
+        rows = [*rows, *self._awaited(rows[0])]
+        if censored := joint(self._censored(row, from_us, until_us) for row in rows):
+            return censored
+        absent, away = self._absent(rows, from_us, until_us)
+        absent_us, outage_us = (it.within(from_us, until_us) for it in (away, self._unserved))
         served_us = until_us - from_us - outage_us
-        absences = ((self._absent_us(row, from_us, until_us), row) for row in rows)
-        absent_us, row = max(absences, key=itemgetter(0))
-        if row.plan and absent_us > outage_us and 2 * absent_us >= served_us:
-            outage = self._outage_after_absence(row, from_us, until_us)
-            return Cause("absent", row.plan.party, row.plan.type, outage)
+        first = bisect_right(self._outages, from_us, key=attrgetter("until_us"))
+        outages = self._outages[
+            first : bisect_left(self._outages, until_us, key=attrgetter("from_us"))
+        ]
+        if absent and absent_us > outage_us and 2 * absent_us >= served_us:
+            last = outages[-1] if outages else None
+            lost_us = (~away).within(last.from_us, min(until_us, last.until_us)) if last else 0
+            is_then_out = last and lost_us > max(0, until_us - last.until_us)
+            return replace(absent, outage=last if last and is_then_out else UNSET)
         if not outage_us or (outage_us < served_us and from_us not in self._unserved):
             return None
-        first = bisect_right(self._outages, from_us, key=attrgetter("until_us"))
-        last = bisect_left(self._outages, until_us, key=attrgetter("from_us"))
-        longest = max(
-            self._outages[first:last],
-            key=lambda it: min(it.until_us, until_us) - max(it.from_us, from_us),
-        )
+        longest = max(outages, key=lambda it: min(it.until_us, until_us) - max(it.from_us, from_us))
         return Cause("outage", outage=longest)
 
+    def _awaited(self, row: RequestRow) -> Iterator[RequestRow]:
+        """Of the steps that held this one, those that the dispatcher never goes on without."""
+        if row.step is None or row.waited_for is None:
+            return
+        if days := bisect_left(self._openings, row.step, key=attrgetter("step")):
+            yield self._openings[days - 1]
+        earlier = self._requests.planned[row.waited_for]
+        if self._requests.absent.get(row.step) == earlier.client:
+            yield earlier
+
+    def _absent(
+        self, rows: Iterable[RequestRow], from_us: int, until_us: int
+    ) -> tuple[Cause | None, Spans]:
+        """The senders that prolonged a wait, and the time that they took: the last to return, and
+        each that was away while those were not."""
+        absences = ((row, self._away(row).between(from_us, until_us)) for row in rows)
+        returns = [(max(spans)[1], row, spans) for row, spans in absences if spans]
+        returns.sort(key=itemgetter(0), reverse=True)
+        causes, covered, late_us = [], Spans(), self._late_us
+        for back_us, row, spans in returns:
+            is_last = back_us >= returns[0][0] - late_us
+            if row.plan and (is_last or (spans & ~covered).within(0, NEVER) > late_us):
+                causes.append(Cause("absent", row.plan.party, row.plan.type))
+                covered |= spans
+        return joint(causes), covered
+
+    def _away(self, row: RequestRow) -> Spans:
+        """The time in which a step was missing and its client away. If only the dispatcher found
+        the client absent, as on a lossy link, that is all the time in which the network served."""
+        wait = row.due_us, row.executed_us or NEVER
+        away = self._requests.away.get(row.client, Spans()).between(*wait)
+        if away or row.step is None or self._requests.absent.get(row.step) != row.client:
+            return away
+        return Spans([wait]) & ~self._unserved.between(*wait)
+
     def _censored(self, row: RequestRow, from_us: int, until_us: int) -> Cause | None:
-        """The censorship of a step, if that took at least half of a wait. Time in which its client
-        was down or cut off doesn't count."""
+        """The censorship of a step, if that took at least half of a wait."""
         censors = self._censorship.of(row, from_us, until_us)
-        if not censors or row.plan is None:
-            return None
-        away_us = self._down_us(row, max(from_us, row.sent_us or 0), until_us)
-        away_us += self._cut_off_us.get(row.client, 0)
-        if 2 * (censors.total() - away_us) < until_us - from_us:
+        if row.plan is None or 2 * censors.total() < until_us - from_us:
             return None
         return Cause("absent", row.plan.party, row.plan.type, censor=censors.most_common(1)[0][0])
 
-    def _outage_after_absence(
-        self, row: RequestRow, from_us: int, until_us: int
-    ) -> Period | UnsetType:
-        """The outage that took up the end of an absent party's wait, while its client was up."""
-        begun = bisect_left(self._outages, until_us, key=attrgetter("from_us"))
-        if not begun:
-            return UNSET
-        outage = self._outages[begun - 1]
-        start_us, end_us = max(from_us, outage.from_us), min(until_us, outage.until_us)
-        lost_us = end_us - start_us - self._down_us(row, start_us, end_us)
-        return outage if lost_us > until_us - end_us else UNSET
-
-    def _down_us(self, row: RequestRow, from_us: int, until_us: int) -> int:
-        downtime = self._requests.downtime.get(row.client)
-        return downtime.within(from_us, until_us) if downtime else 0
-
-    def _absent_us(self, row: RequestRow, from_us: int, until_us: int) -> int:
-        """The part of an interval in which a step's client was down, cut off or censored."""
-        until_us = max(from_us, min(until_us, row.final_us or NEVER))
-        down_us = self._down_us(row, from_us, until_us)
-        if self._origin(row) is not row:
-            return down_us
-        served_us = until_us - from_us - self._unserved.within(from_us, until_us)
-        if not self._was_absent(row):  # only a step that others wait for is found to be absent
-            served_us = min(served_us, self._cut_off_us.get(row.client, 0))
-        return max(down_us, served_us)
-
-    def _was_absent(self, row: RequestRow) -> bool:
-        return row.step is not None and self._requests.absent.get(row.step) == row.client
-
     def _origin(self, row: RequestRow) -> RequestRow:
-        """Follows the steps that each waited for, back to the one that was slow by itself."""
-        path = set()
+        """Follows the steps that each waited for most of its time, to one that was slow itself."""
+        path, end_us = set(), self._requests.end_us
         while row.step not in self._origins and row.step not in path:
             path.add(row.step)
-            row = self._held_by(row) or row
+            released_us = row.offered_us or end_us
+            own_us = (row.final_us or end_us) - released_us
+            if row.waited_for is not None and released_us - row.due_us > own_us:
+                row = self._requests.planned[row.waited_for]
         origin = self._origins.get(row.step, row)
         self._origins.update(dict.fromkeys(path, origin))
         return origin
-
-    def _held_by(self, row: RequestRow) -> RequestRow | None:
-        """The step that ``row`` waited for, if that took most of its time."""
-        if row.waited_for is None:
-            return None
-        earlier, end_us = self._requests.planned[row.waited_for], self._requests.end_us
-        released_us = row.offered_us or end_us
-        if self._was_absent(row):  # it may have been held longer, for its own client
-            released_us = min(released_us, earlier.final_us or NEVER)
-        own_us = (row.final_us or end_us) - released_us
-        return earlier if released_us - row.due_us > own_us else None
-
-    @cached_property
-    def _awaited(self) -> dict[int, Pair]:
-        """For each late deal, by its position without faults: the late step that it waited for."""
-        steps: dict[object, list[Pair]] = defaultdict(list)
-        for it in self._pairs:
-            if not it.is_deal and self.is_late(it):
-                for key in (it.deal, it.undisturbed.at_us):
-                    steps[key].append(it)
-        found: dict[int, Pair] = {}
-
-        def prerequisites(deal: Pair) -> Iterator[Pair | None]:
-            """The deal's own steps, its funding, and the steps of the block that ends it."""
-            yield from steps[deal.deal]
-            for credit in self._funds.slowest_before(deal, relations.funding(deal).missing):
-                if self.is_late(credit):
-                    yield found.get(credit.undisturbed.position) if credit.is_deal else credit
-            yield from steps[deal.undisturbed.at_us]
-
-        deals = (it for it in self._pairs if it.is_deal and self.is_late(it))
-        for deal in sorted(deals, key=attrgetter("undisturbed.position")):
-            # A prerequisite matters if it was still missing when the deal would have settled.
-            due_us, end = deal.undisturbed.at_us, deal.disturbed
-            late = [
-                it for it in prerequisites(deal) if it and (it.disturbed.at_us or NEVER) > due_us
-            ]
-            if end.succeeded:
-                decisive = [it for it in late if it.disturbed.at_us == end.at_us] or late
-            else:
-                last_us = min(deal.deadline_us, end.at_us or NEVER)
-                decisive = [it for it in late if (it.disturbed.at_us or NEVER) >= last_us]
-            if decisive:
-                found[deal.undisturbed.position] = decisive[0]
-        return found

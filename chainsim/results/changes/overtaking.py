@@ -36,17 +36,14 @@ class Overtaking:
         self._pairs: Final = pairs
         self._keys_of: Final = keys_of
 
-    def slowest_before(self, pair: Pair, keys: Iterable[Key]) -> list[Pair]:
-        """For each key: of the pairs before ``pair`` without faults, the last one with faults."""
-        return [
+    def fell_behind(self, pair: Pair, keys: Iterable[Key]) -> list[Pair]:
+        """Pairs that precede ``pair`` only in the run without faults; at most one for each key."""
+        slowest = (
             it.last[count - 1]
             for it in self._on(keys)
             if (count := bisect_left(it.positions, pair.undisturbed.position))
-        ]
-
-    def fell_behind(self, pair: Pair, keys: Iterable[Key]) -> list[Pair]:
-        """Pairs that precede ``pair`` only in the run without faults; at most one for each key."""
-        return [it for it in self.slowest_before(pair, keys) if _DISTURBED(it) > _DISTURBED(pair)]
+        )
+        return [it for it in slowest if _DISTURBED(it) > _DISTURBED(pair)]
 
     def got_ahead(self, pair: Pair, keys: Iterable[Key]) -> list[Pair]:
         """Pairs that precede ``pair`` only in the run with faults; at most one for each key."""

@@ -22,7 +22,13 @@ class Pair(NamedTuple):
     """The step's request in the run with faults; None if a fault kept it from being planned."""
     undisturbed: Outcome
     disturbed: Outcome
+    is_late: bool
+    """Whether an outcome of the run without faults came noticeably later, or never."""
     is_deal: bool = False
+
+    @property
+    def key(self) -> tuple[int | None, bool]:
+        return self.row.step if self.row else None, self.is_deal
 
     @property
     def differs(self) -> bool:
@@ -48,7 +54,9 @@ class Pair(NamedTuple):
         return [("account", posting.account) for posting in postings]
 
 
-def pairs(one: Outcomes, other: Outcomes, places: Sequence[Place | None]) -> list[Pair]:
+def pairs(
+    one: Outcomes, other: Outcomes, places: Sequence[Place | None], late_us: int
+) -> list[Pair]:
     """Match the planned steps of run ``one`` (no faults) with those of ``other``, in plan order.
     Each deal follows its last step. ``places`` describe the steps of ``other``."""
     unmatched: dict[tuple[int, str, bytes], list[RequestRow]] = defaultdict(list)
@@ -63,18 +71,26 @@ def pairs(one: Outcomes, other: Outcomes, places: Sequence[Place | None]) -> lis
             continue
         twins = unmatched[step.at_us, step.party, step.operation]
         twin = twins.pop() if twins else None
-        found.append((index, Pair(step, place, row, one.of_step(twin), other.of_step(row))))
+        results = one.of_step(twin), other.of_step(row)
+        found.append((index, Pair(step, place, row, *results, _is_late(*results, late_us))))
         fates = one.of_deal(twin), other.of_deal(row)
         if fates[0].by_ledger or fates[1].by_ledger:  # else the steps show any difference
             deal = place and place.subjects and place.subjects.deal
             last = last_steps[deal] if deal else index
-            found.append((last, Pair(step, place, row, *fates, is_deal=True)))
+            found.append((last, Pair(step, place, row, *fates, _is_late(*fates, late_us), True)))
     found.sort(key=lambda item: (item[0], item[1].is_deal))
     missing = ((row.plan, row) for rows in unmatched.values() for row in rows if row.plan)
     only_undisturbed = [
-        Pair(step, None, None, one.of_step(row), Outcome()) for step, row in missing
+        Pair(step, None, None, one.of_step(row), Outcome(), True) for step, row in missing
     ]
     return [*only_undisturbed, *(pair for _, pair in found)]
+
+
+def _is_late(one: Outcome, other: Outcome, late_us: int) -> bool:
+    if not one.code or not other.code:
+        return bool(one.code)
+    # A deal expires at its deadline, whichever block records that.
+    return one.code != "expired" and other.at_us - one.at_us > late_us
 
 
 def _unordered(row: RequestRow) -> Place | None:

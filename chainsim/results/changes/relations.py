@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
+from chainsim.checks.context import BalanceKey
 from chainsim.results.changes.pairs import Pair
 from nodes.ledger.codes import E_FREE_BAL, E_FUNDS
 from nodes.ledger.receipts import Posting
@@ -29,13 +30,20 @@ class Needs(NamedTuple):
     """A step on one of these explains it by coming before it only there, or by differing."""
 
 
+def net_funds(postings: Iterable[Posting]) -> Counter[BalanceKey]:
+    """The change that ``postings`` make to each free balance."""
+    net = Counter[BalanceKey]()
+    for it in postings:
+        if it.partition == "free":
+            net[it.account, it.asset, it.partition] += it.delta
+    return net
+
+
 def funds(postings: Iterable[Posting], without: Iterable[Posting] = ()) -> list[Key]:
     """A key for each free balance that ``postings`` leave higher or lower than ``without``."""
-    net = Counter[str]()
-    for sign, side in ((1, postings), (-1, without)):
-        for it in side:
-            net[f"{it.account} {it.asset}"] += sign * it.delta * (it.partition == "free")
-    return [("more" if delta > 0 else "less", holding) for holding, delta in net.items() if delta]
+    net = net_funds(postings)
+    net.subtract(net_funds(without))
+    return [("more" if delta > 0 else "less", " ".join(key)) for key, delta in net.items() if delta]
 
 
 def funds_moved(pair: Pair) -> list[Key]:
@@ -43,20 +51,14 @@ def funds_moved(pair: Pair) -> list[Key]:
     return funds(pair.undisturbed.postings or pair.disturbed.postings)
 
 
-def funding(pair: Pair) -> Needs:
-    """The credits (``missing``) and debits (``extra``) of the balances that a step pays from."""
-    holdings = [holding for direction, holding in funds_moved(pair) if direction == "less"]
-    return Needs([("more", it) for it in holdings], [("less", it) for it in holdings])
-
-
 def funds_needed(pair: Pair) -> Needs:
-    """The movements of funds that can explain why a step was funded in only one of the runs."""
+    """The credits and debits that can explain why a step was funded in only one of the runs."""
     one, other = pair.undisturbed, pair.disturbed
+    holdings = [holding for direction, holding in funds_moved(pair) if direction == "less"]
+    credits_, debits = ([(direction, it) for it in holdings] for direction in ("more", "less"))
     if one.succeeded and other.code in _UNFUNDED:
-        return funding(pair)
-    if other.succeeded and one.code in _UNFUNDED:
-        return Needs(*reversed(funding(pair)))
-    return Needs([], [])
+        return Needs(credits_, debits)
+    return Needs(debits, credits_) if other.succeeded and one.code in _UNFUNDED else Needs([], [])
 
 
 def named(pair: Pair) -> list[Key]:

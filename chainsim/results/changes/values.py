@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final, Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim.results.service.periods import Period
 
@@ -38,6 +40,32 @@ class Cause(msgspec.Struct, frozen=True):
     """The outage that delayed that step: its whole length, with its worst state and that cause."""
     censor: str | msgspec.UnsetType = msgspec.UNSET
     """The leader whose censorship made the party absent."""
+    others: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The further absent parties whose steps were needed."""
+
+    @property
+    def parties(self) -> tuple[str, ...]:
+        return self.party, *(self.others or ())
+
+    @property
+    def root(self) -> Cause:
+        """The cause without the step at which it took effect, if it blames something else."""
+        if self.kind == "absent":
+            return replace(self, type="")
+        is_blameless = self.kind == "unknown" or (self.outage and self.kind != "unfinished")
+        return replace(self, party="", type="") if is_blameless else self
+
+
+def joint(causes: Iterable[Cause | None]) -> Cause | None:
+    """One cause for several that acted together: all their absent parties, or else the first."""
+    known = [cause for cause in causes if cause and cause.kind != "unknown"]
+    absences = sorted((it for it in known if it.kind == "absent"), key=lambda it: it.party)
+    if not absences:
+        return next(iter(known), None)
+    first, *_ = absences
+    others = sorted({party for it in absences for party in it.parties} - {first.party})
+    censor = first.censor if all(it.censor == first.censor for it in absences) else msgspec.UNSET
+    return replace(first, censor=censor, others=tuple(others) or msgspec.UNSET)
 
 
 class ChangedReceipt(msgspec.Struct, frozen=True, kw_only=True):

@@ -6,6 +6,7 @@ from typing import Final
 
 from chainsim.results.changes.values import Cause, ChangedReceipt, Changes, Cost, Kind
 from chainsim.text.amounts import amount
+from chainsim.text.names import NODES_NAMED, names
 from chainsim.text.quantities import long_duration, plural
 
 KINDS: Final[dict[Kind, str]] = {
@@ -20,7 +21,7 @@ KINDS: Final[dict[Kind, str]] = {
 }
 _CAUSES: Final[dict[Kind, str]] = {
     "deadline": "{type} of {party} missed a deadline",
-    "absent": "{party} was absent",
+    "absent": "{party} {was} absent",
     "race": "{type} of {party} raced with other steps",
     "unfinished": "{type} of {party} is unfinished",
     "fault": "a fault's own transaction, {type} of {party}",
@@ -43,8 +44,14 @@ def cause(found: Cause) -> str:
         clause += ", and then the network was out ({outage})"
     elif found.outage:
         clause = _IN_OUTAGE.get(found.kind, clause) + " ({outage})"
+    *first, last = found.parties
+    parties = f"{', '.join(first)} and {last}" if first else last
     return clause.format(
-        type=found.type, party=found.party, outage=found.outage, censor=found.censor
+        type=found.type,
+        party=names(found.parties) if first[NODES_NAMED - 1 :] else parties,
+        was="were" if first else "was",
+        outage=found.outage,
+        censor=found.censor,
     )
 
 

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
+from fractions import Fraction
+from itertools import chain, count
 from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.results.changes.causes import Causes
-from chainsim.results.changes.values import Cause
+from chainsim.results.changes.values import Cause, joint
 from chainsim.results.money.ending import Ending
+from chainsim.results.money.harm import Match, harms
 from chainsim.results.money.movement import Lateness, Leg, Movement, Plan
 from chainsim.results.money.summary.obligations import BREACHES, Comparison, Effect
 from chainsim.results.money.table import SettlementTable
@@ -18,7 +21,7 @@ from chainsim.results.money.table import SettlementTable
 Holding = tuple[str, str]
 """(party, asset)."""
 Row = tuple[Movement, str]
-"""One row of a batch, named by its key in ``Movement.amounts``."""
+"""One row of a movement, named by its key in ``Movement.amounts``."""
 
 
 class Join:
@@ -36,44 +39,53 @@ class Join:
         """The net amounts that parties received in both runs, but later in this one."""
         self.longest_delays_us: Final = Counter[Holding]()
         twins = dict(_keyed(baseline))
-        comparisons: dict[int, dict[str, Comparison]] = defaultdict(dict)
-        for key, (batch, account) in _keyed(table):
-            twin, _ = twins.pop(key, (None, ""))
-            if other := self._compared(batch, account, twin):
-                comparisons[id(batch)][account] = other
-        rows = [replace(row, comparisons=comparisons.get(id(row), {})) for row in table.rows]
-        missing = [self._missing(*it) for it in twins.values() if it[0].settled_us is not None]
-        self.table: Final = replace(
-            table, rows=[*rows, *missing], baseline_liquidity=baseline.liquidity
-        )
+        matches = [Match(*row, twins.pop(key, (None,))[0]) for key, row in _keyed(table)]
+        shares, positions, rows = harms(matches, twins.values()), count(), []
+        for row in table.rows:
+            own = {account: next(positions) for account in row.amounts}
+            is_unexcused = row.is_void and any(map(shares.get, own.values()))
+            shown = _unexcused(row) if is_unexcused else row
+            comparisons = {
+                account: other
+                for account, n in own.items()
+                if (other := self._compared(shown, account, matches[n].twin, shares.get(n, 0)))
+            }
+            rows.append(replace(shown, comparisons=comparisons) if comparisons else shown)
+        rows += [self._missing(*it) for it in twins.values() if it[0].settled_us is not None]
+        self.table: Final = replace(table, rows=rows, baseline_liquidity=baseline.liquidity)
 
-    def _compared(self, batch: Movement, account: str, twin: Movement | None) -> Comparison | None:
-        """The comparison of a row with its twin; None if it is unremarkable."""
-        effect = self._effect(batch, account, twin)
-        if not effect and batch.outcome not in BREACHES:
+    def _compared(
+        self, row: Movement, account: str, twin: Movement | None, share: Fraction | int = 0
+    ) -> Comparison | None:
+        """The comparison of a row with its twin; None if it is unremarkable. The faults have this
+        ``share`` in its being late or failed."""
+        effect, is_breach = self._effect(row, account, twin), row.outcome in BREACHES
+        if not effect and not is_breach:
             return None
-        other = Comparison(effect=effect)
+        other = Comparison(effect=effect, is_shared=is_breach and share < 1 and effect != "extra")
         if twin:
             value = twin.value(account)
             other = replace(other, outcome=twin.outcome, value=value, settled_us=twin.settled_us)
-        if effect or not other.shares(batch.outcome):
-            return replace(other, cause=self._cause(batch, account, effect))
-        return other
+        if share:
+            value = row.value(account) or other.value
+            other = replace(other, harm=value and round(value * share))
+        cause = self._cause(row, account, effect, bool(share)) if effect or share else None
+        return replace(other, cause=cause)
 
-    def _effect(self, batch: Movement, account: str, twin: Movement | None) -> Effect | None:
+    def _effect(self, row: Movement, account: str, twin: Movement | None) -> Effect | None:
         """The effect of the faults on a row. Also counts what its parties received later."""
         if twin is None or twin.settled_us is None:
-            return None if batch.settled_us is None else "extra"
-        if batch.settled_us is None:
+            return None if row.settled_us is None else "extra"
+        if row.settled_us is None:
             return "lost"
-        legs = list(batch.legs(account)), list(twin.legs(account))
-        if (delay_us := batch.settled_us - twin.settled_us) > self._late_us:
+        legs = list(row.legs(account)), list(twin.legs(account))
+        if (delay_us := row.settled_us - twin.settled_us) > self._late_us:
             for holding, amount in (self._gains(legs[0]) & self._gains(legs[1])).items():
                 self.received_later[holding] += amount
                 self.longest_delays_us[holding] = max(self.longest_delays_us[holding], delay_us)
         if legs[0] != legs[1]:
             return "changed"
-        if batch.outcome == "late" != twin.outcome:
+        if row.outcome == "late" != twin.outcome:
             return "late"
         return "delayed" if delay_us > self._late_us else None
 
@@ -85,25 +97,27 @@ class Join:
                     net[self._owner(account), leg.asset] += sign * leg.amount
         return net
 
-    def _cause(self, batch: Movement, account: str, effect: Effect | None) -> Cause:
-        """The cause that affected the step which requests the row, or the one which settles it, or
-        else one of its balances. Only the settling step explains a delay."""
-        is_delay = effect in ("late", "delayed")
-        steps = (
-            [batch.plan.step]
-            if is_delay or batch.plan.origin is None
-            else [batch.plan.origin.step, batch.plan.step]
-        )
-        found = [self._causes.of_step(it) for it in steps if it is not None]
-        for it in () if is_delay else (account, *batch.sides(account)):
-            found += self.holding_causes.get((it, batch.asset), ())
-        known = [it for it in found if it and it.kind != "unknown"]
-        # An outage that merely delayed a step explains other amounts only if nothing else does.
-        return min(known, key=lambda it: it.kind == "outage", default=Cause("unknown"))
+    def _cause(self, row: Movement, account: str, effect: Effect | None, is_harm: bool) -> Cause:
+        """The cause of a row's delay, if that is what the faults did to it. Otherwise the cause of
+        a change to its steps, or else to one of its balances."""
+        causes, (origin, step) = self._causes, (row.plan.origin, row.plan.step)
+        delay = causes.of_delay(step, row.due.at_us if row.outcome == "late" else None)
+        if effect in ("late", "delayed") or (is_harm and row.outcome == "late"):
+            return delay or causes.of_change(step) or Cause("unknown")
+        ranked = [
+            causes.of_unsold(row.reference) if row.kind == "auction" else None,
+            joint(map(causes.of_change, (origin.step if origin else None, step))),
+            *chain.from_iterable(
+                self.holding_causes.get((it, row.asset), ())
+                for it in (account, *row.sides(account))
+            ),
+            delay,
+        ]
+        return next((it for it in ranked if it and it.kind != "unknown"), Cause("unknown"))
 
     def _missing(self, twin: Movement, account: str) -> Movement:
         """A void row for one that settled without faults, such as the coupon of an unsold bond."""
-        batch = replace(
+        row = replace(
             twin,
             amounts={account: twin.amounts[account]},
             is_owed=False,
@@ -113,20 +127,28 @@ class Join:
             is_delayed=False,
             plan=Plan(at_us=twin.plan.at_us),
         )
-        lost = self._compared(batch, account, twin)
-        return replace(batch, comparisons={account: lost}) if lost else batch
+        lost = self._compared(row, account, twin)
+        return replace(row, comparisons={account: lost}) if lost else row
+
+
+def _unexcused(row: Movement) -> Movement:
+    """A row whose refusal the scenario expects as the failure that it is, since only the faults
+    kept it from settling."""
+    assert row.ending is not None
+    ending = replace(row.ending, kind="refused" if row.ending.code else "expired-unagreed")
+    return replace(row, outcome="unsold" if row.kind == "auction" else "failed", ending=ending)
 
 
 def _keyed(table: SettlementTable) -> Iterator[tuple[Hashable, Row]]:
     """Yield each row under a key that no fault can change, as it could a request's number."""
     seen = Counter[Hashable]()
-    for batch in table.rows:
-        step = batch.plan.origin and batch.plan.origin.plan
+    for row in table.rows:
+        step = row.plan.origin and row.plan.origin.plan
         name = (
             (step.at_us, step.party, step.operation)
             if step
-            else (batch.kind, batch.series, batch.reference)
+            else (row.kind, row.series, row.reference)
         )
-        for account in batch.amounts:
+        for account in row.amounts:
             seen[name, account] += 1
-            yield (name, account, seen[name, account]), (batch, account)
+            yield (name, account, seen[name, account]), (row, account)

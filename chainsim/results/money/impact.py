@@ -14,8 +14,12 @@ from chainsim.results.money.summary.values import Impact
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.request_log import RequestRow
+from chainsim.results.requests import Requests
 from chainsim.results.spans import NEVER_US, Spans
 from nodes.ledger.currencies import USD
+from scenarios.plan.attackers import client_parties
+from scenarios.plan.owners import owners
+from scenarios.schema import Scenario
 
 
 class _Tally:
@@ -44,23 +48,23 @@ class _Tally:
 
 
 def impacts(
-    table: SettlementTable,
-    steps: Sequence[RequestRow],
-    away: Mapping[str, Spans],
-    valuation: Valuation,
+    table: SettlementTable, requests: Requests, scenario: Scenario, valuation: Valuation
 ) -> tuple[Impact, ...]:
-    """The impact in the home currency, and in each other affected asset that has no rate to it.
-    ``away`` has the times at which each party's client or validator was down or cut off."""
+    """The impact in the home currency, and in each other affected asset that has no rate to it."""
+    validators, away = owners(scenario), defaultdict[str, Spans](Spans)
+    for client, party in client_parties(scenario).items():
+        for node in requests.away.keys() & {client, party, *validators.get(party, ())}:
+            away[party] |= requests.away[node]
     tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
-    for batch in table.rows:
-        for account in batch.comparisons:
-            is_own = _is_own(table, batch, account, steps, away)
-            for asset, minor in _amounts(table, batch, account, valuation):
+    for row in table.rows:
+        for account in row.comparisons:
+            is_own = _is_own(table, row, account, requests.planned, away)
+            for asset, minor in _amounts(table, row, account, valuation):
                 tally, worth = tallies[valuation.unit_of(asset)], valuation.worth(minor or 0, asset)
                 tally.assets.add(asset)
                 tally.unknown += minor is None
-                tally.is_unsettled |= batch.outcome in ("open", "unpaid")
-                if batch.outcome == "open":
+                tally.is_unsettled |= row.outcome in ("open", "unpaid")
+                if row.outcome == "open":
                     tally.still_open += worth
                 else:
                     tally.count += 1
@@ -90,20 +94,20 @@ def _is_own(
     senders = {payer, payee} if row.kind == "trade" else {payer} & {step.plan.party}
     from_us = row.plan.at_us or step.due_us
     until_us = max(from_us + 1, min(row.due.at_us or NEVER_US, row.ended_us or NEVER_US))
-    return any(away[party].within(from_us, until_us) for party in senders & away.keys())
+    return any(away[party].within(from_us, until_us) for party in senders)
 
 
 def _amounts(
-    table: SettlementTable, batch: Movement, account: str, valuation: Valuation
+    table: SettlementTable, row: Movement, account: str, valuation: Valuation
 ) -> Iterator[tuple[str, int | None]]:
     """Yield (asset, amount) of what the faults made fail, be late or stay open in a row. An
     exchange of two currencies counts in both only if no rate connects them."""
-    other = batch.comparisons[account]
-    is_held_up = batch.outcome == "open" and other.effect == "lost"
-    if (minor := other.value if is_held_up else batch.value_due_to_faults(account)) == 0:
+    other = row.comparisons[account]
+    is_held_up = row.outcome == "open" and other.effect == "lost"
+    if (minor := other.value if is_held_up else other.harm) == 0:
         return
-    yield batch.asset, minor
-    if batch.kind == "trade" and batch.series in table.currencies:
-        leg = batch.goods.legs[account]
-        if valuation.unit_of(leg.asset) != valuation.unit_of(batch.asset):
+    yield row.asset, minor
+    if row.kind == "trade" and row.series in table.currencies:
+        leg = row.goods.legs[account]
+        if valuation.unit_of(leg.asset) != valuation.unit_of(row.asset):
             yield leg.asset, leg.amount

@@ -162,16 +162,6 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         """The gross cash of a row or, without cash, the quantity that it delivers."""
         return self.amounts[account] if self.currency else self.goods.quantities[account]
 
-    def value_due_to_faults(self, account: str) -> int | None:
-        """The part of a row's value that fails or is late only because of the faults; None if it is
-        unknown. A row that would fail without them but settles late has come to no harm."""
-        other, value = self.comparisons.get(account), self.value(account)
-        if other is None or other.effect == "extra" or self.outcome not in BREACHES:
-            return 0
-        if not other.shares(self.outcome):
-            return other.value if value is None else value
-        return 0 if value is None or other.value is None else max(0, value - other.value)
-
     def sides(self, account: str) -> tuple[str, str]:
         """(debtor, creditor) of a row. The creditor of a holding's income is its cash account."""
         if account in self.payout.cash_accounts:

@@ -9,6 +9,8 @@ from datetime import date
 from itertools import dropwhile
 from typing import Final
 
+from msgspec import UNSET
+
 from chainsim.checks.results import all_receipts, body_in
 from chainsim.results.auction_delays import AuctionDelays
 from chainsim.results.money.summary.market_values import Auction, AuctionRow, Figure, Settlement
@@ -93,6 +95,7 @@ def settlement(
     return Settlement(
         dvp={step: steps[step] for step in DVP_STEPS.values() if steps[step]},
         queues=meter.result(),
+        extended_offers=tuple(delays.extended_offers) or UNSET,
         auctions=tuple(
             delays.added_to(
                 _auction(report, logs.get(report.id, ""), settled_on.get(report.id)), report.id

@@ -112,6 +112,17 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
         return sum(f.equal is False for row in self.rows for f in row.figures.values())
 
 
+class ExtendedOffer(msgspec.Struct, frozen=True):
+    """An offer that stayed open after its planned close, and for how long."""
+
+    id: str
+    series: str
+    extended_us: int
+
+    def __str__(self) -> str:
+        return f"the offer of {self.series} was extended by {long_duration(self.extended_us)}"
+
+
 def auction_overview(auctions: Sequence[Auction]) -> list[list[str]]:
     """A row of headings and a row for each auction; empty if the auctions are few. Amounts are in
     millions, and all columns after the third are numbers."""
@@ -195,3 +206,4 @@ class Settlement(msgspec.Struct, frozen=True, kw_only=True):
     value_date: ValueDate = ValueDate()
     queues: Queues | msgspec.UnsetType = msgspec.UNSET
     log: LogDelays | msgspec.UnsetType = msgspec.UNSET
+    extended_offers: tuple[ExtendedOffer, ...] | msgspec.UnsetType = msgspec.UNSET

@@ -74,12 +74,15 @@ class Comparison(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """None if the run without faults has no such row."""
     value: int | None = None
     settled_us: int | None = None
+    harm: int | None = 0
+    """The part of the row's value that is late or fails only with faults; None if it is unknown."""
+    is_shared: bool = False
+    """Whether the row's business lacks some of that value without faults too."""
 
     def shares(self, outcome: Outcome) -> bool:
         """Whether a row with this outcome is also late, or also fails, without faults."""
-        return self.outcome == outcome == "late" or (
-            self.outcome in FAILURES and outcome in FAILURES
-        )
+        has_failed = self.outcome in FAILURES and outcome in FAILURES
+        return self.is_shared or has_failed or self.outcome == outcome == "late"
 
 
 class Obligation(msgspec.Struct, frozen=True, kw_only=True):

@@ -126,7 +126,8 @@ def attribution(row: Obligation) -> str:
     """The part of the faults in a row's outcome; empty unless the runs were compared."""
     other = row.baseline
     if other and other.shares(row.outcome):
-        is_larger = other.value is not None and (row.amount or 0) > other.value
+        is_larger = (row.amount or 0) > (other.value or 0) > 0  # all that older summaries show
+        is_larger = bool(other.harm) if other.is_shared else is_larger
         return f"{'in part ' * is_larger}also without the faults"
     return f"cause: {cause(other.cause)}" if other and other.cause else ""
 

@@ -12,7 +12,6 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.changes import wording
 from chainsim.results.changes.values import MAX_CAUSES, Cause
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import BREACHES
@@ -120,7 +119,7 @@ def _entries(table: SettlementTable) -> Iterator[_Entry]:
         for account in batch.amounts:
             parts = (*own, *_attribution(batch, account)) if is_compared else own
             value, sides = batch.value(account), _sides(batch, account)
-            caused = batch.value_due_to_faults(account) or 0
+            caused = (other.harm or 0) if (other := batch.comparisons.get(account)) else 0
             yield _Entry(batch.asset, value, sides, parts, delay_us, due_to_faults=caused)
             if batch.kind == "trade" and batch.series in table.currencies:
                 leg = batch.goods.legs[account]
@@ -186,7 +185,7 @@ def _causes(table: SettlementTable) -> tuple[Cause, ...]:
     """The causes of late and failed rows, or else of other effects, by their shares of the affected
     value. Amounts in different assets can't be added, but these shares can."""
     rows = [
-        (batch, it.cause, batch.value(account) or it.value or 1)
+        (batch, it.cause, it.harm or batch.value(account) or it.value or 1)
         for batch in table.rows
         for account, it in batch.comparisons.items()
         if it.cause
@@ -194,13 +193,13 @@ def _causes(table: SettlementTable) -> tuple[Cause, ...]:
     values: dict[str, Counter[Cause]] = defaultdict(Counter)
     for batch, cause, value in [it for it in rows if it[0].outcome in BREACHES] or rows:
         values[batch.asset][cause] += value
-    shares, first = Counter[str](), dict[str, Cause]()
+    shares, first = Counter[Cause](), dict[Cause, Cause]()
     for own in values.values():
         total = own.total()
         for cause, value in own.items():
-            first.setdefault(text := wording.cause(cause), cause)  # several steps can share a root
-            shares[text] += value * PPM // total
-    return tuple(first[text] for text, _ in shares.most_common(MAX_CAUSES))
+            first.setdefault(cause.root, cause)
+            shares[cause.root] += value * PPM // total
+    return tuple(first[root] for root, _ in shares.most_common(MAX_CAUSES))
 
 
 def usage(table: SettlementTable) -> Iterator[Usage]:

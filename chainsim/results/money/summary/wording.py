@@ -7,7 +7,7 @@ from decimal import Decimal
 from typing import Final
 
 from chainsim.results.changes import wording as changes_wording
-from chainsim.results.changes.values import Changes
+from chainsim.results.changes.values import Cause, Changes
 from chainsim.results.money.summary.obligations import FAILURES
 from chainsim.results.money.summary.row_wording import subject
 from chainsim.results.money.summary.values import (
@@ -161,18 +161,17 @@ def changed(changes: Changes, *, with_party: bool = True) -> str:
 
 def cause(found: Settlements) -> str:
     """A phrase on the largest cause of what the faults did; empty if they did nothing."""
-    return _first_cause([changes_wording.cause(it) for it in found.causes])
+    return _first_cause(found.causes)
 
 
 def cause_of_balances(changes: Changes) -> str:
     """A phrase on the cause of the largest changed balance; empty if there is none."""
-    causes = (changes_wording.cause(it.causes[0]) for it in changes.balances if it.causes)
-    return _first_cause(list(dict.fromkeys(causes)))
+    return _first_cause([it.causes[0] for it in changes.balances if it.causes])
 
 
-def _first_cause(causes: Sequence[str]) -> str:
-    label = "main cause" if causes[1:] else "cause"
-    return f"{label}: {causes[0]}" if causes else ""
+def _first_cause(causes: Sequence[Cause]) -> str:
+    label = "main cause" if len({cause.root for cause in causes}) > 1 else "cause"
+    return f"{label}: {changes_wording.cause(causes[0])}" if causes else ""
 
 
 def impact_figure(found: Settlements, it: Impact, name: str) -> str:
