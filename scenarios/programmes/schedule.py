@@ -45,6 +45,19 @@ def copy_of(first: SeriesSpec, id_: str) -> SeriesSpec:
     return replace(in_own_units(first, "denomination"), id=id_, name=None, isin=None, rules=rules)
 
 
+def settlement_day(auction: Auction, timetable: Timetable) -> date:
+    """The day T+n on which an auction is due to settle."""
+    day = timetable.date_at(auction.opens)
+    for _ in range(_lag(auction)):
+        day = next_business_day(day, timetable.closed)
+    return day
+
+
+def _lag(auction: Auction) -> int:
+    """The business days from an auction to its settlement."""
+    return 1 if auction.settlement_days is None else auction.settlement_days
+
+
 class Schedule(msgspec.Struct, frozen=True):
     """Derives the auctions of a programme, numbered from 1, from the first."""
 
@@ -56,7 +69,7 @@ class Schedule(msgspec.Struct, frozen=True):
         """The auction with this number. Each step keeps its clock time, and its distance in
         business days from the opening."""
         first, timetable, closed = self.first, self.timetable, self.timetable.closed
-        opens = business_days_before(self._settlement(number), self._lag, closed)
+        opens = business_days_before(self._settlement(number), _lag(first), closed)
         times_us = {}
         for name in TIMES:
             moment = timetable.moment_at(getattr(first, name))
@@ -85,16 +98,9 @@ class Schedule(msgspec.Struct, frozen=True):
             maturity = add_months(issue, months)
         return replace(series, issue_date=issue, maturity_date=maturity)
 
-    @property
-    def _lag(self) -> int:
-        """The business days from an auction to its settlement."""
-        return 1 if self.first.settlement_days is None else self.first.settlement_days
-
     def _shift(self, number: int) -> timedelta:
         return timedelta(weeks=(number - 1) * self.repeat.every_weeks)
 
     def _settlement(self, number: int) -> date:
-        day, closed = self.timetable.date_at(self.first.opens), self.timetable.closed
-        for _ in range(self._lag):
-            day = next_business_day(day, closed)
-        return payment_day(day + self._shift(number), closed)
+        first = settlement_day(self.first, self.timetable)
+        return payment_day(first + self._shift(number), self.timetable.closed)

@@ -135,3 +135,24 @@ def test_a_programme_without_an_exchange_rate_gets_one_warning():
     read, cap = [], "genesis.policies.programme_cap=9000000.00 USD"
     load_text(TEXT.replace("USD", "EUR"), overrides=[cap], report=read.append)
     assert sum("no rate of EUR" in str(it) for it in read) == 1
+
+
+@pytest.mark.parametrize(
+    ("holiday", "settings", "second"),
+    [
+        ("02-02", ["workload[1].settles=2027-02-03T13:00:00"], "Tuesday 2027-02-09"),
+        (
+            "02-03",
+            ["workload[1].settlement_days=2", "workload[1].settles=2027-02-04T13:00:00"],
+            "Tuesday 2027-02-09",
+        ),
+        ("02-02", ["workload[1].settles=2027-02-03T13:00:00", "workload[1].repeat.count=1"], ""),
+        ("02-03", [], ""),
+        ("02-09", [], ""),
+    ],
+)
+def test_holiday_that_postpones_the_first_settlement_gets_a_warning(holiday, settings, second):
+    read = []
+    load_text(TEXT, overrides=[f"genesis.calendar=[2027-{holiday}]", *settings], report=read.append)
+    warnings = [it for it in read if str(it).startswith("workload[1].repeat: ")]
+    assert [f"weekly-02 opens on {second}" in it for it in warnings] == [True] * bool(second)
