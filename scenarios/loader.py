@@ -41,6 +41,7 @@ from scenarios.party_names import matches_note
 from scenarios.plan.owners import with_owners_resolved
 from scenarios.plan.submissions import context_of
 from scenarios.programmes.expansion import Programmes
+from scenarios.programmes.first_week import first_week_warnings
 from scenarios.programmes.rollover import rollover_warnings
 from scenarios.qbft_spec import expand_preset
 from scenarios.raw_genesis import RawGenesis
@@ -67,6 +68,7 @@ from scenarios.validation.issue_rates import rate_warnings
 from scenarios.validation.old_rules import upgrade_warnings
 from scenarios.validation.rules import problems
 from scenarios.validation.scripted_rates import scripted_rate_warnings
+from scenarios.validation.targeted_requests import target_warnings
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.log import Log
 from scenarios.workload.requests import Requests
@@ -193,6 +195,8 @@ def load_text(
         read += (*market_warnings(scenario), *placement_warnings(scenario))
         read += scripted_rate_warnings(scenario)
         read += rollover_warnings(scenario, programmes.auctions)
+        read += first_week_warnings(scenario, programmes.auctions)
+        read += target_warnings(scenario)
         read += closed_day_warnings(scenario, timetable_of(scenario, drawn=False))
         for item in read:
             report(item)

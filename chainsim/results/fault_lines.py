@@ -6,7 +6,10 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
+from chainsim.results.censored import censored_in
+from chainsim.results.changes.censorship import Censorship
 from chainsim.results.history import History
+from chainsim.results.requests import Requests
 from chainsim.results.summary import FaultLine
 from consensus.causes import Cause, cause_of
 from scenarios.faults.byzantine import ByzantineFault
@@ -15,9 +18,10 @@ from scenarios.faults.process import Crash
 from scenarios.schema import Scenario
 
 
-def fault_lines(scenario: Scenario, history: History) -> tuple[FaultLine, ...]:
+def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]:
     """The periods in which faults were active, by start time."""
     validators = [validator.id for validator in scenario.validators]
+    history, censorship = requests.history, Censorship(requests, scenario.faults)
 
     def completed(line: FaultLine) -> FaultLine:
         fault = scenario.faults[line.index]
@@ -25,6 +29,8 @@ def fault_lines(scenario: Scenario, history: History) -> tuple[FaultLine, ...]:
         if isinstance(fault, Partition):
             return replace(line, groups=_sides(fault, validators))
         if isinstance(fault, ByzantineFault):
+            if fault.behaviour == "censor":
+                line = replace(line, censored=censored_in(line, fault, requests, censorship))
             return replace(line, behaviour=fault.behaviour)
         if isinstance(fault, Crash) and (lost := _never_back(line, history)):
             note = f"{', '.join(lost)} can't return: a key whose votes are lost may not vote again"

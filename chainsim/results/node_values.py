@@ -3,7 +3,8 @@
 import msgspec
 
 from chainsim.text.moments import Clock
-from chainsim.text.names import shown_node
+from chainsim.text.names import names, shown_node
+from chainsim.text.quantities import plural
 
 
 class Term(msgspec.Struct, frozen=True, kw_only=True):
@@ -64,6 +65,14 @@ class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):
     """The reason why the observer stopped; empty if it didn't."""
 
 
+class Censored(msgspec.Struct, frozen=True):
+    """The number of a party's requests of one transaction type that a leader left out."""
+
+    party: str
+    type: str
+    count: int
+
+
 class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """One active period of a fault; ``until_us`` is None if it never ended."""
 
@@ -88,6 +97,8 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """The nodes as the scenario selects them, such as ``city:Manila``."""
     note: str = ""
     """Why the fault lasts longer than the scenario says."""
+    censored: tuple[Censored, ...] | msgspec.UnsetType = msgspec.UNSET
+    """What the behaviour ``censor`` left out; unset for other faults."""
 
     @property
     def places(self) -> tuple[str, ...]:
@@ -111,6 +122,24 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
         """The fault's display label, such as ``crash: mof`` or ``byzantine (equivocate): sbp``."""
         kind = f"{self.kind} ({self.behaviour})" if self.behaviour else self.kind
         return f"{kind}: {self.who}" if self.who else kind
+
+    @property
+    def censorship(self) -> str:
+        """What was censored, such as ``censored 3 requests: 2 BID of a, b; 1 TRANSFER of a``. It is
+        empty for other behaviours, and for a fault that had no effect."""
+        if self.censored is msgspec.UNSET or self.nothing:
+            return ""
+        by_type: dict[str, list[Censored]] = {}
+        for entry in self.censored:
+            by_type.setdefault(entry.type, []).append(entry)
+        parts = (
+            f"{sum(it.count for it in entries):,} {type_} of {names(it.party for it in entries)}"
+            for type_, entries in by_type.items()
+        )
+        total = sum(it.count for it in self.censored)
+        if not total:
+            return "censored no planned request"
+        return f"censored {plural(total, 'request')}: {'; '.join(parts)}"
 
     def period(self, clock: Clock) -> tuple[str, str]:
         """The start and end, formatted for display."""

@@ -280,7 +280,7 @@ def summarise(
         ),
         run_dir=run_dir,
         nodes=validators,
-        faults=fault_lines(scenario, measures.history),
+        faults=fault_lines(scenario, measures.tables.requests),
         first_violation=_first_violation(result),
         watchers=result.watchers,
         beside=result.beside,

@@ -102,7 +102,7 @@ def _fault(fault: FaultLine, clock: Clock, room: int) -> str:
     if len(head) + len(who) >= room:
         share = (room - len(head) + 2) // len(sides) - 3
         who = " | ".join(fit_names(side, share) for side in sides)
-    return f"{head} {who}".rstrip()
+    return "; ".join(filter(None, (f"{head} {who}".rstrip(), fault.censorship)))
 
 
 def _transactions(summary: RunSummary, gap: str) -> Iterator[str]:

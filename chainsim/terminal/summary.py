@@ -203,6 +203,8 @@ def _faults(faults: Iterable[FaultLine], clock: Clock) -> Table:
             nodes.append("\n" if nodes else "").append(f"did nothing: {fault.nothing}", "yellow")
         if fault.places:
             nodes.append(f": {', '.join(map(shown_node, fault.nodes))}", "dim")
+        if fault.censorship:
+            nodes.append(f"\n{fault.censorship}")
         if fault.note:
             nodes.append(f"\n{fault.note}", "yellow")
         kind = f"{fault.kind}: {fault.behaviour}" if fault.behaviour else fault.kind

@@ -65,7 +65,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     """Parties whose transactions are left out (censor), put first (reorder-transactions) or
     answered falsely (false-reply). Left out: the first client that sends one, none, all."""
     transactions: tuple[str, ...] = ()
-    """Transaction types that are treated like those of ``clients``."""
+    """Transaction types that are affected for every party, in addition to all of ``clients``."""
     delay: Duration | None = None
     """The delay of proposals (delay-proposals; left out: three quarters of the request time-out),
     or the offset of their timestamps (bad-block-time)."""
