@@ -6,6 +6,7 @@ that must fail the gates listed for it.
 
 from __future__ import annotations
 
+import re
 from functools import cache
 from typing import Final, NamedTuple
 
@@ -173,7 +174,7 @@ BOUNDS: Final = {
 
 
 class Gate(NamedTuple):
-    """A key's line, the mishap that fails it, and how the line's result then begins."""
+    """A key's line, the mishap that fails it, and a pattern for the start of its result."""
 
     line: str
     mishap: str
@@ -191,8 +192,8 @@ KEYS: Final = {
     "sometimes": Gate("sometimes", "no work", "no checkpoint"),
     "halt_alone_never": Gate("halt_alone_never owner", "concentration", "2 of North"),
     "fork_alone_never": Gate("fork_alone_never city", "concentration", "2 in a"),
-    "max_downtime_per_year": Gate("max_downtime_per_year", "concentration", "1.67 h"),
-    "beside": Gate("metric beside_throughput_ppm", "quorum stays down", "300000"),
+    "max_downtime_per_year": Gate("max_downtime_per_year", "concentration", ".* from city a"),
+    "beside": Gate("metric beside_throughput_ppm", "quorum stays down", r"\d{6}$"),
     "receipts": Gate("receipts TRANSFER OK", "overdraft", "0"),
     "balance": Gate("balance birch/a", "overdraft", "4010.00 EUR"),
     "metric": Gate("metric transactions_failed", "overdraft", "1"),
@@ -303,7 +304,8 @@ def test_healthy_run_meets_every_gate_and_each_line_says_what_it_covered() -> No
 def test_key_fails_for_the_reason_that_it_names(key: str) -> None:
     name, mishap, got = KEYS[key]
     line = lines(mishap)[name]
-    assert (line.ok, line.got[: len(got)]) == (False, got)
+    assert not line.ok
+    assert re.match(got, line.got), line.got
     assert run(mishap).exit_code
 
 

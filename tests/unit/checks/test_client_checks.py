@@ -122,6 +122,13 @@ def test_an_acknowledged_block_on_too_few_disks_violates_durability() -> None:
     assert judge("durability", context, story.records, story.end(9000, **three)).ok
 
 
+def test_durability_of_an_interrupted_run_lets_holders_fetch_the_block_again() -> None:
+    story = confirmed()
+    end = story.end(9000, **{name: _fallen(2) for name in NAMES[:3]})
+    interrupted = msgspec.structs.replace(end, interrupted=True)
+    assert judge("durability", story.context(), story.records, interrupted).ok
+
+
 def test_durability_excuses_a_validator_that_lost_blocks_to_bit_rot() -> None:
     story = confirmed()
     three = {name: _fallen(2) for name in NAMES[:3]}
