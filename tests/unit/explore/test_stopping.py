@@ -126,7 +126,7 @@ def test_sweep_that_starts_again_runs_all_seeds_and_keeps_the_saved_ones(in_seed
 @pytest.mark.parametrize(("first", "last"), [(0, 5), (0, 3), (0, 20), (2, 5), (16, 20)])
 @pytest.mark.parametrize("limit_s", [None, 1], ids=["batch", "singly"])
 def test_journal_knows_whether_a_sweep_will_use_it(in_seed, clock, tmp_path, first, last, limit_s):
-    swept(tmp_path, limit_s=limit_s)
+    swept(tmp_path, limit_s=limit_s, tell=None)
     job = a_job("random")
     with closing(Journal(tmp_path, job, resume=True)) as journal:
         promised = journal.has_results(first, last)
