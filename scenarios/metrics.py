@@ -374,7 +374,11 @@ METRICS: Final[dict[str, Metric]] = {
     "receipts_proven": Metric("count", "receipts proven to light observers"),
     "balances_proven": Metric("count", "balances proven to light observers"),
     "proven_height": Metric("count", "the height up to which every light observer has proof"),
-    "beside_throughput_ppm": Metric("share", "with `beside`: throughput, against the baseline's"),
+    "beside_throughput_ppm": Metric(
+        "share",
+        "with `beside`: throughput, against the baseline's; in real days, the transactions that "
+        "were final on their planned day",
+    ),
     "beside_finality_p50_ppm": Metric(
         "share", "with `beside`: median finality, against the baseline's"
     ),

@@ -373,7 +373,11 @@ def _stored_tables(tables, summary, expected, run):
         yield from _request_rows(tables["requests"], expected)
     if "service" in tables:
         periods = summary["service"]["periods"]
-        wanted = [it | {"length_us": it["until_us"] - it["from_us"]} for it in periods]
+        wanted = [
+            {name: period[name] for name in (*Period._fields, "cause")}
+            | {"length_us": period["until_us"] - period["from_us"]}
+            for period in periods
+        ]
         yield from _same_rows("service table", tables["service"], wanted)
     for name, rows in tables.items():
         yield from _same_rows(f"run.{name}", getattr(run, name).rows(), rows)

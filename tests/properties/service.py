@@ -10,10 +10,14 @@ from msgspec.structs import replace
 from chainsim.runs.build import build
 from chainsim.testing.generator import generate, is_overloaded, validated
 from nodes.client import Client
+from scenarios.plan.submissions import plan_of
 from scenarios.workload.transfers import Transfers
+from tests.properties.real_days import in_real_days
 
 SECOND = 1_000_000
+MINUTE = 60 * SECOND
 HOUR = 3600 * SECOND
+DAY = 24 * HOUR
 MAX_MESSAGES = 50_000
 STOPPING = ("crash", "pause", "isolate", "full", "late-start")
 CUTTING = ("partition", "clog", "flapping")
@@ -98,6 +102,46 @@ def quorum_loss(seed):
     simulation.discard()
     lost = [(it.from_us, it.until_us) for it in service.periods if it.state == "no-quorum"]
     return _joined(lost), expected_quorum_loss(scenario, service.length_us)
+
+
+def expected_downtime(scenario):
+    """The time down of a scenario of ``in_real_days``, minute by minute, from its faults and plan.
+
+    It counts the opening hours without a quorum, with all parties with business cut off, or before
+    the central bank could open the day. It leaves out recoveries, which take seconds.
+    """
+    ids = {validator.id for validator in scenario.validators}
+    size, plan = len(ids), plan_of(scenario)
+    is_raft = scenario.consensus.protocol == "raft"
+    quorum = size // 2 + 1 if is_raft else -(-(size + (size - 1) // 3 + 1) // 2)
+    parties = {step.party for step in plan}
+    openings = {step.at_us: step.party for step in plan if step.type == "DAY_OPEN"}
+    opens, closes = (
+        int(text[:2]) * HOUR + int(text[3:]) * MINUTE
+        for text in (scenario.calendar.hours or "00:00-24:00").split("-")
+    )
+    opener, day_us, down_us = None, -DAY, 0
+    for at_us in range(0, scenario.duration, MINUTE):
+        if at_us in openings:
+            opener, day_us = openings[at_us], at_us
+        active = [fault for fault in scenario.faults if 0 <= at_us - fault.at < fault.for_]
+        stopped = {node for fault in active for node in fault.selectors()}
+        cuts = (fault for fault in active if fault.kind in ("isolate", "partition"))
+        cut_off = {node for fault in cuts for node in fault.selectors()}
+        works = len(ids - stopped) >= quorum and not (len(parties) > 1 and parties <= cut_off)
+        if works and opener not in stopped:
+            opener = None
+        is_open = opens <= at_us - day_us < closes
+        is_counted = is_open or not scenario.calendar.hours
+        down_us += MINUTE * (is_counted and (not works or (is_open and opener is not None)))
+    return down_us
+
+
+def downtime(seed):
+    """(measured, expected) time down of a generated scenario in real days."""
+    scenario = in_real_days(seed)
+    scenario = replace(scenario, expect=replace(scenario.expect, beside=None))
+    return build(scenario, memoise=True).run().metrics["time_down"], expected_downtime(scenario)
 
 
 def fault_free(seed):

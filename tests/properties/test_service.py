@@ -3,7 +3,7 @@
 import pytest
 
 from tests.cases import sized
-from tests.properties.service import fault_free, littles_law, quorum_loss
+from tests.properties.service import SECOND, downtime, fault_free, littles_law, quorum_loss
 
 pytestmark = pytest.mark.slow
 
@@ -12,6 +12,12 @@ def test_reported_periods_without_a_quorum_match_those_computed_from_the_faults(
     found = [quorum_loss(seed) for seed in range(sized(8, 12))]
     assert [measured for measured, _ in found] == [expected for _, expected in found]
     assert sum(bool(expected) for _, expected in found) >= sized(3, 4)
+
+
+@pytest.mark.parametrize("seed", sized([12, 17], [1, 8, 12, 17, 20]))
+def test_time_down_in_real_days_matches_that_computed_from_the_faults_and_the_plan(seed):
+    measured_us, expected_us = downtime(seed)
+    assert 0 < expected_us <= measured_us <= expected_us + 10 * SECOND
 
 
 def test_fault_free_runs_below_capacity_are_fully_available():
