@@ -19,7 +19,7 @@ HOUR = 3_600
 OPENS, CLOSES, SETTLES = 9 * HOUR, 11 * HOUR, 34 * HOUR
 ENOUGH = 60
 """A party can act in this time, even after a change of leader and several waits for absentees."""
-CLIENTS = ("a", "b", "c", "cb", "treasury")
+CLIENTS = ("a", "b", "c", "cb", "treasury", "vault")
 QUORUM = "quorum"
 _DEMANDS = {True: "must settle", False: "must fail", None: "may do either"}
 
@@ -115,10 +115,12 @@ def _periods(stream, moments):
     common_end = max(moments) + stream.pick([-2, 0, 5, 900, HOUR])
     groups = [(QUORUM,), CLIENTS, *((it,) for it in "abc"), ("cb",), ("treasury",)]
     groups += [tuple(stream.sample(CLIENTS, count)) for count in (2, 3)]
+    groups += [(it,) for it in "abc"]
     taken = set()
     for names in stream.sample([*groups, (QUORUM,), CLIENTS], stream.between(1, 3)):
         end = stream.pick([common_end, common_end + stream.between(-3, 3), moment()])
-        start = min(moment(), end - stream.pick([1, 20, 1_200]))
+        early = min(moments) - stream.between(1, 600)
+        start = min(stream.pick([moment(), early]), end - stream.pick([1, 20, 1_200]))
         yield Away(names, start, end), taken.isdisjoint(names)
         taken.update(names)
 
@@ -128,8 +130,10 @@ def _fault(stream, away, *, may_stop):
     nodes = list(away.names)
     if nodes == [QUORUM]:
         nodes = stream.sample(["v0", "v1", "v2", "v3"], stream.between(2, 4))
-    kind = stream.pick(["isolate", "isolate", *(["crash", "crash", "pause"] if may_stop else [])])
-    return f'{{ kind = "{kind}", nodes = {nodes}, at = "{away.start}s", until = "{away.end}s" }}'
+    kinds = ["isolate", "partition", *(["crash", "crash", "pause"] if may_stop else [])]
+    kind = stream.pick(kinds)
+    target = f"groups = {[[it] for it in nodes]}" if kind == "partition" else f"nodes = {nodes}"
+    return f'{{ kind = "{kind}", {target}, at = "{away.start}s", until = "{away.end}s" }}'
 
 
 def play(seed):

@@ -287,8 +287,7 @@ class Dispatcher:
             if step.code != OK and self._keep_refused(now_us, step):
                 continue
             step.state, step.ended_us = "done", now_us
-            if step.code != OK:
-                self._funds.on_ended(step)
+            self._funds.on_ended(step)
             del self._senders[step.client].steps[step]
             self._unexamined.extend(step.leave_queues())
             undecided += self._resending.on_done(step)

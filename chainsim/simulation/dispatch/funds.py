@@ -43,7 +43,7 @@ class Funds:
                     self._free[posting.account, posting.asset] += posting.delta
 
     def on_ended(self, step: Step) -> None:
-        """Note that a block contains the step's success, or that the step has failed for good."""
+        """Note that a block contains the step's success, or that the step is done."""
         if self._totals.pop(step, None):
             for holding, amount in step.debits:
                 self._ended[holding] += amount
