@@ -164,6 +164,11 @@ class Parameters(msgspec.Struct, frozen=True, kw_only=True):
     limits: Limits = DEFAULT_LIMITS
 
     @property
+    def answer_us(self) -> int:
+        """The longest wait for a result that counts as normal."""
+        return self.block_interval_us + self.request_timeout_us
+
+    @property
     def retained_blocks(self) -> int:
         """The number of blocks up to the stable checkpoint that a validator retains."""
         return max(self.limits.blocks_kept, 2 * self.window)

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.results.figures import measure
 from chainsim.results.measured import Measured, worth_showing
-from chainsim.results.money.summary.totals import overview
+from chainsim.results.money.summary.totals import condense
 from chainsim.results.service.periods import Service
 from chainsim.results.tables import Tables
 from chainsim.text.moments import clock_of
@@ -28,13 +28,14 @@ class Reading:
         result, measurement = run.result, run.simulation.measurement
         tables = result.measures.tables if result else measurement.tables(run.now_us)
         self.requests: Final = tables.requests
-        self.money: Final = result.money if result else overview(tables.settlements)
+        table = tables.settlements
+        self.money: Final = result.money if result else condense(table, with_parties=False)
         self.changes: Final = result.changes if result else None
         # Even a healthy network carries some transfers past the end of a compressed day.
         is_real = clock_of(run.scenario).is_real or tables.service.hours
-        timed = tables.settlements.rows if is_real else tables.obligations
-        self.is_late: Final = any(it.outcome == "late" for it in timed)
-        self.is_delayed: Final = any(it.is_delayed for it in timed)
+        timed = self.money.details if is_real else table.owed
+        self.is_late: Final = timed.count("late") > 0
+        self.is_delayed: Final = timed.delayed > 0
         self._figures: Final = {it: measure(it, tables) for it in METRICS if METRICS[it].row}
         self._place: Final = _place(run)
         size = max(len(self.requests.rows), len(self.requests.planned))

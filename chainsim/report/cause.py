@@ -23,6 +23,7 @@ from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service.periods import ClientDowntime, Outage, Period
 from chainsim.results.summary import FaultLine, NodeLine
 from chainsim.results.verdict import RESOURCES
+from chainsim.runs.settings import parameters
 from chainsim.text.quantities import long_duration
 from consensus.types import max_byzantine, quorum_size
 from scenarios.schema import conduct
@@ -218,7 +219,7 @@ class Causes:
 
     def _absent(self) -> Iterator[str]:
         """Names the users whose waits were caused by their own machines, not by an outage."""
-        table, late_us = self._observed.requests, self._observed.late_us
+        table, late_us = self._observed.requests, parameters(self._observed.scenario).answer_us
         late = {it.client for it in table.rows if table.wait_us(it) - table.outage_us(it) > late_us}
         alike: dict[str, list[str]] = {}
         for client in self._summary.service.clients:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from itertools import chain, groupby, zip_longest
+from itertools import groupby
 from operator import attrgetter
 from typing import Final, NamedTuple
 
@@ -11,6 +11,7 @@ from chainsim.report.names import Names
 from chainsim.report.plain_words import sentences
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.row_wording import time_scale
+from chainsim.results.money.summary.subjects import in_turns
 from chainsim.results.money.summary.values import COLUMNS, Column, Line, Settlements, Sum
 from chainsim.results.summary import RunSummary
 from chainsim.text.quantities import long_duration
@@ -73,7 +74,7 @@ def _worst_first(found: Settlements, lines: Iterable[Line]) -> list[Line]:
     """Merges the rankings of all assets. Their values can't be compared, so they take turns."""
     rankings = [list(own) for _, own in groupby(lines, attrgetter("asset"))]
     return sorted(
-        filter(None, chain.from_iterable(zip_longest(*rankings))),
+        in_turns(rankings),
         key=lambda it: (not _is_hit(it), not (_is_hit(it) or it.delayed), it.asset in found.units),
     )
 

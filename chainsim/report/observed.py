@@ -26,7 +26,7 @@ from chainsim.results.request_log import RequestLog
 from chainsim.results.requests import Requests, read_requests
 from chainsim.results.summary import RunSummary, from_json
 from chainsim.runs.replay import REAL, UNREADABLE, replay
-from chainsim.runs.settings import parameters, world_settings
+from chainsim.runs.settings import world_settings
 from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import (
@@ -91,12 +91,6 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
         parties = merged(self.scenario).parties
         roles = {it.id: it.role for it in self.summary.nodes} | {it.id: it.role for it in parties}
         return unique_roles(roles) | {it.id: it.name for it in parties if it.name}
-
-    @lazy
-    def late_us(self) -> int:
-        """The wait above which a request counts as delayed: block interval plus time-out."""
-        settings = parameters(self.scenario)
-        return settings.block_interval_us + settings.request_timeout_us
 
     @lazy
     def names(self) -> Names:

@@ -18,7 +18,6 @@ from scenarios.plan.remedies import TOO_LATE
 _TYPES: Final = (
     "AUCTION_OPEN",
     "AUCTION_CLOSE",
-    "AUCTION_SETTLE",
     "BID",
     "BID_COMMIT",
     "BID_REVEAL",
@@ -35,8 +34,6 @@ class AuctionDelays:
         self._absent: Final = requests.absent
         self._late_us: Final = late_us
         self._closes: Final[dict[str, RequestRow]] = {}
-        self.settled_us: Final[dict[str, int]] = {}
-        """The time at which each auction was settled."""
         self._ends_us: Final[dict[str, int]] = {}
         """The ``closes_at`` of each auction that has one."""
         self._bids: Final[dict[str, list[tuple[RequestRow, str, str]]]] = defaultdict(list)
@@ -49,8 +46,6 @@ class AuctionDelays:
             body = body_of(row.plan)
             if isinstance(body, tx.AuctionClose) and row.succeeded:
                 self._closes[body.auction] = row
-            elif isinstance(body, tx.AuctionSettle) and row.succeeded and row.executed_us:
-                self.settled_us[body.auction] = row.executed_us
             elif isinstance(body, tx.AuctionOpen) and row.succeeded and body.closes_at_us:
                 self._ends_us[body.id] = body.closes_at_us
             elif isinstance(body, tx.OfferOpen) and row.succeeded:

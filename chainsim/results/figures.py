@@ -187,10 +187,6 @@ def _longest_outage(service: Service) -> Value:
 # Obligations and checks
 
 
-def _obligations(outcome: str, tables: Tables) -> Value:
-    return sum(len(batch.amounts) for batch in tables.obligations if batch.outcome == outcome)
-
-
 def _late_coupon_days(tables: Tables) -> Value:
     days = late_coupon_days(tables.obligations, tables.value_date.day_us)
     is_unpaid = any(it.kind == "coupon" and it.outcome == "unpaid" for it in tables.obligations)
@@ -202,7 +198,7 @@ def _longest_delay(tables: Tables) -> Value:
     delays_us = [it.delay_us for it in tables.obligations if it.delay_us is not None]
     if not delays_us:
         return None
-    return AtLeast(max(delays_us)) if _obligations("unpaid", tables) else max(delays_us)
+    return AtLeast(max(delays_us)) if tables.settlements.owed.count("unpaid") else max(delays_us)
 
 
 def _by_value_date(tables: Tables) -> Value:
@@ -257,10 +253,10 @@ FORMULAS: Final[dict[str, Formula]] = {
     "final_by_value_date_ppm": _by_value_date,
     "payments_missed_close": lambda t: it.count if (it := t.value_date.missed_close) else None,
     "late_coupon_days": _late_coupon_days,
-    "obligations_unpaid": partial(_obligations, "unpaid"),
-    "obligations_failed": partial(_obligations, "failed"),
-    "obligations_late": partial(_obligations, "late"),
-    "obligations_delayed": lambda t: sum(len(it.amounts) for it in t.obligations if it.is_delayed),
+    "obligations_unpaid": lambda t: t.settlements.owed.count("unpaid"),
+    "obligations_failed": lambda t: t.settlements.owed.count("failed"),
+    "obligations_late": lambda t: t.settlements.owed.count("late"),
+    "obligations_delayed": lambda t: t.settlements.owed.delayed,
     "obligation_delay_max": _longest_delay,
     "dvp_settled": lambda t: sum(
         it.kind == "trade" and it.settled_us is not None for it in t.obligations

@@ -27,7 +27,6 @@ from chainsim.results.money.clock import planned_openings
 from chainsim.results.money.deadlines import Deadlines
 from chainsim.results.money.impact import impacts
 from chainsim.results.money.rows.register import Register
-from chainsim.results.money.summary import subjects as totals
 from chainsim.results.money.summary.value_date import value_date
 from chainsim.results.money.table import SettlementLog, SettlementTable
 from chainsim.results.money.valuation import Valuation
@@ -216,9 +215,7 @@ class Measurement:
             baseline=baseline.measures.tables if baseline else None,
         )
         measures, planned = Measures(tables), tables.requests.planned
-        obligations = totals.summarise(
-            tables.obligations, scenario.calendar.day, decimals_of(scenario)
-        )
+        obligations = replace(tables.settlements.owed, decimals=dict(decimals_of(scenario)))
         facts = Facts(
             checks=checks,
             figures=measures.figures,

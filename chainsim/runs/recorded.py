@@ -241,7 +241,7 @@ def summarise(
     misbehaviour: tuple[MisbehaviourLine, ...] = (),
 ) -> RunSummary:
     """Converts a run's result into the summary that is printed and saved."""
-    measures, messages, tables = result.measures, result.messages, result.measures.tables
+    measures, messages = result.measures, result.messages
     validators, observers = seats.lines(scenario, result.epochs, result.end)
     return RunSummary(
         scenario=scenario.name,
@@ -272,7 +272,7 @@ def summarise(
         misbehaviour=misbehaviour,
         state_root=result.state_root.hex(),
         settlement=msgspec.structs.replace(
-            settlement(scenario, result.chain, tables.requests, tables.settlements.late_us),
+            settlement(scenario, result.chain, measures.tables),
             log=result.log_delays or msgspec.UNSET,
             market=result.market,
             obligations=result.obligations,

@@ -46,7 +46,6 @@ def own_tuning(scenario: Scenario) -> Any:
 def world_settings(scenario: Scenario) -> WorldSettings:
     """The scenario's settings for the simulated network, CPUs and disks."""
     shared = parameters(scenario)
-    answer_us = shared.block_interval_us + shared.request_timeout_us
     patience_us = scenario.clients and scenario.clients.patience
     empty_us = schema.conduct(scenario).empty_block_us
     return WorldSettings(
@@ -62,8 +61,8 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         checkpoint_interval=shared.checkpoint_interval,
         skip_idle=scenario.skip_idle is not False,
         estimates_from_us=schema.LONG_RUN_US,
-        answer_us=answer_us,
+        answer_us=shared.answer_us,
         # After an outage, a client has to retransmit before it can get its result.
-        patience_us=patience_us or max_retry_us(shared) + answer_us,
+        patience_us=patience_us or max_retry_us(shared) + shared.answer_us,
         client_queue=shared.limits.client_queue,
     )

@@ -31,7 +31,7 @@ def allotted(result):
 
 
 def table(result):
-    [found] = settlement(result.scenario, result.chain, result.measures.tables.requests).auctions
+    [found] = settlement(result.scenario, result.chain, result.measures.tables).auctions
     return found
 
 

@@ -22,6 +22,8 @@ from chainsim.results.money.rows.planned import Trades, linked, missing_rows
 from chainsim.results.money.rows.register import Register
 from chainsim.results.money.rows.requested import Requested
 from chainsim.results.money.rows.sales import Sales
+from chainsim.results.money.summary.obligations import Obligations
+from chainsim.results.money.summary.subjects import summarise
 from chainsim.results.money.summary.values import Impact
 from chainsim.results.requests import Requests
 from chainsim.text.amounts import tokens_of, unit_of
@@ -63,6 +65,11 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             for row in self.rows
             if row.is_owed and (row.is_binding or row.outcome != "open")
         ]
+
+    @lazy
+    def owed(self) -> Obligations:
+        """The summary of the obligations."""
+        return summarise(self.obligations, self.clock.day_us, self.decimals)
 
     def moved(self) -> dict[tuple[str, str], int]:
         """The net amounts that the settled rows moved, by (account, asset)."""

@@ -64,7 +64,7 @@ class ServiceTracker:
         """The revision of ``_availability`` that the periods have taken account of."""
         bounds, parameters = cluster.bounds, cluster.context.parameters
         needed_us = bounds.needed_timeout_us(bounds.conditions((), 0))
-        late_us = max(needed_us, parameters.block_interval_us + parameters.request_timeout_us)
+        late_us = max(needed_us, parameters.answer_us)
         self.late_us: Final = late_us
         """The waiting time after which a request counts as late."""
         self._blockages: Final = Blockages(self._context)

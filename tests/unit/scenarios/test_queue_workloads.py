@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from chainsim.results.money.summary.market_values import Liquidity, QueueLine, Queues
-from chainsim.results.queues import QueueMeter
+from chainsim.results.money.summary.queues import QueueMeter
 from chainsim.terminal.queues import queue_rows
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text, resolved_toml

@@ -14,6 +14,7 @@ from scenarios.loader import load_text
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.samples import bid_body
 from tests.unit.ledger.support import MILLION, SETTLEMENT_DAY, money
+from tests.unit.results.traces import measured
 
 TOO_MUCH = """
 name = "small"
@@ -148,7 +149,7 @@ def test_summary_shows_an_auction_as_settled_only_if_it_settled(
 ) -> None:
     scenario = load_text(AUCTION.replace("RATE", rate))
     result = build(scenario, memoise=True).run()
-    [auction] = settlement(scenario, result.chain).auctions
+    [auction] = settlement(scenario, result.chain, result.measures.tables).auctions
     assert auction.title == title
     assert {row.outcome for row in auction.rows} == {"allotted" if refused else "settled"}
     assert list(failing(result)) == refused
@@ -180,7 +181,9 @@ def test_auction_summary_shows_the_outcome_of_each_bid() -> None:
     desk.ok("sbp", "FX_FIX", date=SETTLEMENT_DAY, rate_e4=1_570_000)
     desk.ok("sbp", "AUCTION_SETTLE", auction="a")
     chain = [record.block for record in desk.trace if record.block is not None]
-    [auction] = settlement(load_text(AUCTION.replace("RATE", "")), chain).auctions
+    [auction] = settlement(
+        load_text(AUCTION.replace("RATE", "")), chain, measured().tables
+    ).auctions
     assert [(row.bidder, row.price, row.outcome, row.reason) for row in auction.rows] == [
         ("dealer-1", "96.0000", "settled", ""),
         ("dealer-2", "95.0000", "lapsed", "E_FUNDS"),

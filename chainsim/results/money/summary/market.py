@@ -4,18 +4,18 @@ from __future__ import annotations
 
 import csv
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from datetime import date
-from itertools import dropwhile
+from itertools import chain, dropwhile
 from typing import Final
 
 from msgspec import UNSET
 
-from chainsim.checks.results import all_receipts, body_in
+from chainsim.checks.results import all_receipts
 from chainsim.results.auction_delays import AuctionDelays
 from chainsim.results.money.summary.market_values import Auction, AuctionRow, Figure, Settlement
-from chainsim.results.queues import QueueMeter
-from chainsim.results.requests import Requests
+from chainsim.results.money.summary.queues import QueueMeter
+from chainsim.results.tables import Tables
 from chainsim.text.moments import clock_of
 from nodes.block import Block
 from nodes.ledger.issuance.auction_report import (
@@ -26,7 +26,7 @@ from nodes.ledger.issuance.auction_report import (
     auction_reports,
 )
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.transactions import DayOpen, types_with
+from nodes.ledger.transactions import types_with
 from scenarios.data_files import data_text
 from scenarios.genesis import decimals_of
 from scenarios.schema import Scenario
@@ -63,16 +63,12 @@ def cancelled_by(receipt: Receipt) -> int:
     return sum(name == "dvp" for name, _ in receipt.data) if receipt.type in CANCELLING else 0
 
 
-def settlement(
-    scenario: Scenario, blocks: Iterable[Block], requests: Requests, late_us: int
-) -> Settlement:
-    """Summarises the DvP trades and auctions in ``blocks``, given in order of height. A close or
-    bid is late if it waits longer than ``late_us``."""
+def settlement(scenario: Scenario, blocks: Iterable[Block], tables: Tables) -> Settlement:
+    """Summarises the DvP trades and auctions in ``blocks``, given in order of height."""
     steps: Counter[str] = Counter()
     auctions: list[Receipt] = []
     meter = QueueMeter()
-    settled_on: dict[str, date | None] = {}
-    for receipt, today in _dated_receipts(blocks):  # once: there may be a million
+    for receipt in chain.from_iterable(map(all_receipts, blocks)):  # once: there may be a million
         if receipt.data and receipt.code == "OK":
             meter.add(receipt)
         if receipt.type in DVP_STEPS and receipt.code == "OK":
@@ -81,17 +77,17 @@ def settlement(
             steps["cancelled"] += cancelled_by(receipt)
         elif receipt.type in AUCTION_RECEIPT_TYPES:
             auctions.append(receipt)
-            if (receipt.type, receipt.code) == ("AUCTION_SETTLE", "OK"):
-                settled_on[dict(receipt.data)["auction"]] = today
     logs = {
         workload.id: workload.bids
         for workload in scenario.workload
         if isinstance(workload, AuctionWorkload) and isinstance(workload.bids, str)
     }
-    delays = AuctionDelays(requests, late_us)
-    if delays.settled_us and (clock := clock_of(scenario)).is_real:
-        # After an outage, the ledger's date lags behind the real one.
-        settled_on |= {id_: clock.date(at_us) for id_, at_us in delays.settled_us.items()}
+    delays, clock = AuctionDelays(tables.requests, tables.settlements.late_us), clock_of(scenario)
+    settled_on = {  # after an outage, the ledger's date lags behind the real one
+        row.reference: clock.date(row.settled_us) if clock.is_real else row.ending.day
+        for row in tables.obligations
+        if row.kind == "allotment" and row.debtor and row.ending and row.settled_us is not None
+    }
     return Settlement(
         dvp={step: steps[step] for step in DVP_STEPS.values() if steps[step]},
         queues=meter.result(),
@@ -103,17 +99,6 @@ def settlement(
             for report in auction_reports(auctions, decimals_of(scenario))
         ),
     )
-
-
-def _dated_receipts(blocks: Iterable[Block]) -> Iterator[tuple[Receipt, date | None]]:
-    """Each receipt with the ledger's business date at that point."""
-    today = None
-    for block in blocks:
-        for receipt in all_receipts(block):
-            if receipt.type == "DAY_OPEN" and receipt.code == "OK":
-                body = body_in(block.batch.requests[receipt.index])
-                today = body.date if isinstance(body, DayOpen) else today
-            yield receipt, today
 
 
 def _auction(report: AuctionReport, log: str, settled_on: date | None) -> Auction:

@@ -140,8 +140,8 @@ def counts(owed: Obligations, gap: str = ", ") -> str:
 
 def delays(owed: Obligations, clock: Clock) -> Iterator[str]:
     """Yields a sentence for each of the most delayed groups of obligations settled on their day."""
-    found = [(total, total.delayed) for total in owed.totals if total.delayed]
-    for total, delayed in sorted(found, key=lambda pair: -pair[1].longest_us)[:MAX_NAMED]:
+    groups = [(total, total.delayed) for total in owed.totals if total.delayed]
+    for total, delayed in sorted(groups, key=lambda pair: -pair[1].longest_us)[:MAX_NAMED]:
         is_counted = total.kind not in _ISSUERS  # by its subject
         some = f"{delayed.count:,} of them" if is_counted else plural(delayed.count, "payment")
         yield (

@@ -21,16 +21,16 @@ from scenarios.units import NO_DECIMALS, Decimals
 
 
 def value_date(
-    batches: Iterable[Movement], clock: BusinessClock, end_us: int, tokens: Decimals = NO_DECIMALS
+    rows: Iterable[Movement], clock: BusinessClock, end_us: int, tokens: Decimals = NO_DECIMALS
 ) -> ValueDate:
     """Count rows as on time, late, refused or unsettled on their due day. An open row is waiting if
     it was meant to settle by ``end_us``; others don't count yet."""
     counts, payments = Counter[str](), []
-    for batch in batches:
-        if batch.outcome != "open" or _is_awaited(batch, clock, end_us):
-            counts[batch.outcome] += len(batch.amounts)
-        if clock.hours and batch.due.requested_us is not None and batch.outcome in COLUMN_OF:
-            payments.append(batch)
+    for row in rows:
+        if row.outcome != "open" or _is_awaited(row, clock, end_us):
+            counts[row.outcome] += len(row.amounts)
+        if clock.hours and row.due.requested_us is not None and row.outcome in COLUMN_OF:
+            payments.append(row)
     return ValueDate(
         on_time=counts["on-time"],
         late=counts["late"],
@@ -42,44 +42,44 @@ def value_date(
     )
 
 
-def _is_awaited(batch: Movement, clock: BusinessClock, end_us: int) -> bool:
-    if batch.due.requested_us is not None:
+def _is_awaited(row: Movement, clock: BusinessClock, end_us: int) -> bool:
+    if row.due.requested_us is not None:
         return True
-    has_day = batch.due.date is None or clock.start_of(batch.due.date) is not None
-    return has_day and batch.plan.at_us is not None and batch.plan.at_us <= end_us
+    has_day = row.due.date is None or clock.start_of(row.due.date) is not None
+    return has_day and row.plan.at_us is not None and row.plan.at_us <= end_us
 
 
-def cut_off_outcome(batch: Movement) -> str | None:
+def cut_off_outcome(row: Movement) -> str | None:
     """A payment's ``cut_off_outcome`` in the table of requests; None for other rows."""
-    if batch.due.requested_us is None:
+    if row.due.requested_us is None:
         return None
-    if batch.outcome == "failed" and came_too_late(batch):
+    if row.outcome == "failed" and came_too_late(row):
         return "expired"
-    return "waiting" if batch.outcome == "open" else batch.outcome
+    return "waiting" if row.outcome == "open" else row.outcome
 
 
 def _missed_close(payments: Sequence[Movement], tokens: Decimals) -> MissedClose:
     """Sum the payments that missed the day's close, overall and by sending party."""
-    missed = [it for it in payments if cut_off_outcome(it) in ("late", "unpaid", "expired")]
-    by_sender: dict[str, list[Movement]] = defaultdict(list)
-    for batch in missed:
-        if batch.plan.origin and batch.plan.origin.plan:
-            by_sender[batch.plan.origin.plan.party].append(batch)
-    payers = (Payer(party=it, count=len(own), amounts=_cash(own)) for it, own in by_sender.items())
-    unsettled = [it for it in missed if it.settled_us is None]
+    missed = [row for row in payments if cut_off_outcome(row) in ("late", "unpaid", "expired")]
+    sent: dict[str, list[Movement]] = defaultdict(list)
+    for row in missed:
+        if row.plan.origin and row.plan.origin.plan:
+            sent[row.plan.origin.plan.party].append(row)
+    payers = (Payer(party=id_, count=len(own), amounts=_cash(own)) for id_, own in sent.items())
+    unsettled = [row for row in missed if row.settled_us is None]
     return MissedClose(
         count=len(missed),
         requested=len(payments),
         unsettled=len(unsettled),
         amounts=_cash(missed),
         unsettled_amounts=_cash(unsettled),
-        payers=tuple(sorted(payers, key=lambda it: -it.count)[:MAX_WORST]),
+        payers=tuple(sorted(payers, key=lambda payer: -payer.count)[:MAX_WORST]),
         decimals=dict(tokens),
     )
 
 
 def _cash(payments: Iterable[Movement]) -> dict[str, int]:
     sums = Counter[str]()
-    for batch in payments:
-        sums[batch.currency] += sum(filter(None, batch.amounts.values()))
+    for row in payments:
+        sums[row.currency] += sum(filter(None, row.amounts.values()))
     return dict(+sums)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import datetime
-from typing import Final, Literal, get_args
+from collections.abc import Sequence
+from typing import Final, Literal, cast, get_args
 
 import msgspec
 
@@ -30,6 +31,10 @@ class Sum(msgspec.Struct, frozen=True, gc=False):
     value: int = 0
     unknown: int = 0
     """The number of rows whose value is unknown; ``value`` is then a lower bound."""
+
+    @classmethod
+    def of(cls, values: Sequence[int | None]) -> Sum:
+        return cls(len(values), sum(filter(None, values)), values.count(None))
 
     def __bool__(self) -> bool:
         return self.count > 0
@@ -67,8 +72,7 @@ class Line(msgspec.Struct, frozen=True, kw_only=True):
     """The part of ``on_time`` and ``late`` that settles only with the faults."""
 
     def part(self, name: Part) -> Sum:
-        found: Sum = getattr(self, name)
-        return found
+        return cast(Sum, getattr(self, name))
 
 
 class Usage(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -110,8 +114,7 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
 
     def figure(self, name: str) -> int:
         """The value of one of the ``IMPACT_FIGURES``."""
-        found: int = getattr(self, name)
-        return found
+        return cast(int, getattr(self, name))
 
     def is_lower_bound(self, name: str) -> bool:
         """Whether one of the ``IMPACT_FIGURES`` may be higher than its value."""
@@ -178,14 +181,18 @@ def of_obligations(owed: Obligations) -> Settlements:
     sums: dict[str, dict[str, Sum]] = {}
     unlisted = dict(owed.counts)
 
-    def add(currency: str, outcome: Outcome, found: Sum) -> None:
+    def add(currency: str, outcome: Outcome, part: Sum) -> None:
         own = sums.setdefault(currency, {})
         for column in ("due", COLUMN_OF[outcome]):
-            own[column] = own.get(column, Sum()) + found
+            own[column] = own.get(column, Sum()) + part
 
-    for it in owed.totals:
-        unlisted[it.outcome] = unlisted.get(it.outcome, 0) - it.count
-        add(it.currency, it.outcome, Sum(it.count, it.amount or 0, it.count * (it.amount is None)))
+    for total in owed.totals:
+        unlisted[total.outcome] = unlisted.get(total.outcome, 0) - total.count
+        add(
+            total.currency,
+            total.outcome,
+            Sum(total.count, total.amount or 0, total.count * (total.amount is None)),
+        )
     for outcome, count in unlisted.items():  # the summary kept only so many totals
         if count > 0 and sums:
             add(next(iter(sums)), outcome, Sum(count, 0, count))

@@ -37,102 +37,104 @@ MAX_ASSETS: Final = 2
 """The number of assets whose amounts a phrase gives."""
 
 
-def money(found: Settlements, minor: int, asset: str) -> str:
-    """Format an amount of a currency, or of a series that occurs in ``found``."""
-    return amount(minor, asset, found.units.get(asset, ""), found.details.decimals)
+def money(summary: Settlements, minor: int, asset: str) -> str:
+    """Format an amount of a currency, or of a series that occurs in ``summary``."""
+    return amount(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
 
 
-def value(found: Settlements, part: Sum, asset: str) -> str:
+def value(summary: Settlements, part: Sum, asset: str) -> str:
     """Format the value of some rows, which may be partly unknown."""
     if part and part.unknown == part.count:
         return f"an unknown amount of {asset}"
-    return ("at least " if part.unknown else "") + money(found, part.value, asset)
+    return ("at least " if part.unknown else "") + money(summary, part.value, asset)
 
 
-def values(found: Settlements, part: Part, limit: int | None = None) -> str:
+def values(summary: Settlements, part: Part, limit: int | None = None) -> str:
     """The value of one part in each asset, or in the first ``limit`` ones; empty without rows."""
-    return _listed(found, {it.asset: it.part(part) for it in found.totals}, limit)
+    return _listed(summary, {it.asset: it.part(part) for it in summary.totals}, limit)
 
 
-def _listed(found: Settlements, sums: Mapping[str, Sum], limit: int | None) -> str:
-    words = [value(found, part, asset) for asset, part in sums.items() if part]
+def _listed(summary: Settlements, sums: Mapping[str, Sum], limit: int | None) -> str:
+    words = [value(summary, part, asset) for asset, part in sums.items() if part]
     if limit is not None and words[limit:]:
         words[limit:] = [plural(len(words) - limit, "other asset")]
     return " and ".join(filter(None, (", ".join(words[:-1]), *words[-1:])))
 
 
-def outcomes(found: Settlements, line: Line) -> Iterator[tuple[Column, str]]:
+def outcomes(summary: Settlements, line: Line) -> Iterator[tuple[Column, str]]:
     """Yield a phrase for each outcome of a line that has rows: ``2 late (5.00 EUR)``."""
     for column in COLUMNS[1:]:
         if part := line.part(column):
-            yield column, f"{part.count:,} {HEADINGS[column]} ({value(found, part, line.asset)})"
+            yield column, f"{part.count:,} {HEADINGS[column]} ({value(summary, part, line.asset)})"
 
 
-def failed(found: Settlements) -> str:
+def failed(summary: Settlements) -> str:
     """A phrase on all that is unpaid, failed or unsold; empty if there is none."""
-    return _harm(found, "failed", "failed to settle", "failed_anyway", FAILURES)
+    return _harm(summary, "failed", "failed to settle", "failed_anyway", FAILURES)
 
 
-def late(found: Settlements) -> str:
+def late(summary: Settlements) -> str:
     """A phrase on all that settled after it was due; empty if there is none."""
-    verb = "missed the close and settled late" if found.missed_close else "settled late"
-    return _harm(found, "late", verb, "late_anyway", ("late",))
+    verb = "missed the close and settled late" if summary.missed_close else "settled late"
+    return _harm(summary, "late", verb, "late_anyway", ("late",))
 
 
-def _harm(found: Settlements, part: Part, verb: str, anyway: Part, counted: Iterable[str]) -> str:
-    if not (count := found.count(part)):
+def _harm(summary: Settlements, part: Part, verb: str, anyway: Part, counted: Iterable[str]) -> str:
+    if not (count := summary.count(part)):
         return ""
-    totals = [it for it in found.details.totals if it.outcome in counted]
+    totals = [it for it in summary.details.totals if it.outcome in counted]
     is_one = len(totals) == 1 and totals[0].count == count
     what = (
-        subject(totals[0]) if is_one else f"{count:,} of {plural(found.count('due'), 'settlement')}"
+        subject(totals[0])
+        if is_one
+        else f"{count:,} of {plural(summary.count('due'), 'settlement')}"
     )
-    words = f"{values(found, part, MAX_ASSETS)} {verb} ({what})"
-    return _attributed(found, words, part, anyway)
+    words = f"{values(summary, part, MAX_ASSETS)} {verb} ({what})"
+    return _attributed(summary, words, part, anyway)
 
 
-def _attributed(found: Settlements, words: str, part: Part, anyway: Part) -> str:
+def _attributed(summary: Settlements, words: str, part: Part, anyway: Part) -> str:
     """Complete a phrase on ``part`` with the faults' share in it, unless they caused all."""
-    if all(it.part(anyway) == it.part(part) for it in found.totals):
+    if all(it.part(anyway) == it.part(part) for it in summary.totals):
         return f"{words}, also without the faults"
-    if found.count(anyway):
-        rests = ((it.asset, it.part(part) - it.part(anyway)) for it in found.totals)
+    if summary.count(anyway):
+        rests = ((it.asset, it.part(part) - it.part(anyway)) for it in summary.totals)
         # A row may be shared only in part, which leaves a value without a count.
         caused = {
             asset: Sum(it.count or bool(it.value), it.value, it.unknown) for asset, it in rests
         }
-        return f"{words}, only {_listed(found, caused, MAX_ASSETS)} of it because of the faults"
+        return f"{words}, only {_listed(summary, caused, MAX_ASSETS)} of it because of the faults"
     return words
 
 
-def still_open(found: Settlements) -> str:
+def still_open(summary: Settlements) -> str:
     """A phrase on all that is neither settled nor past due; empty if there is none."""
-    if not (count := found.count("open")):
+    if not (count := summary.count("open")):
         return ""
-    return f"{values(found, 'open', MAX_ASSETS)} remained open ({plural(count, 'settlement')})"
+    return f"{values(summary, 'open', MAX_ASSETS)} remained open ({plural(count, 'settlement')})"
 
 
-def delayed(found: Settlements) -> str:
+def delayed(summary: Settlements) -> str:
     """A phrase on all that settled in time, but later than planned; empty if there is none."""
-    if not (count := found.count("delayed")):
+    if not (count := summary.count("delayed")):
         return ""
-    longest = long_duration(max(it.longest_delay_us for it in found.totals))
+    longest = long_duration(max(it.longest_delay_us for it in summary.totals))
     delay = f"up to {longest}" if count > 1 else longest
-    sums = values(found, "delayed", MAX_ASSETS)
+    sums = values(summary, "delayed", MAX_ASSETS)
     words = f"{sums} settled on time, but {delay} later than planned"
-    return _attributed(found, words, "delayed", "delayed_anyway")
+    return _attributed(summary, words, "delayed", "delayed_anyway")
 
 
-def extra(found: Settlements) -> str:
+def extra(summary: Settlements) -> str:
     """A phrase on all that would not have settled without the faults; empty if there is none."""
-    sums = values(found, "extra", MAX_ASSETS)
+    sums = values(summary, "extra", MAX_ASSETS)
     return sums and f"{sums} settled only because of the faults"
 
 
-def missed_bids(found: Settlements) -> str:
+def missed_bids(summary: Settlements) -> str:
     """A phrase on the bids and orders that their sales went ahead without; empty without any."""
-    orders = found.missed_orders or 0
-    bids = found.missed_bids - orders
+    orders = summary.missed_orders or 0
+    bids = summary.missed_bids - orders
     phrases = [f"{plural(bids, 'bid')} that would have won missed the auction"] * bool(bids)
     phrases += [f"{plural(orders, 'order')} missed an offer that others filled"] * bool(orders)
     return " and ".join(phrases)
@@ -159,9 +161,9 @@ def changed(changes: Changes, *, with_party: bool = True) -> str:
     return f"{costs[0].party} ends with {' and '.join(words)} ({count})"
 
 
-def cause(found: Settlements) -> str:
+def cause(summary: Settlements) -> str:
     """A phrase on the largest cause of what the faults did; empty if they did nothing."""
-    return _first_cause(found.causes)
+    return _first_cause(summary.causes)
 
 
 def cause_of_balances(changes: Changes) -> str:
@@ -174,17 +176,17 @@ def _first_cause(causes: Sequence[Cause]) -> str:
     return f"{label}: {changes_wording.cause(causes[0])}" if causes else ""
 
 
-def impact_figure(found: Settlements, it: Impact, name: str) -> str:
+def impact_figure(summary: Settlements, it: Impact, name: str) -> str:
     """Format one of the ``IMPACT_FIGURES``, marked if it is a lower bound."""
-    return "at least " * it.is_lower_bound(name) + money(found, it.figure(name), it.asset)
+    return "at least " * it.is_lower_bound(name) + money(summary, it.figure(name), it.asset)
 
 
-def impact(found: Settlements) -> Iterator[str]:
+def impact(summary: Settlements) -> Iterator[str]:
     """A phrase for each asset in which the faults made settlements fail, be late or stay open."""
-    for it in (it for it in found.impacts if it.count or it.at_least):
-        value, others, liquidity = (impact_figure(found, it, name) for name in IMPACT_FIGURES)
+    for it in (it for it in summary.impacts if it.count or it.at_least):
+        value, others, liquidity = (impact_figure(summary, it, name) for name in IMPACT_FIGURES)
         words = [f"{value} failed or late", f"{others} of it on others"]
-        words += [f"{money(found, it.still_open, it.asset)} still open"] * bool(it.still_open)
+        words += [f"{money(summary, it.still_open, it.asset)} still open"] * bool(it.still_open)
         words += [f"{liquidity} of extra liquidity"] * bool(it.extra_liquidity)
         yield "; ".join(filter(None, (*words, conversion(it.per_usd_e4))))
 
@@ -195,11 +197,11 @@ def conversion(per_usd_e4: Mapping[str, int]) -> str:
     return f"currencies are added at 1 USD = {' = '.join(rates)}" if per_usd_e4 else ""
 
 
-def liquidity(found: Settlements, it: Usage) -> str:
+def liquidity(summary: Settlements, it: Usage) -> str:
     """Describe a party's largest net debit of a day: ``east 950.00 EGP on 2027-02-02``."""
-    words = f"{it.party} {money(found, it.used, it.currency)}" + (
+    words = f"{it.party} {money(summary, it.used, it.currency)}" + (
         f" on {it.date}" if it.date else ""
     )
     if it.baseline_used is None or it.baseline_used == it.used:
         return words
-    return f"{words} ({money(found, it.baseline_used, it.currency)} without the faults)"
+    return f"{words} ({money(summary, it.baseline_used, it.currency)} without the faults)"
