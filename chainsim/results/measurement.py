@@ -24,9 +24,7 @@ from chainsim.results.log_table import log_delays, log_lines
 from chainsim.results.measures import Measures, pace
 from chainsim.results.money.baseline import Join
 from chainsim.results.money.clock import planned_openings
-from chainsim.results.money.deadlines import Deadlines
 from chainsim.results.money.impact import impacts
-from chainsim.results.money.rows.register import Register
 from chainsim.results.money.summary.value_date import value_date
 from chainsim.results.money.table import SettlementLog, SettlementTable
 from chainsim.results.money.valuation import Valuation
@@ -46,7 +44,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
 from consensus.types import NodeId
 from scenarios.genesis import decimals_of, has_assets
-from scenarios.plan.openings import hours_of, real_weeks_of
+from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
@@ -97,11 +95,9 @@ class Measurement:
             users.intersection(context.clients),
             hours_by_day(scenario, days) if days else {},
         )
-        weeks = None if plan is None else real_weeks_of(scenario)
-        self.obligations: Final = Register(
-            suite, scenario.calendar.day, days, hours, self.log.planned_us, weeks
+        self.settlements: Final = SettlementLog(
+            scenario, suite, plan, self.log.planned_us, self.service.late_us
         )
-        self._settlements: Final = SettlementLog(scenario, suite, self.obligations)
         self._watchers: Final = Watchers(context.watchers)
         self._away: Final = AwayLog(context.availability(world.faults.fault))
         self._chain: Final = AgreedChain()
@@ -142,7 +138,7 @@ class Measurement:
 
     def _final_tables(self, ended: Ending, at_us: int) -> Tables:
         tables = self._tables(ended, at_us)
-        self._settlements.reconcile(tables.settlements, at_us)
+        self.settlements.reconcile(tables.settlements, at_us)
         return tables
 
     def _tables(self, ended: Ending, at_us: int) -> Tables:
@@ -156,22 +152,9 @@ class Measurement:
             end_us = window_end_us(scenario, self.service.hours, at_us)
             service = self.service.read(at_us, scenario.duration, end_us)
         requests = self.requests(at_us, service)
-        table = self._settlements.read(requests, self._deadlines(ended, requests))
+        table = self.settlements.read(requests, is_idle=ended == "settled")
         counts = value_date(table.rows, table.clock, at_us, table.decimals)
         return Tables(requests=requests, settlements=table, value_date=counts)
-
-    def _deadlines(self, ended: Ending, requests: Requests) -> Deadlines:
-        """The judge of settlements. What is unpaid stays so until the end of the window, and
-        at least until the last day ends or closes."""
-        idle_until_us = self._scenario.duration if self._is_idle(ended) else None
-        found = self.obligations.deadlines(requests.end_us, idle_until_us, self.service.late_us)
-        end_us = max(requests.end_us, requests.service.length_us)
-        if idle_until_us and not found.clock.hours:
-            end_us = max(end_us, min(idle_until_us, found.clock.end_of_day_at(requests.end_us)))
-        return found._replace(end_us=end_us)
-
-    def _is_idle(self, ended: Ending) -> bool:
-        return ended == "settled" and self._plan is not None
 
     def _with_extra_time(self, tables: Tables, ended: Ending) -> Tables:
         """Count the payments that ended after the measured run towards their value dates."""
@@ -179,7 +162,7 @@ class Measurement:
         if not requests.open:
             return tables
         self._suite.catch_up()
-        rows = self._settlements.with_later_ends(table, requests, self._deadlines(ended, requests))
+        rows = self.settlements.with_later_ends(table, requests, is_idle=ended == "settled")
         return replace(
             tables, value_date=value_date(rows, table.clock, requests.end_us, table.decimals)
         )
@@ -250,7 +233,7 @@ class Measurement:
             beside=_beside(tables, baseline, changes) if baseline else None,
             settling_us=last.at_us - at_us,
             world=world.KIND,
-            calendar=self.obligations.calendar,
+            calendar=self.settlements.calendar,
             obligations=obligations,
             resources=world.resources() if world.KIND == "simulated" else (),
             virtual_time_us=at_us,
@@ -266,7 +249,7 @@ class Measurement:
         other = baseline.measures.tables
         runs = Outcomes(other.requests, baseline.chain), Outcomes(tables.requests, self._chain)
         causes = Causes(*runs, self._context, self.service.late_us)
-        join = Join(tables.settlements, other.settlements, causes, self.service.late_us)
+        join = Join(tables.settlements, other.settlements, causes)
         return replace(tables, settlements=join.table), compare(*runs, self._context, causes, join)
 
     def _with_impacts(self, tables: Tables) -> SettlementTable:

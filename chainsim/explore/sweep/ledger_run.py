@@ -154,7 +154,7 @@ class _Run:
         )
         names = (*CHECKS, Replayed.name) if self._restores else CHECKS
         self.suite: Final = CheckSuite(context, names)
-        Register(self.suite, scenario.calendar.day, None)  # feeds the check ``obligations``
+        Register(self.suite)  # feeds the check ``obligations``
         self.coverage: Final = Transactions()
 
     def planned(self) -> Blocks:

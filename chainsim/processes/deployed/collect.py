@@ -140,8 +140,8 @@ class Collection:
         """Runs the checks on the nodes' merged trace and returns the run, timed from its start."""
         judge = _Judge(self, new_recorder())
         judge.measurement.service.untraced.update(self.absent)
-        register, origin_us = judge.measurement.obligations, self.folder.began_us + self._origin_us
-        register.calendar = RealCalendar(origin_us, first_real_day(self.folder))
+        money, origin_us = judge.measurement.settlements, self.folder.began_us + self._origin_us
+        money.calendar = RealCalendar(origin_us, first_real_day(self.folder))
         # Blocks are dated from the deployment on, and may be twice this far ahead of a record.
         drift_us = judge.parameters.clock_drift_us + self._error_us + max(0, self._origin_us) // 2
         context = replace(
@@ -177,7 +177,7 @@ class Collection:
             judge.recorder.note(violation)
         ended: Ending = "duration" if judge.suite.is_waiting() else "settled"
         result = judge.measurement.judge(ended, last, last, instead=instead)
-        self.real_calendar = register.real_calendar()
+        self.real_calendar = money.real_calendar()
         return Played(scenario, judge, result)
 
     def _feed(self, judge: _Judge, admissions: Admissions, waits: Waits) -> Iterator[Record]:

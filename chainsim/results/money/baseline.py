@@ -27,12 +27,9 @@ Row = tuple[Movement, str]
 class Join:
     """A run's table with its ``comparisons``, and the rows that settled only without faults."""
 
-    def __init__(
-        self, table: SettlementTable, baseline: SettlementTable, causes: Causes, late_us: int
-    ) -> None:
-        """A row is delayed if it settles more than ``late_us`` later than in ``baseline``."""
+    def __init__(self, table: SettlementTable, baseline: SettlementTable, causes: Causes) -> None:
         self._causes: Final = causes
-        self._late_us: Final = late_us
+        self._tolerance_us: Final = table.tolerance_us
         self._owner: Final = table.owner
         self.holding_causes: Final = causes.of_holdings()
         self.received_later: Final = Counter[Holding]()
@@ -79,7 +76,7 @@ class Join:
         if row.settled_us is None:
             return "lost"
         legs = list(row.legs(account)), list(twin.legs(account))
-        if (delay_us := row.settled_us - twin.settled_us) > self._late_us:
+        if (delay_us := row.settled_us - twin.settled_us) > self._tolerance_us:
             for holding, amount in (self._gains(legs[0]) & self._gains(legs[1])).items():
                 self.received_later[holding] += amount
                 self.longest_delays_us[holding] = max(self.longest_delays_us[holding], delay_us)
@@ -87,7 +84,7 @@ class Join:
             return "changed"
         if row.outcome == "late" != twin.outcome:
             return "late"
-        return "delayed" if delay_us > self._late_us else None
+        return "delayed" if delay_us > self._tolerance_us else None
 
     def _gains(self, legs: Iterable[Leg]) -> Counter[Holding]:
         net = Counter[Holding]()

@@ -27,7 +27,7 @@ class Deadlines(NamedTuple):
     """The time up to which the delay of an unpaid row counts."""
     until_us: int
     """An unsettled row is unpaid if it is due by this time."""
-    late_us: int = 0
+    tolerance_us: int = 0
     """A row is delayed if it settles on time, but more than this after its planned time."""
 
     def judge(self, row: Movement) -> Movement:
@@ -42,7 +42,9 @@ class Deadlines(NamedTuple):
         if is_timed and due.at_us is not None and end_us > due.at_us:
             lateness = Lateness(end_us - due.at_us, self.clock.days.within(due.at_us, end_us))
         is_delayed = (
-            outcome == "on-time" and plan.at_us is not None and end_us - plan.at_us > self.late_us
+            outcome == "on-time"
+            and plan.at_us is not None
+            and end_us - plan.at_us > self.tolerance_us
         )
         return replace(
             row, due=due, plan=plan, outcome=outcome, lateness=lateness, is_delayed=is_delayed

@@ -41,11 +41,15 @@ class LiquidityMeter:
                 self._day = day
                 self._debits.clear()
         accounts, currencies, debited = self._books.accounts, self._books.genesis.currencies, []
-        for it in receipt.postings:
-            if it.asset in currencies and it.partition != "reserved" and it.account in accounts:
-                position = accounts[it.account].owner, it.asset
-                self._debits[position] -= it.delta
-                if it.delta < 0:
+        for posting in receipt.postings:
+            if (
+                posting.asset in currencies
+                and posting.partition != "reserved"
+                and posting.account in accounts
+            ):
+                position = accounts[posting.account].owner, posting.asset
+                self._debits[position] -= posting.delta
+                if posting.delta < 0:
                     debited.append(position)
         for position in debited:
             if (debit := self._debits[position]) > self.peaks.get(key := (self._day, *position), 0):

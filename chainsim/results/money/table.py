@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from datetime import date
 from typing import Final
 
 import msgspec
@@ -11,7 +12,7 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckSuite
 from chainsim.checks.money.settlements import Reconciliation
-from chainsim.results.money.clock import BusinessClock
+from chainsim.results.money.clock import BusinessClock, RealCalendar, planned_openings, starts_of
 from chainsim.results.money.deadlines import Deadlines
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.liquidity import LiquidityMeter, Peaks
@@ -29,8 +30,11 @@ from chainsim.results.requests import Requests
 from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
 from consensus.lazy import lazy
+from consensus.types import Digest
 from nodes.ledger.records import Account
+from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
+from scenarios.workload import Submission
 
 
 class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
@@ -38,7 +42,7 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     rows: Sequence[Movement] = ()
     clock: BusinessClock = BusinessClock({}, 0)
-    late_us: int = 0
+    tolerance_us: int = 0
     """The longest wait that is normal; a row that waits longer is delayed."""
     accounts: Mapping[str, Account] = {}
     currencies: Sequence[str] = ()
@@ -85,26 +89,41 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 class SettlementLog:
     """Follows the audited chain of one run, and builds its table at any time."""
 
-    def __init__(self, scenario: Scenario, suite: CheckSuite, register: Register) -> None:
+    def __init__(
+        self,
+        scenario: Scenario,
+        suite: CheckSuite,
+        plan: Sequence[Submission] | None,
+        planned_us: Callable[[Digest], int | None],
+        tolerance_us: int,
+    ) -> None:
+        """A deployment has no ``plan``. ``planned_us`` returns a request's planned time."""
         assert suite.audit is not None, "a run has a genesis"
         books, self._checks = suite.audit.books, suite.checks
         self._books: Final = books
         self._scenario: Final = scenario
-        self._register: Final = register
+        self._openings: Final = None if plan is None else planned_openings(plan)
+        self._hours: Final = None if plan is None else hours_of(scenario)
+        self._weeks: Final = None if plan is None else real_weeks_of(scenario)
+        self._tolerance_us: Final = tolerance_us
+        self.register: Final = Register(suite, planned_us)
         self._requested: Final = Requested(books)
-        is_planned = register.clock().timed
-        day_at = clock_of(scenario).business_date if is_planned else lambda _at_us: books.today
+        day_at = (lambda _at_us: books.today) if plan is None else clock_of(scenario).business_date
         self._liquidity: Final = LiquidityMeter(books, day_at)
         suite.audit.followers.extend((self._requested.on_receipt, self._liquidity.on_receipt))
+        self.calendar: RealCalendar | None = None
+        """Set for a deployment, whose payment days also end in real time."""
 
-    def read(self, requests: Requests, deadlines: Deadlines) -> SettlementTable:
-        """The table at the end of ``requests``, which must be the present time."""
+    def read(self, requests: Requests, *, is_idle: bool) -> SettlementTable:
+        """The table at the end of ``requests``, which must be the present time. The run
+        ``is_idle`` if nothing more would happen before its duration ends."""
+        deadlines = self._deadlines(requests, is_idle)
         books, steps, clock = self._books, requests.planned, deadlines.clock
         intentions = Intentions(requests, self._scenario)
         sales = Sales(steps, books, intentions)
         unplanned = (request for request in requests.rows if request.plan is None)
         origins = {request.digest: request for request in (*unplanned, *steps) if request.digest}
-        accepted = self._accepted(requests.end_us)
+        accepted = self._accepted(requests.end_us, deadlines)
         known = {row.opened_by for row in accepted if row.opened_by}
         others = [step for step in steps if step.digest not in known]
         rows = [
@@ -123,7 +142,7 @@ class SettlementLog:
         return SettlementTable(
             rows=[deadlines.judge(attempts.planned(trades.followed(row))) for row in rows],
             clock=clock,
-            late_us=deadlines.late_us,
+            tolerance_us=self._tolerance_us,
             accounts=books.accounts,
             currencies=books.genesis.currencies,
             units={id_: unit_of(security.terms) for id_, security in books.securities.items()},
@@ -131,9 +150,33 @@ class SettlementLog:
             liquidity=dict(self._liquidity.peaks),
         )
 
-    def _accepted(self, now_us: int) -> list[Movement]:
+    def _deadlines(self, requests: Requests, is_idle: bool) -> Deadlines:
+        """The judge of the rows. What is unpaid stays so until the end of the window. In an idle
+        run, it also counts as unpaid if it is due by the duration or by the end of today."""
+        books, scenario, now_us = self._books, self._scenario, requests.end_us
+        first, has_plan = books.genesis.first_business_day, self._openings is not None
+        starts = starts_of(self._openings or (), self.register.opened, first, books.closed)
+        clock = BusinessClock(
+            starts, scenario.calendar.day, timed=has_plan, hours=self._hours, real_weeks=self._weeks
+        )
+        end_us, until_us = max(now_us, requests.service.length_us), now_us
+        if is_idle and has_plan:
+            until_us = max(now_us, scenario.duration, day_end_us := clock.end_of_day_at(now_us))
+            end_us = end_us if clock.hours else max(end_us, min(scenario.duration, day_end_us))
+        real = self.real_calendar()
+        return Deadlines(clock, real, books.closed, end_us, until_us, self._tolerance_us)
+
+    def real_calendar(self) -> RealCalendar | None:
+        """The real calendar if the ledger follows it; None in a simulation or a rehearsal."""
+        day = self._books.today or self._books.genesis.first_business_day
+        return self.calendar if self.calendar and day >= self.calendar.since else None
+
+    def _accepted(self, now_us: int, deadlines: Deadlines) -> list[Movement]:
         """The rows of all that the ledger has accepted or owes."""
-        return [*self._register.rows(now_us), *self._requested.settled]
+        today = deadlines.clock.today(now_us)
+        if deadlines.real:
+            today = max(today or date.min, deadlines.real.moment(now_us).date())
+        return [*self.register.rows(today), *self._requested.settled]
 
     def reconcile(self, table: SettlementTable, at_us: int) -> None:
         """Let the check ``settlements`` compare a table just read with the chain's balances."""
@@ -142,16 +185,17 @@ class SettlementLog:
                 check.compare(table.moved(), at_us, self._checks)
 
     def with_later_ends(
-        self, table: SettlementTable, requests: Requests, deadlines: Deadlines
+        self, table: SettlementTable, requests: Requests, *, is_idle: bool
     ) -> Iterator[Movement]:
         """Yield the rows of a table, with the outcomes that payments and trades have got since."""
-        known = {row.opened_by: row for row in self._accepted(requests.end_us) if row.opened_by}
+        deadlines = self._deadlines(requests, is_idle)
+        known = {row.opened_by: row for row in self._accepted(requests.end_us, deadlines)}
         for row in table.rows:
             if row.ending or not (step := row.plan.origin) or row.outcome == "unsold":
                 yield row
                 continue
             step = requests.later.get((step.client, step.ticket), step)
-            if (now := known.get(step.digest)) and now.ending:
+            if (now := step.digest and known.get(step.digest)) and now.ending:
                 due = row.due if row.is_owed else replace(row.due, at_us=None)
                 yield deadlines.judge(replace(row, ending=replace(now.ending, day=None), due=due))
             else:

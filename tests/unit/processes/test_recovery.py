@@ -194,17 +194,17 @@ def inherited_findings(seed: int, every: int) -> list[str]:
         )
         suite = CheckSuite(context, CHECKS)
         books, start = suite.audit.books, genesis.predecessor.height
-        books.counts["blocks"], register = start, Register(suite, 1, None)
+        books.counts["blocks"], register = start, Register(suite)
         for block in blocks[start:]:
             record = _record(block)
             suite.audit.on_block(record, block)
         found = [str(it) for check in suite.checks for it in check.findings]
         found += differences(books, ledger.entries())
-        later = simulation.measurement.obligations.rows(1 << 60)
-        if missing := _owed(register.rows(1 << 60)) - _owed(later):
+        later = simulation.measurement.settlements.register.rows(books.today)
+        if missing := _owed(register.rows(books.today)) - _owed(later):
             found.append(f"invents the obligations {missing}")
         if missing := _owed(it for it in later if it.ended_us is None) - _owed(
-            register.rows(1 << 60)
+            register.rows(books.today)
         ):
             found.append(f"lacks the obligations {missing}")
         findings += [f"from block {start}: {it}" for it in found[:1]]

@@ -6,7 +6,7 @@ and the chain; receipts tell when each obligation ended.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from datetime import date
 from itertools import takewhile
 from typing import Any, ClassVar, Final
@@ -18,8 +18,6 @@ from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Income, Offer, Trade
 from chainsim.checks.money.obligations import WITHOUT_OBLIGATION, Cash, SettledObligations
 from chainsim.checks.results import body_in
-from chainsim.results.money.clock import BusinessClock, RealCalendar, starts_of
-from chainsim.results.money.deadlines import Deadlines
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.rows import deals, issuer, offers
@@ -30,8 +28,6 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.issuance.auction_report import bid_result
 from nodes.ledger.issuance.offer_settlement import lapse_codes
 from nodes.ledger.receipts import NETTING, Receipt
-from scenarios.opening_hours import OpeningHours
-from scenarios.real_weeks import RealWeeks
 
 _SETTLED: Final = Ending("settled")
 _EXPIRED: Final = Ending("expired")
@@ -41,27 +37,17 @@ class Register:
     """Tracks who owes what by when, and reports what it settles to the check ``obligations``."""
 
     def __init__(
-        self,
-        suite: CheckSuite,
-        day_us: int,
-        planned: Sequence[tuple[int, date]] | None,
-        hours: OpeningHours | None = None,
-        planned_us: Callable[[Digest], int | None] = lambda _request: None,
-        real_weeks: RealWeeks | None = None,
+        self, suite: CheckSuite, planned_us: Callable[[Digest], int | None] = lambda _request: None
     ) -> None:
-        """Subscribe to the money audit of ``suite``. ``planned`` lists the planned openings of
-        business days, if there is a plan. ``planned_us`` returns a request's planned time."""
+        """Follow the money audit of ``suite``. ``planned_us`` returns a request's planned time."""
         assert suite.audit is not None, "a run has a genesis"
         suite.audit.followers.append(self._on_receipt)
         books = suite.audit.books
         self._books: Final[Books] = books
         self._checks: Final = [c for c in suite.checks if isinstance(c, SettledObligations)]
-        self._day_us: Final = day_us
-        self._planned: Final = planned
-        self._hours: Final = hours
-        self._real_weeks: Final = real_weeks
         self._planned_us: Final = planned_us
-        self._opened: Final[dict[date, int]] = {}
+        self.opened: Final[dict[date, int]] = {}
+        """When the ledger opened each business day."""
         self._today: date | None = None
         self._now_us = 0
         self._request: Digest = b""
@@ -77,8 +63,6 @@ class Register:
         """The open allotments, keyed by auction and bid number."""
         self._bids: Final[dict[tuple[str, int], Digest]] = {}
         """The request of each bid, keyed by auction and bid number."""
-        self.calendar: RealCalendar | None = None
-        """Set for a deployment, whose payment days also end in real time."""
         if books.genesis.predecessor:
             self._inherit()
 
@@ -86,7 +70,7 @@ class Register:
         """Take over the obligations that were open when the predecessor chain was retired."""
         books = self._books
         if books.today:
-            self._today, self._opened[books.today] = books.today, 0
+            self._today, self.opened[books.today] = books.today, 0
         for id_, trade in books.trades.items():
             if trade.accepted or id_ in books.matched:
                 self._trades[id_] = trade, deals.trade(books, trade, None)
@@ -109,38 +93,13 @@ class Register:
         for check in self._checks:
             check.compare(record, receipt, self._cash)
 
-    def clock(self) -> BusinessClock:
-        books = self._books
-        first = books.genesis.first_business_day
-        starts = starts_of(self._planned or (), self._opened, first, books.closed)
-        timed = self._planned is not None
-        return BusinessClock(
-            starts, self._day_us, timed=timed, hours=self._hours, real_weeks=self._real_weeks
-        )
-
-    def real_calendar(self) -> RealCalendar | None:
-        """The real calendar if the ledger follows it; None in a simulation or a rehearsal."""
-        day = self._today or self._books.genesis.first_business_day
-        return self.calendar if self.calendar and day >= self.calendar.since else None
-
     def _requested_us(self) -> int:
         """The planned time of the request being processed, which may precede its execution."""
         planned_us = self._planned_us(self._request)
         return self._now_us if planned_us is None else min(planned_us, self._now_us)
 
-    def deadlines(self, now_us: int, idle_until_us: int | None, late_us: int) -> Deadlines:
-        """The judge of rows at ``now_us``. If the run would be idle until ``idle_until_us``, what
-        is due by then or by the end of today also counts as unpaid."""
-        clock, until_us = self.clock(), now_us
-        if idle_until_us is not None:
-            until_us = max(now_us, idle_until_us, clock.end_of_day_at(now_us))
-        return Deadlines(clock, self.real_calendar(), self._books.closed, now_us, until_us, late_us)
-
-    def rows(self, now_us: int) -> list[Movement]:
-        """All obligations and proposed trades at ``now_us``, without outcomes."""
-        today = self.clock().today(now_us)
-        if real := self.real_calendar():
-            today = max(today or date.min, real.moment(now_us).date())
+    def rows(self, today: date | None) -> list[Movement]:
+        """All obligations and proposed trades up to ``today``, without outcomes."""
         groups: list[Iterable[Movement]] = [
             self._ended,
             issuer.outstanding(self._books, today) if today else (),
@@ -193,7 +152,7 @@ class Register:
 
     def _open_day(self, _receipt: Receipt, body: tx.DayOpen) -> None:
         self._today = body.date
-        self._opened.setdefault(body.date, self._now_us)
+        self.opened.setdefault(body.date, self._now_us)
 
     def _pay_holders(self, receipt: Receipt, _body: tx.CouponPay | None = None) -> None:
         for row in issuer.paid(self._books, self._income(receipt)):

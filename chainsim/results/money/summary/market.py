@@ -82,7 +82,8 @@ def settlement(scenario: Scenario, blocks: Iterable[Block], tables: Tables) -> S
         for workload in scenario.workload
         if isinstance(workload, AuctionWorkload) and isinstance(workload.bids, str)
     }
-    delays, clock = AuctionDelays(tables.requests, tables.settlements.late_us), clock_of(scenario)
+    clock = clock_of(scenario)
+    delays = AuctionDelays(tables.requests, tables.settlements.tolerance_us)
     settled_on = {  # after an outage, the ledger's date lags behind the real one
         row.reference: clock.date(row.settled_us) if clock.is_real else row.ending.day
         for row in tables.obligations
