@@ -13,6 +13,7 @@ from typing import Any
 import msgspec
 
 from chainsim.checks import CheckContext, CheckResult, CheckSuite, LedgerStatus, NodeStatus, RunEnd
+from chainsim.checks.base import Text
 from chainsim.checks.context import BalanceKey
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Final, Reached, Record, Signed, Submitted
@@ -209,6 +210,24 @@ def judge(name: str, context: CheckContext, records: Iterable[Record], end: RunE
     hear(suite, records)
     (result,) = suite.finish(end)
     return result
+
+
+def values(result: CheckResult, index: int = 0) -> list[object]:
+    """The arguments of a finding's templates, in their order."""
+
+    def within(part: object) -> list[object]:
+        if not isinstance(part, Text):
+            return [part]
+        return [value for argument in part.arguments for value in within(argument)]
+
+    return within(result.findings[index].text)
+
+
+def stall_cause(result: CheckResult) -> str:
+    """The name of the likely cause of the first finding."""
+    stall = result.findings[0].stall
+    assert stall is not None
+    return stall.cause
 
 
 def hear(suite: CheckSuite, records: Iterable[Record]) -> None:

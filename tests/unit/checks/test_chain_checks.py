@@ -14,7 +14,7 @@ from consensus.limits import MAX_OPERATION_BYTES
 from consensus.messages import Batch, CommitCertificate, CoSignature, signed
 from nodes.block import Block
 from nodes.ledger.receipts import Posting
-from tests.unit.checks.story import NAMES, Act, Story, executed, judge
+from tests.unit.checks.story import NAMES, Act, Story, executed, judge, values
 
 OTHER = b"\xee" * 32
 
@@ -66,7 +66,7 @@ def test_a_gap_in_heights_is_caught() -> None:
     story = two_blocks()
     story.block(3000, [])
     result = verdict(story, story.block(4000, [Act("alice", 3)]))
-    assert "executed height 4 after 2" in result.detail
+    assert values(result) == [4, 2]
 
 
 def test_executing_height_one_again_is_allowed_only_after_a_restart() -> None:
@@ -76,7 +76,7 @@ def test_executing_height_one_again_is_allowed_only_after_a_restart() -> None:
     good = judge("chain-integrity", story.context(), [*story.records, up, again], story.end(5000))
     assert good.ok, good.detail
     bad = judge("chain-integrity", story.context(), [*story.records, again], story.end(5000))
-    assert "executed height 1 after 2" in bad.detail
+    assert values(bad) == [1, 2]
 
 
 def test_a_null_block_keeps_its_parents_time() -> None:
@@ -163,7 +163,7 @@ def test_an_effective_request_that_was_never_submitted_violates_validity() -> No
     result = judge("validity", story.context(), story.records, story.end(3000))
     assert result.findings[0].at_us == 2000
     assert result.findings[0].height == 2
-    assert "never submitted" in result.detail
+    assert result.findings[0].category == "invented"
 
 
 def test_a_forged_request_that_fails_with_e_sig_passes_validity() -> None:
@@ -179,15 +179,15 @@ def test_an_unauthentic_request_is_caught_whatever_its_receipt() -> None:
     request = msgspec.structs.replace(block.batch.requests[0], operation=b"other")
     batch = msgspec.structs.replace(block.batch, requests=(request,))
     result = verdict(story, msgspec.structs.replace(block, batch=batch), "validity")
-    assert "isn't signed" in result.detail
+    assert result.findings[0].category == "forged"
     assert result.findings[0].height == 1
 
 
 @pytest.mark.parametrize(
     ("change", "expected"),
     [
-        ({"cosignatures": (CoSignature("bob", bytes(32), bytes(16)),)}, "isn't signed"),
-        ({"operation": bytes(MAX_OPERATION_BYTES + 1)}, "exceeds the size limits"),
+        ({"cosignatures": (CoSignature("bob", bytes(32), bytes(16)),)}, "forged"),
+        ({"operation": bytes(MAX_OPERATION_BYTES + 1)}, "oversized"),
     ],
 )
 def test_a_signed_request_that_rule_3_refuses_violates_validity(
@@ -198,9 +198,8 @@ def test_a_signed_request_that_rule_3_refuses_violates_validity(
     request = msgspec.structs.replace(block.batch.requests[0], **change)
     requests = (signed(request, story.client_signers["alice"]),)
     batch = msgspec.structs.replace(block.batch, requests=requests)
-    assert (
-        expected in verdict(story, msgspec.structs.replace(block, batch=batch), "validity").detail
-    )
+    result = verdict(story, msgspec.structs.replace(block, batch=batch), "validity")
+    assert result.findings[0].category == expected
 
 
 def test_a_block_dated_before_its_request_violates_validity_unless_a_member_is_byzantine() -> None:
@@ -208,7 +207,7 @@ def test_a_block_dated_before_its_request_violates_validity_unless_a_member_is_b
     story.submit(2_000_000, act)
     story.decide(2_100_000, story.block(1000, [act]))
     context, end = story.context(), story.end(3_000_000)
-    assert "after its block's time" in judge("validity", context, story.records, end).detail
+    assert judge("validity", context, story.records, end).findings[0].category == "backdated"
     assert judge("validity", story.context(honest=context.honest - {"v3"}), story.records, end).ok
 
 
@@ -220,7 +219,7 @@ def test_a_request_of_another_chain_is_caught() -> None:
     foreign = signed(foreign, story.client_signers["alice"])
     batch = msgspec.structs.replace(block.batch, requests=(foreign,))
     result = verdict(story, msgspec.structs.replace(block, batch=batch), "validity")
-    assert "isn't signed" in result.detail
+    assert result.findings[0].category == "forged"
 
 
 def test_validity_ignores_blocks_executed_by_a_byzantine_validator() -> None:
@@ -243,7 +242,7 @@ def test_a_repeated_request_that_takes_effect_violates_exactly_once() -> None:
     story.decide(3000, story.block(3000, [Act("alice", 1, code="E_ROLE")]))
     result = judge("exactly-once", story.context(), story.records, story.end(4000))
     assert (result.findings[0].at_us, result.findings[0].height) == (3000, 3)
-    assert "took effect a second time" in result.detail
+    assert result.findings[0].category == "repeated"
 
 
 def test_an_expired_request_that_still_moves_balances_violates_exactly_once() -> None:
@@ -252,4 +251,4 @@ def test_an_expired_request_that_still_moves_balances_violates_exactly_once() ->
     act = Act("alice", 1, code="E_EXPIRED", postings=(posting,))
     story.decide(1000, story.block(1000, [act]))
     result = judge("exactly-once", story.context(), story.records, story.end(3000))
-    assert "still moved balances" in result.detail
+    assert result.findings[0].category == "failed"

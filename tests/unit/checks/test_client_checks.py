@@ -10,7 +10,7 @@ import pytest
 from chainsim.checks import NodeStatus
 from chainsim.trace.records import FaultChanged, Final, NodeChanged, Record
 from consensus.encoding import encode
-from tests.unit.checks.story import NAMES, Act, Story, executed, judge, tampered
+from tests.unit.checks.story import NAMES, Act, Story, executed, judge, tampered, values
 
 
 def confirmed() -> Story:
@@ -98,7 +98,7 @@ def test_a_later_chain_without_the_acknowledged_request_is_caught() -> None:
     verdict = judge("durability", story.context(), story.records, story.end(9000))
     finding = verdict.findings[0]
     assert (finding.at_us, finding.node, finding.height) == (5001, "v3", 1)
-    assert "request 1 of alice" in verdict.detail
+    assert (finding.category, values(verdict)[:2]) == ("replaced", ["alice", 1])
 
 
 def _fallen(height: int) -> NodeStatus:
@@ -111,7 +111,7 @@ def test_an_acknowledged_block_on_too_few_disks_violates_durability() -> None:
     verdict = judge("durability", story.context(), story.records, story.end(9000, **fallen))
     assert not verdict.ok
     assert verdict.findings[0].height == 3
-    assert "request 2 of alice" in verdict.detail
+    assert (verdict.findings[0].category, values(verdict)[:2]) == ("lost", [2, "alice"])
     # f+1 = 2 honest validators answered: two that kept it are enough, one is not.
     two = {name: _fallen(2) for name in NAMES[:2]}
     assert judge("durability", story.context(), story.records, story.end(9000, **two)).ok

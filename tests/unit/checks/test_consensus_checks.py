@@ -20,7 +20,7 @@ from chainsim.trace.records import (
 )
 from consensus.messages import Prepare, signed
 from consensus.misbehaviour import Misbehaviour
-from tests.unit.checks.story import CHAIN, NAMES, Act, Story, executed, judge, tampered
+from tests.unit.checks.story import CHAIN, NAMES, Act, Story, executed, judge, tampered, values
 
 OTHER = b"\xee" * 32
 
@@ -134,7 +134,7 @@ def test_a_fork_finding_names_the_violated_rules(view: int, rules: str) -> None:
     which = _is(Reached, "v2", sequence=2, event="committed")
     records = tampered(story.records, which, digest=OTHER, view=view)
     result = judge("agreement", story.context(), records, story.end(10_000))
-    assert f"decided batch eeeeeeee in view {view}, but v0 had decided" in result.detail
+    assert values(result)[:4] == ["batch", "eeeeeeee", view, "v0"]
     assert rules in result.detail
 
 
@@ -251,14 +251,14 @@ def test_a_certificate_with_a_commit_that_its_signer_never_sent_fails_the_true_v
     ]
     result = judge("true-votes", story.context(), records, story.end(10_000))
     assert first_finding(result) == (2000, "v0", 2)
-    assert "v1 never sent" in result.detail
+    assert values(result)[1] == "v1"
     fell = [NodeChanged(1, "v1", "down"), *records]
     assert judge("true-votes", story.context(), fell, story.end(10_000)).ok
     byzantine = story.context(honest=frozenset(NAMES) - {"v1"})
     assert judge("true-votes", byzantine, records, story.end(10_000)).ok
     # Executing first is no vote of a validator that has peers.
     silent = [it for it in story.records if not (isinstance(it, Signed) and it.node == "v0")]
-    assert "v0 never sent" in judge("true-votes", story.context(), silent, story.end(10_000)).detail
+    assert values(judge("true-votes", story.context(), silent, story.end(10_000)))[1] == "v0"
 
 
 @pytest.mark.parametrize(
@@ -294,5 +294,5 @@ def test_a_view_change_with_a_certificate_older_than_the_commit_is_a_violation()
     story.add(CertificatesShown(8000, "v1", 0, 2, 0, ((1, 0), (2, 0), (3, 0))))
     result = judge("remembered-commits", story.context(), story.records, story.end(10_000))
     assert first_finding(result) == (8000, "v1", 3)
-    assert "sent a COMMIT in view 1" in result.detail
-    assert "holds a certificate of view 0 only; it ran all the time" in result.detail
+    assert values(result) == ["a COMMIT", 1, "VIEW-CHANGE", 2, 0]
+    assert "it ran all the time" in result.detail

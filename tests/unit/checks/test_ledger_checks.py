@@ -294,10 +294,8 @@ class TestRestraints:
         books.full_freezes["ali/main", ""] = {("sbp", "court 7")}
         step = Step(books, Receipt(1, 0, "sbp", 1, "COUPON_PAY", "OK"), None)
         (objection,) = may_spend(step, "entitlements", "ali/main", "PKR", 0)
-        assert str(objection) == (
-            'must be refused while the paying account ali/main is frozen by order "court 7" of sbp'
-            ", even though 0 PKR is due"
-        )
+        assert objection.arguments == ("ali/main", 'frozen by order "court 7" of sbp', "PKR")
+        assert objection.check == "restraints"
 
     @pytest.mark.parametrize(("source", "target"), [("ali", "sara"), ("sara", "ali")])
     def test_a_transfer_to_or_from_a_barred_party_violates_restraints(
@@ -412,7 +410,7 @@ def test_exactly_once_tracks_request_numbers_per_recovered_key() -> None:
     assert block is not None
     forged = replace(block, receipts=(changed(receipt, code="OK"),))
     desk.trace[-1] = replace(desk.trace[-1], block=forged)
-    assert "request 1 of ali took effect a second time" in desk.verdict("exactly-once").detail
+    assert desk.verdict("exactly-once").findings[0].category == "repeated"
 
 
 class TestRedeemedTrades:

@@ -26,7 +26,7 @@ from chainsim.trace.records import (
     TimerExpired,
 )
 from consensus.protocol import Parameters
-from tests.unit.checks.story import NAMES, SECOND, Act, Story, executed, judge
+from tests.unit.checks.story import NAMES, SECOND, Act, Story, executed, judge, stall_cause
 
 ACT = Act("alice", 1)
 LATER = Act("alice", 2)
@@ -219,7 +219,7 @@ def test_two_crashes_or_an_even_partition_are_diagnosed_as_no_quorum() -> None:
     assert result.findings[0].category == "no-quorum"
     story = told(None)
     story.add(impaired(1, ("v0", "v2"), ("v0", "v3"), ("v1", "v2"), ("v1", "v3")))
-    assert "v0, v1 were cut off, which left 2 of the 3" in verdict(story, 100 * SECOND).detail
+    assert stall_cause(verdict(story, 100 * SECOND)) == "partition"
 
 
 def test_a_quorum_that_needs_a_byzantine_member_is_diagnosed_as_no_quorum() -> None:
@@ -275,7 +275,7 @@ def test_finding_names_a_validators_client_by_party_in_text_and_by_id_in_the_nod
     result = verdict(story, 60 * SECOND)
     assert result.findings[0].node == "v1.desk"
     assert result.detail.startswith("at 60 s, v1's client: From 1 s on, v1's client waited until")
-    assert "a fault impaired v1's client" in result.detail
+    assert stall_cause(result) == "client-cut-off"
     assert ".desk" not in result.detail
 
 
@@ -300,7 +300,7 @@ def test_findings_show_clock_times_only_if_simulated_days_last_24_hours(
 def test_a_stall_with_more_than_f_byzantine_validators_is_beyond_the_model() -> None:
     result = verdict(told(None), 100 * SECOND, honest=frozenset(NAMES[:2]))
     assert result.findings[0].category == "lost-state"
-    assert "v2, v3 were Byzantine" in result.detail
+    assert stall_cause(result) == "byzantine"
 
 
 def test_a_stall_is_a_livelock_if_views_change_and_otherwise_a_deadlock() -> None:
@@ -313,7 +313,7 @@ def test_a_stall_is_a_livelock_if_views_change_and_otherwise_a_deadlock() -> Non
     for view in (1, 2):
         story.add(TimerExpired((1 + view) * SECOND, "v2", "new-view"))
         story.add(Reached((1 + view) * SECOND, "v2", "view-change-started", view, 0, b""))
-    assert "2 views had begun (a livelock)" in verdict(story, 100 * SECOND, **waiting).detail
+    assert verdict(story, 100 * SECOND, **waiting).findings[0].category == "livelock"
 
 
 def test_a_finding_without_a_fault_groups_the_missing_messages_and_calls_the_cause_unknown() -> (

@@ -21,7 +21,7 @@ from nodes.ledger.transactions import (
     Leg,
     Money,
 )
-from tests.unit.checks.story import NAMES, Act, Story, judge, ledgers
+from tests.unit.checks.story import NAMES, Act, Story, judge, ledgers, values
 from tests.unit.ledger.support import GENESIS, PIB
 
 DEADLINE_US = 3_500
@@ -173,7 +173,7 @@ def test_a_final_balance_that_differs_from_the_postings_violates_conservation() 
     wrong = {**at_end, ("alice/cash", "PKR", "free"): 951}
     end = msgspec.structs.replace(end, ledgers={**end.ledgers, "v2": ledgers(3, wrong)["v2"]})
     result = judge("conservation", context_of(story), story.records, end)
-    assert "holds 9.51 PKR in alice/cash/PKR/free" in result.detail
+    assert values(result)[:2] == ["9.51 PKR", "alice/cash/PKR/free"]
     assert (result.findings[0].node, result.findings[0].height) == ("v2", 3)
     context = context_of(story, honest=frozenset(NAMES) - {"v2"})
     assert judge("conservation", context, story.records, end).ok
@@ -183,7 +183,6 @@ def test_a_final_balance_that_differs_from_the_postings_violates_conservation() 
 def test_settling_only_one_leg_of_a_trade_violates_dvp(legs: tuple[Posting, ...]) -> None:
     story = trace([MINT, PROPOSE], [ACCEPT], [dvp(4, DvpSettle(id="d1"), legs)])
     result = verdict("delivery-versus-payment", story)
-    assert "is right" in result.detail
     finding = result.findings[0]
     assert finding.category == "half"
     assert (finding.at_us, finding.node, finding.height) == (3000, "v0", 3)
@@ -197,7 +196,7 @@ def test_a_settlement_at_another_price_is_caught(delta: int) -> None:
         Posting("alice/cash", "PKR", "free", 900 + delta),
     )
     story = trace([MINT, PROPOSE], [ACCEPT], [dvp(4, DvpSettle(id="d1"), legs)])
-    assert "is right" in verdict("delivery-versus-payment", story).detail
+    assert verdict("delivery-versus-payment", story).findings[0].category == "half"
 
 
 def test_an_acceptance_that_reserves_one_leg_violates_dvp() -> None:
@@ -259,7 +258,7 @@ def test_an_expiry_that_credits_the_wrong_account_violates_dvp() -> None:
     release = Act("", 0, None, postings=stolen)
     story = trace([PROPOSE], [ACCEPT], [], [MINT], system={4: [release]})
     result = verdict("delivery-versus-payment", story)
-    assert "posts 9.00 PKR to the free balance of alice/cash, and 0.00 PKR is" in result.detail
+    assert values(result)[1:] == ["9.00 PKR", "free", "alice/cash", "0.00 PKR"]
     assert result.findings[0].height == 4
 
 
@@ -276,4 +275,4 @@ def test_a_final_reservation_without_an_open_instruction_violates_dvp() -> None:
     stranded = {**reserved, ("x", "PKR", "reserved"): 1}
     end = msgspec.structs.replace(story.end(9000), ledgers=ledgers(2, stranded))
     result = judge("delivery-versus-payment", context_of(story), story.records, end)
-    assert "ends with 0.01 PKR reserved in x" in result.detail
+    assert (result.findings[0].category, values(result)[:2]) == ("stranded", ["0.01 PKR", "x"])

@@ -26,7 +26,7 @@ from consensus.declaration import Declaration
 from consensus.messages import NULL_DIGEST, NewView, Prepare
 from consensus.misbehaviour import Misbehaviour
 from nodes.ledger.receipts import EPOCH_END
-from tests.unit.checks.story import NAMES, SECOND, Act, Story, executed, hear, judge
+from tests.unit.checks.story import NAMES, SECOND, Act, Story, executed, hear, judge, values
 
 D = b"\x01" * 32
 BOUND_S = 12
@@ -267,7 +267,7 @@ def test_a_timer_from_an_earlier_view_does_not_justify_a_view_change() -> None:
     before = (wanted(0.5), expired("v1", "request", 3), left("v1", 1, 3), entered("v1", 1, 3.1))
     assert judged(*before, expired("v1", "request", 5.1), left("v1", 2, 5.1)).ok
     result = judged(*before, expired("v1", "request", 3.5), left("v1", 2, 3.5))
-    assert "its request timer of 2 s expired 0.4 s after view 1 began" in result.detail
+    assert values(result)[2:] == ["request", "2 s", "0.4 s", 1]
     on_its_way = before[:3]
     assert judged(*on_its_way, expired("v1", "new-view", 5), left("v1", 2, 5)).ok
     assert not judged(*on_its_way, expired("v1", "new-view", 4), left("v1", 2, 4)).ok
@@ -357,7 +357,7 @@ def test_primary_misbehaviour_justifies_leaving_only_that_view() -> None:
     # It is reported once, and is a reason whenever its view comes to be the pending one.
     assert judged(accusation(1, "v1", 1), *waits, left("v1", 2, 4)).ok
     result = judged(*waits, accusation(4, "v2", 2), left("v1", 2, 4))
-    assert "it accused v2 of bogus-new-view, which isn't about view 1" in result.detail
+    assert values(result)[2:] == ["v2", "bogus-new-view", 1]
     assert not judged(*waits, accusation(4, "v1", 1, epoch=1), left("v1", 2, 4)).ok
 
 
