@@ -81,9 +81,10 @@ def _own_reasons(observed: Observed) -> Iterator[str]:
         if row.limit:
             return f"{LIMITS[row.limit]} would have been exceeded"
         failure = row.failure
-        if not (failure and failure.code) or failure.kind in ("overruled", "given-up"):
+        if not (failure and failure.code) or failure.kind == "given-up":
             return row.reason
-        return replace(failure, code=refusal(failure.code)).reason
+        plain = observed.names.party if failure.kind == "overruled" else refusal
+        return replace(failure, code=plain(failure.code)).reason
 
     if failures := first_few(reason(it) for it in worst if it.reason):
         yield f"why settlements failed: {'; '.join(failures)}"

@@ -22,6 +22,7 @@ PARSERS = {
     "checks/money/authority.py:_is_cosigned": "the column co_signers of the ledger's roles.csv",
     "checks/safety/claims.py:_report": "the key of a protocol's claim",
     "report/heat_map.py:_label_starts": "a time in the notation of scenarios",
+    "results/money/ending.py:stored_failure": "the reason of a failed settlement in a summary",
     "results/service/reasons.py:recorded_reason": "the cause of a period in a stored run",
     "results/summary.py:_with_subject": "the name of an expectation in a stored run",
 }
@@ -32,6 +33,7 @@ FIELDS = {
     "note", "nothing", "repair", "stuck", "text", "waits_for", "wanted", "words",
 }  # fmt: skip
 """The names of fields that hold text for people."""
+VARIABLES = {"cause", "clause", "detail", "phrase", "reason", "sentence", "words"}
 AFFIXES = {"startswith", "endswith", "removeprefix", "removesuffix"}
 CUTS = {"split", "rsplit", "partition", "rpartition", "find", "rfind", "index", "count", "replace"}
 SEARCHES = {"sub", "subn", "search", "match", "findall", "finditer"}
@@ -69,7 +71,7 @@ class Readers(ast.NodeVisitor):
         return name in self.constants or any(" " in text for text in literals(node))
 
     def is_field(self, node: ast.AST) -> bool:
-        return isinstance(node, ast.Attribute) and node.attr in FIELDS
+        return getattr(node, "attr", "") in FIELDS or getattr(node, "id", "") in VARIABLES
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> None:
         outer, self.function = self.function, self.function or node.name
@@ -138,6 +140,7 @@ def test_only_the_parsers_of_hashed_and_stored_texts_read_prose() -> None:
         'detail.startswith("repeats request ")',
         'check.detail.partition(":")',
         "reason.split()",
+        "reason.partition(separator)",
         'name.partition(" ")',
         'heading.replace("pkr", unit)',
         're.split(r"[:(]", phrase)',
