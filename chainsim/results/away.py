@@ -5,10 +5,9 @@ Only the effect counts, and not the fault: a partition takes away its smaller si
 
 from __future__ import annotations
 
-from collections import defaultdict
 from typing import Final
 
-from chainsim.results.spans import NEVER_US, Spans
+from chainsim.results.spans import Membership, Spans
 from chainsim.trace.availability import Availability
 from chainsim.trace.records import Record
 from consensus.types import NodeId
@@ -19,23 +18,16 @@ class AwayLog:
 
     def __init__(self, availability: Availability) -> None:
         self._availability: Final = availability
-        self._away: set[NodeId] = set()
-        self._changes_us: Final = defaultdict[NodeId, list[int]](list)
+        self._away: Final = Membership()
 
     def follow(self, record: Record) -> None:
         now = self._availability
         if now.follow(record):
-            away = {*now.down, *now.out, *_cut_off(now)}
-            for node in away ^ self._away:
-                self._changes_us[node].append(record.at_us)
-            self._away = away
+            self._away.update(record.at_us, (*now.down, *now.out, *_cut_off(now)))
 
     def spans(self) -> dict[NodeId, Spans]:
         """The intervals in which each node was away."""
-        return {
-            node: Spans(zip(times_us[::2], [*times_us[1::2], NEVER_US], strict=False))
-            for node, times_us in self._changes_us.items()
-        }
+        return {node: self._away.spans(node) for node in self._away.ever}
 
 
 def _cut_off(now: Availability) -> set[NodeId]:

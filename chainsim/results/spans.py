@@ -33,8 +33,13 @@ class Spans:
         return Spans(zip(ends, [*self._starts, NEVER_US], strict=True))
 
     def __or__(self, other: Spans) -> Spans:
+        return Spans.merged((*self, *other))
+
+    @staticmethod
+    def merged(spans: Iterable[tuple[int, int]]) -> Spans:
+        """The union of intervals that may overlap, in any order."""
         merged: list[tuple[int, int]] = []
-        for since, until in sorted((*self, *other)):
+        for since, until in sorted(spans):
             if merged and since <= merged[-1][1]:
                 merged[-1] = merged[-1][0], max(until, merged[-1][1])
             else:
@@ -60,3 +65,29 @@ class Spans:
         first, last = (bisect_right(self._starts, at_us) for at_us in (from_us, until_us))
         for since, until in self._spans[max(0, first - 1) : last]:
             yield max(since, from_us), min(until, until_us)
+
+
+class Membership:
+    """A set of nodes that changes over time, and the intervals in which each node was in it."""
+
+    def __init__(self) -> None:
+        self.now: frozenset[str] = frozenset()
+        self._changes_us: Final[dict[str, list[int]]] = {}
+
+    def update(self, at_us: int, nodes: Iterable[str]) -> None:
+        before, self.now = self.now, frozenset(nodes)
+        for node in sorted(before ^ self.now):
+            self._changes_us.setdefault(node, []).append(at_us)
+
+    @property
+    def ever(self) -> Iterable[str]:
+        """The nodes that have been in the set."""
+        return self._changes_us.keys()
+
+    def left_us(self, node: str) -> int:
+        """When a node last left the set: ``NEVER_US`` while it is in, negative if it never was."""
+        return NEVER_US if node in self.now else self._changes_us.get(node, [-NEVER_US])[-1]
+
+    def spans(self, node: str) -> Spans:
+        times_us = self._changes_us.get(node, [])
+        return Spans(zip(times_us[::2], [*times_us[1::2], NEVER_US], strict=False))

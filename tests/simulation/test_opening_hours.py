@@ -268,6 +268,14 @@ def test_capacity_search_extends_the_workload_past_closing_time_without_a_pause(
     assert longer.steady_count(hours_of(load.scenario)) == 600
 
 
+def test_yearly_downtime_and_costs_count_the_same_business_days_before_a_leap_day():
+    reliability = 'reliability.validator = { mtbf = "90d", mttr = "4h" }'
+    scenario = market(settings=[reliability])
+    [year] = horizon_of(scenario, None, None, None).years
+    downtime = yearly_downtime(scenario, scenario.validators, scenario.reliability)
+    assert (year.days, downtime.counted_hours_per_year) == (366, 6 * year.business_days)
+
+
 def test_yearly_downtime_counts_the_opening_hours_of_business_days():
     scenario = market(settings=['reliability.validator = { mtbf = "90d", mttr = "4h" }'])
     always = replace(scenario, calendar=replace(scenario.calendar, hours=None))

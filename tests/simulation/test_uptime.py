@@ -53,6 +53,7 @@ def down_s(result):
     return result.metrics["time_down"] / SECOND
 
 
+@pytest.mark.slow
 @PROTOCOLS
 @pytest.mark.parametrize(("kind", "length", "hours"), [("crash", "20h", 8), ("isolate", "13h", 2)])
 def test_opening_hours_before_the_day_is_opened_are_an_outage(protocol, kind, length, hours):
@@ -101,6 +102,19 @@ def test_a_stall_lasts_as_long_as_its_fault_although_the_waiting_client_crashes(
 def test_lost_votes_that_leave_a_quorum_are_no_outage(protocol):
     lost = fault("mangle", "9h59m", "2m", more=', from = "v3", type = "commit", drop = true')
     assert down_s(run(lost, protocol=protocol)) == 0
+
+
+@pytest.mark.slow
+def test_the_loss_of_nearly_all_replies_on_ordered_links_is_an_outage():
+    lost = fault("mangle", "10h", "1m", more=', type = "reply", drop = true, probability = 0.9999')
+    assert down_s(run(lost, protocol="raft")) == pytest.approx(60, abs=10)
+
+
+@pytest.mark.slow
+def test_elections_that_fail_are_an_outage_although_no_client_waits():
+    slow = fault("slow-fsync", "11h", "1m", "v0", "v1", "v2", "v3", more=", factor = 2000")
+    result = run(slow, fault("crash", "11h", "1h", "primary"), protocol="raft")
+    assert down_s(result) == pytest.approx(60, abs=10)
 
 
 @pytest.mark.slow

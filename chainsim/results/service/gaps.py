@@ -2,7 +2,7 @@
 
 A *gap* is a time in which work waits and no request becomes final. Work waits while a witness (see
 ``absences``) has an open request, or the validators are replacing their leader. They also show it
-afterwards: by giving up on a leader, or by executing a block that was prepared long before.
+afterwards: by giving up on a leader, by a long election, or by executing a block prepared long ago.
 
 A failed leader or a blockage does not always cause the gap around it, since a block may be under
 way already. It certainly does if it still blocks a request after the next block was due. Otherwise
@@ -68,6 +68,8 @@ class Gaps:
         """The last time at which a request waited without a working leader or without a quorum."""
         self._led_us = NEVER_US
         """When the leader was elected, if that was in the current gap and it still works."""
+        self._regrouped_us = 0
+        """When the working members last changed; terms before that may be those of outsiders."""
         self._returned_in_one_round = False
         """Whether a quorum shared a round when it was last restored."""
 
@@ -116,10 +118,13 @@ class Gaps:
         if was_led and is_planned(self._cluster, self._history, waits_since_us):
             return
         self._end_term(at_us)
+        called_us = self._history.terms.get(self._history.leads[-2].view + 1, at_us)
+        if at_us - called_us > self._saturation.late_us:
+            self._begin(max(called_us, self.served_us[-1], self._regrouped_us))
         before = self._history.leader_before(at_us)
         self._blame_leader(before)
         self._note_blocked(at_us)
-        if waits_since_us is not None:
+        if self._since_us <= at_us:
             lost = Reason("term-lost", (before,)) if before else Reason("first-election")
             self._replaced, self._led_us = self._replaced or lost, at_us
         self.update(at_us)
@@ -142,12 +147,14 @@ class Gaps:
 
     def on_change(self, at_us: int) -> None:
         """Pass a change of the members, their processes or the links on to the blockages."""
-        was_lost = not self._blockages.working
-        if self._blame_leader() or was_lost:
+        before = self._blockages.working
+        if self._blame_leader() or not before:
             self._note_blocked(at_us)
         self._blockages.change(at_us, self._availability, self._absences.blocks_all)
         working = self._blockages.working
-        if was_lost and working:
+        if working != before:
+            self._regrouped_us = at_us
+        if working and not before:
             rounds = Counter(self._cluster.validators[node].view for node in working)
             quorum = self._availability.committee.quorum
             self._returned_in_one_round = max(rounds.values()) >= quorum
@@ -247,6 +254,9 @@ class Gaps:
         # Only work that was queued early counts: retransmissions can fill queues in a deadlock.
         working = self._blockages.working
         conditions = bounds.conditions(working, since_us, since_us + late_us, shared=True)
+        # Ordered links report lost messages as delays, which excuse only a few retransmissions.
+        excess_us = max(0, bounds.queue_us("", "link", since_us, since_us + late_us) - late_us)
+        conditions = conditions._replace(step_us=conditions.step_us - excess_us)
         allowed_us = max(late_us, bounds.needed_timeout_us(conditions)) + self._timeout_us
         if conditions.delivery_ppm < PPM:
             allowed_us = conditions.with_loss(allowed_us + bounds.repair_us)

@@ -242,19 +242,15 @@ def uncovered(periods: Iterable[Period], cover: Sequence[Period]) -> Iterator[Pe
 
 
 def append_uncovered(periods: list[Period], later: Iterable[Period]) -> list[Period]:
-    """Append the part of each later period that follows the last of ``periods``; return these."""
+    """Append the part of each later period that follows the last of ``periods``, merging equal
+    neighbours. Returns ``periods``."""
     for period in later:
-        from_us = max(period.from_us, periods[-1].until_us if periods else 0)
-        extend(periods, period if from_us == period.from_us else replace(period, from_us=from_us))
+        last = periods[-1] if periods else Period("serving", -1, -1)
+        from_us = max(period.from_us, last.until_us)
+        if from_us >= period.until_us:
+            continue
+        if (last.state, last.reason, last.until_us) == (period.state, period.reason, from_us):
+            periods[-1] = replace(last, until_us=period.until_us)
+        else:
+            periods.append(replace(period, from_us=from_us))
     return periods
-
-
-def extend(periods: list[Period], period: Period) -> None:
-    """Append a period unless it is empty, merging it with an equal neighbour."""
-    last = periods[-1] if periods and periods[-1].until_us == period.from_us else None
-    if period.length_us <= 0:
-        return
-    if last and (last.state, last.reason) == (period.state, period.reason):
-        periods[-1] = replace(last, until_us=period.until_us)
-    else:
-        periods.append(period)

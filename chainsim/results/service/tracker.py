@@ -144,7 +144,7 @@ class ServiceTracker:
         for line in self._history.faults:
             span = line.from_us, NEVER_US if line.until_us is None else line.until_us
             times.setdefault((line.index, frozenset(line.nodes)), []).append(span)
-        active = {fault: Spans(spans) for fault, spans in times.items()}
+        active = {fault: Spans.merged(spans) for fault, spans in times.items()}
 
         def completed(period: Period) -> Period:
             named = period.reason.nodes
