@@ -27,7 +27,7 @@ _TYPES: Final = (
 
 
 class AuctionDelays:
-    """The requests of each auction's close and bids."""
+    """The requests of each auction's close and bids, and the offers that were extended."""
 
     def __init__(self, requests: Requests, late_us: int) -> None:
         """A request is late if it waits longer than ``late_us``."""

@@ -93,6 +93,7 @@ def test_a_late_allotment_names_the_central_bank_and_not_the_bidder_that_returne
         ((("alder", 9, 13), ("birch", 9, 14)), "alder birch"),
         ((("alder", 9, 11.9), ("birch", 9, 14)), "birch"),
         ((("alder", 9, 14), ("birch", 9, 11.9)), "alder"),
+        ((("alder", 9, 14), ("birch", 11.5, 14)), "alder"),
     ],
 )
 def test_a_failed_trade_names_each_side_that_was_away_at_its_deadline(periods, parties):

@@ -25,7 +25,7 @@ from chainsim.results.changes.relations import Needs
 from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind, joint
 from nodes.ledger.codes import E_LATE
 from nodes.ledger.issuance.auction_book import is_competitive
-from nodes.ledger.transactions import AuctionClose, AuctionOpen, Bid, BidReveal
+from nodes.ledger.transactions import AuctionClose, Bid, BidCommit, BidReveal
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE, Key
 from scenarios.workload import Submission
@@ -198,15 +198,10 @@ class Causes:
 
     def _end_of_bidding_us(self, pair: Pair) -> int:
         """The ``closes_at`` of a bid's auction, if it was met without faults; else ``NEVER``."""
-        keys = relations.sale_of(pair.step) if pair.step.type in ("BID", "BID_COMMIT") else ()
-        end_us = next((self._closing_times_us.get(name) for _, name in keys), None)
+        bid = body_of(pair.step)
+        book = self._books.get(bid.auction) if isinstance(bid, Bid | BidCommit) else None
+        end_us = book.opening.closes_at_us if book else None
         return end_us if end_us and end_us > pair.undisturbed.at_us else NEVER
-
-    @cached_property
-    def _closing_times_us(self) -> dict[str, int | None]:
-        openings = (it for it in self.pairs if it.step.type == "AUCTION_OPEN")
-        bodies = (body_of(it.step) for it in openings if it.disturbed.succeeded)
-        return {it.id: it.closes_at_us for it in bodies if isinstance(it, AuctionOpen)}
 
     def _deadline_us(self, pair: Pair) -> int:
         """The deadline of a step's trade or queued payment; ``NEVER`` if it has none."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from operator import attrgetter, itemgetter
+from operator import attrgetter
 from typing import Final
 
 from msgspec import UNSET
@@ -132,15 +132,18 @@ class Delays:
     def _absent(
         self, rows: Iterable[RequestRow], from_us: int, until_us: int
     ) -> tuple[Cause | None, Spans]:
-        """The senders that prolonged a wait, and the time that they took: the last to return, and
-        each that was away while those were not."""
-        absences = ((row, self._away(row).between(from_us, until_us)) for row in rows)
-        returns = [(max(spans)[1], row, spans) for row, spans in absences if spans]
-        returns.sort(key=itemgetter(0), reverse=True)
-        causes, covered, late_us = [], Spans(), self._late_us
-        for back_us, row, spans in returns:
-            is_last = back_us >= returns[0][0] - late_us
-            if row.plan and (is_last or (spans & ~covered).within(0, NEVER) > late_us):
+        """The senders that prolonged a wait, and the time that they took: each that was away from
+        when its step was due until the last one returned, or while none of those was."""
+        absences = [(row, it) for row in rows if (it := self._away(row).between(from_us, until_us))]
+        last_us = max((max(spans)[1] for _, spans in absences), default=0) - self._late_us
+
+        def suffices(row: RequestRow, spans: Spans) -> bool:
+            return max(from_us, row.due_us) in spans and max(spans)[1] >= last_us
+
+        causes, covered = list[Cause](), Spans()
+        for row, spans in sorted(absences, key=lambda it: (not suffices(*it), -max(it[1])[1])):
+            alone_us = (spans & ~covered).within(from_us, until_us)
+            if row.plan and (not causes or suffices(row, spans) or alone_us > self._late_us):
                 causes.append(Cause("absent", row.plan.party, row.plan.type))
                 covered |= spans
         return joint(causes), covered
