@@ -28,13 +28,10 @@ RESULT_FIELDS = {
 }
 """The fields of a result in ``submit --json``, as released by 8c7a066."""
 
-WITH_RECOVERY = releases_with("deployment-recovery.tar.xz")
 
-
-@pytest.fixture(params=sized([WITH_RECOVERY[0], WITH_RECOVERY[-1]], WITH_RECOVERY))
+@pytest.fixture(params=releases_with("deployment-recovery.tar.xz"))
 def commit(request) -> str:
-    """A release that has these formats. All wrote their version 1, so the first and last stand for
-    those between."""
+    """A release that has these formats."""
     return request.param
 
 
@@ -68,7 +65,6 @@ def rows(table: Path) -> list[dict[str, str]]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", WITH_RECOVERY)
 @pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
 def test_a_stored_queued_payment_and_offer_settle_and_a_stored_holiday_stays(
     chainsim, call, tmp_path: Path, commit: str, sample: str

@@ -58,7 +58,7 @@ DIVERGING = (FORK, COUPON)
 FORKED = (FORK, BESU, LATER_BESU, INVESTIGATED_BESU, EXTERNAL, PAXOS)
 
 LONG = sized((COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY), ())
-"""Long runs, which below full size are replayed, but not investigated, compared or run again."""
+"""Long runs, which below full size are replayed, but neither investigated nor run again."""
 
 
 @pytest.fixture(
@@ -250,7 +250,7 @@ def test_a_stored_chain_exports_as_beancount_csv_and_goaml(
 def test_compare_accepts_stored_runs_and_finds_a_run_equal_to_itself(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
-    runs = [copied(name, tmp_path) for name in RUNS if name not in LONG]
+    runs = [copied(name, tmp_path) for name in RUNS]
     assert chainsim("compare", QUIET, QUIET).returncode == 0
     assert chainsim("compare", *runs).returncode == 1
     chainsim("run", f"runs/{QUIET}/scenario.toml", "--out", "new")
