@@ -7,6 +7,7 @@ import re
 import sqlite3
 from contextlib import closing
 from datetime import date, datetime, timedelta
+from operator import attrgetter
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -330,15 +331,15 @@ def compare_with_the_register(seed: int) -> int:
                 continue
             listed = {_subject(it): it for it in steps_due(run.ledger, today) if it.type in KINDS}
             owed = {}
-            for it in register.read(block[0].at_us):
-                if it.ended_us is None and it.due_date and it.due_date <= today:
+            for it in filter(attrgetter("is_owed"), register.rows(today)):
+                if it.ended_us is None and it.due.date and it.due.date <= today:
                     if it.kind in ("coupon", "redemption"):
-                        owed[it.kind, it.series, *filter(None, [it.reference])] = it.due_date
+                        owed[it.kind, it.series, *filter(None, [it.reference])] = it.due.date
                     elif it.kind != "trade":  # an auction can't settle after the redemption
                         if it.reference in books.offers or not run.ledger.get(REDEEMED, it.series):
-                            owed["sale", it.reference] = it.due_date
+                            owed["sale", it.reference] = it.due.date
                     elif it.reference not in books.matched:
-                        owed["trade", it.reference] = it.due_date
+                        owed["trade", it.reference] = it.due.date
             assert owed.keys() <= listed.keys(), (seed, owed.keys() - listed.keys())
             for subject, step in listed.items():
                 if subject[0] == "trade":
