@@ -175,7 +175,8 @@ def _could_act(periods, episode, buyer):
     if ready <= earliest:
         return True
     latest = _first_chance(periods, ["cb"], max(opened, last.deadline), ENOUGH) + ENOUGH
-    soonest = (_first_chance(periods, [it.party], it.planned, 1) for it in needs)
+    own = [it for it in periods if QUORUM not in it.names]  # a validator may keep a request
+    soonest = (_first_chance(own, [it.party], it.planned, 1) for it in needs)
     return False if max(soonest) > latest else None
 
 
