@@ -5,10 +5,12 @@ Only the effect counts, and not the fault: a partition takes away its smaller si
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
 from chainsim.results.spans import Membership, Spans
 from chainsim.trace.availability import Availability
+from chainsim.trace.quorums import Link
 from chainsim.trace.records import Record
 from consensus.types import NodeId
 
@@ -31,14 +33,19 @@ class AwayLog:
 
 
 def _cut_off(now: Availability) -> set[NodeId]:
-    """The nodes that the working quorum doesn't reach. Without a quorum, the nodes that have lost
-    the fewest links stand for the network."""
+    """The nodes that the working quorum doesn't reach, or that flapping links keep cutting off."""
+    flapping = _outside(now, [link for fault in now.links.flapping for link in fault.links])
     if now.working:
-        return {*now.blocked, *now.committee.ids} - now.working
-    if not now.links.cut:
+        return flapping | ({*now.blocked, *now.committee.ids} - now.working)
+    return flapping | _outside(now, now.links.cut)
+
+
+def _outside(now: Availability, cut: Sequence[Link]) -> set[NodeId]:
+    """The nodes that are not on the largest side of a cut: that of those that lose fewest links."""
+    if not cut:
         return set()
     lost = {node: set[NodeId]() for node in (*now.committee.ids, *now.clients)}
-    for one, other in now.links.cut:
+    for one, other in cut:
         if one in lost and other in lost:
             lost[one].add(other)
             lost[other].add(one)

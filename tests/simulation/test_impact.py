@@ -81,6 +81,7 @@ def stopping(kind, nodes):
     return f'faults=[{{kind="{kind}",{targets},at=2027-03-11T14:00:00,for="3h"}}]'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["crash", "isolate", "partition"])
 @pytest.mark.parametrize(
     ("nodes", "on_others"),
@@ -95,6 +96,20 @@ def test_a_payment_is_its_payers_own_however_its_client_or_validator_was_taken_a
     kind, nodes, on_others
 ):
     assert figures(money(stopping(kind, nodes)).impacts[0])[1:3] == (6500_00, on_others)
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:idle time on unreliable links")
+@pytest.mark.parametrize(
+    "fault",
+    [
+        'kind="link",from="alder.desk",loss=1.0',
+        'kind="flapping",from="alder.desk",down="3h",up="1s"',
+    ],
+)
+def test_a_payer_whose_links_lose_everything_is_cut_off(fault):
+    [impact] = money(f'faults=[{{{fault},at="899m",for="62m"}}]').impacts
+    assert figures(impact)[1:3] == (6500_00, 3500_00)
 
 
 def test_an_outage_of_a_payer_whose_payment_has_failed_already_leaves_it_on_others():
