@@ -107,7 +107,8 @@ class Expect(Table, frozen=True, kw_only=True):
     """Events and fault kinds that must occur at least once, to rule out a vacuous pass."""
     halt_alone_never: tuple[Group, ...] = ()
     """Roles whose validators can't halt the network by themselves; ``city`` stands for every
-    city, and ``owner`` for every owner."""
+    city, and ``owner`` for every owner. It counts validators only: the absence of the central
+    bank's client also stops the service, because no day opens."""
     fork_alone_never: tuple[Group, ...] | None = None
     """Roles whose validators can't fork the network by themselves; ``city`` stands for every
     city, and ``owner`` for every owner."""

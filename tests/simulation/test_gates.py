@@ -23,6 +23,8 @@ from chainsim.runs.build import build
 from scenarios.expect_spec import Expect
 from scenarios.loader import load_text
 from scenarios.metrics import METRICS
+from tests.properties.sales import auction
+from tests.simulation import market_day
 
 MARKET: Final = """
 schema = 3
@@ -398,3 +400,11 @@ def test_deadline_without_any_request_has_a_line_without_a_verdict() -> None:
 def test_downtime_of_a_network_in_which_nothing_can_fail_meets_no_bound() -> None:
     line = last_line('reliability.owner={mtbf="1y", mttr="8h"}', "workload=[]", DOWNTIME)
     assert (line.ok, line.got[:16]) == (False, "nothing measured")
+
+
+@pytest.mark.slow
+def test_on_time_does_not_count_a_losing_bid_among_the_other_settlements() -> None:
+    sale = auction(("c", 90, 500), ("a", 80, 300))
+    result = market_day.run(sale, duration="40h", settings=["expect.obligations=on-time"])
+    covered = {line.name: line.covered for line in result.expectations}
+    assert "other settlement" not in covered["obligations"]

@@ -14,6 +14,7 @@ from scenarios.schema import Scenario, light_observers
 
 ALL_SETTLEMENTS: Final = "final_by_value_date_ppm"
 """The figure that covers every row of the table of settlements."""
+_NEVER_DUE: Final = ("void", "unplanned")
 
 
 def of_figure(name: str, scenario: Scenario, facts: Facts) -> str:
@@ -22,9 +23,10 @@ def of_figure(name: str, scenario: Scenario, facts: Facts) -> str:
 
 
 def of_obligations(_scenario: Scenario, facts: Facts) -> str:
-    """The number of obligations, and of the settlements that are none."""
+    """The number of obligations, and of the settlements that were due and are none."""
     owed = plural(sum(facts.obligations.counts.values()), "obligation")
-    others = sum(len(row.amounts) for row in facts.settlements if not row.is_owed)
+    due = (row for row in facts.settlements if row.outcome not in _NEVER_DUE)
+    others = sum(len(row.amounts) for row in due if not row.is_owed)
     return owed + (f", but not {plural(others, 'other settlement')}" if others else "")
 
 
