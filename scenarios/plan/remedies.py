@@ -32,9 +32,10 @@ Key = tuple[str, str]
 """("account", its id), ("deal", its name), ("name", any id in an operator's step) or ("type", a
 transaction type)."""
 
-_UNFUNDED: Final = (codes.E_FREE_BAL, codes.E_FUNDS)
+UNFUNDED: Final = (codes.E_FREE_BAL, codes.E_FUNDS)
+"""The receipt codes of a step that lacked money or securities."""
 REMEDIES: Final = {
-    **dict.fromkeys(_UNFUNDED, tuple(sorted(types_with("meets obligations")))),
+    **dict.fromkeys(UNFUNDED, tuple(sorted(types_with("meets obligations")))),
     codes.E_BACKING: ("VAULT_ATTEST", "ASSET_REGISTER"),
     codes.E_FX_STALE: ("FX_FIX", "PRICE_FIX"),
     codes.E_NO_REGULATION: ("REGULATIONS_COMMENCE",),
@@ -68,7 +69,7 @@ def lacked(step: Submission, place: Place | None, code: str) -> list[Key]:
     """The keys, such as accounts and deals, whose change could remove a step's refusal ``code``."""
     names = names_of(step, place)
     keys = [*(("name", name) for name in names), *deal_of(place)]
-    if code in _UNFUNDED:
+    if code in UNFUNDED:
         body = body_of(step)
         payers = [body.source] if isinstance(body, Transfer | PaymentQueue) else names
         keys += (("account", name) for name in payers)

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from chainsim.results.run_result import receipts_of
 from scenarios.rng import Stream
-from tests.simulation.market_day import broken, pay, run, script
+from tests.simulation.market_day import broken, leg, pay, run, script, step
 
 HOUR = 3_600
 """Times in this module are in seconds."""
@@ -50,6 +50,9 @@ class Episode(NamedTuple):
     needs: list[Need]
     balances: dict[tuple[str, str], int]
     """By (party, asset): the change in EUR if no party misses a deadline."""
+    short: str = ""
+    """The party whose payment fails without faults. Only a first attempt that is late, because
+    the party was away, may find later money."""
 
 
 def _auction(first_bid, *dealers):
@@ -105,6 +108,39 @@ def chain(stream):
     return Episode(f'{{ kind = "log", rows = [{log}] }}', [CLOSES, at], [], cash)
 
 
+def _link(kind, at, payer, payee, amount):
+    """The steps with which ``payer`` pays. In a trade, it buys a bond from ``a``."""
+    if kind != "trade":
+        return [step(f"{at}s", payer, kind, leg(payer, payee, amount))]
+    delivery, payment = leg("a", payer, "100.00 EUR B"), leg(payer, "a", amount)
+    legs = f"delivery = {{ {delivery} }}, payment = {{ {payment} }}"
+    terms = f'id = "t{at}", counterparty = "{payer}", {legs}, deadline = "20h"'
+    return [
+        step(f"{OPENS - HOUR}s", "a", "DVP_PROPOSE", terms),
+        step(f"{at}s", payer, "DVP_MATCH", f'id = "t{at}"'),
+    ]
+
+
+def queues(stream):
+    """Money goes from ``c`` through ``b`` and ``a`` to the treasury, in plain and queued payments
+    and trades. A queued link may be planned before its money. If the last payment is too large,
+    it must fail, although ``c`` makes up the difference afterwards."""
+    plain, queued = "TRANSFER", "PAYMENT_QUEUE"
+    first, second = stream.pick([plain, queued]), stream.pick([plain, queued, queued, "trade"])
+    gap, is_too_large = stream.pick([1, 2, 10, 600]), stream.between(0, 2) == 0
+    second_at = CLOSES + gap * (1 if second == plain else stream.pick([1, -1]))
+    last = pay(f"{CLOSES + 2 * gap}s", "a", "treasury", f"{600 + is_too_large}.00 EUR")
+    steps = [
+        *_link(first, CLOSES, "c", "b", "500.00 EUR"),
+        *_link(second, second_at, "b", "a", "500.00 EUR"),
+        last.replace("treasury/main", "treasury/cash"),
+        pay(f"{CLOSES + 3 * gap}s", "c", "b", "1.00 EUR"),
+        *_link(queued, CLOSES + 4 * gap, "b", "a", "1.00 EUR"),
+    ]
+    cash = {("b", "EUR"): 0, ("c", "EUR"): -501, ("a", "EUR"): 501 if is_too_large else -99}
+    return Episode(script(*steps), [CLOSES, CLOSES + 4 * gap], [], cash, "a" * is_too_large)
+
+
 def _periods(stream, moments):
     """Up to three faults. Their ends often coincide, or lie seconds apart."""
 
@@ -139,7 +175,7 @@ def _fault(stream, away, *, may_stop):
 def play(seed):
     """Run the schedule of a seed; return its episode, its periods and its result."""
     stream = Stream(seed, "deadlines")
-    episode = (auction, offer, loan, chain)[seed % 4](stream)
+    episode = (auction, offer, loan, chain, queues)[seed % 5](stream)
     drawn = list(_periods(stream, episode.moments))
     faults = [_fault(stream, away, may_stop=is_first) for away, is_first in drawn]
     settings = [
@@ -187,7 +223,12 @@ def problems(episode, periods, result):
     for receipt in receipts_of(result.chain):
         for posting in receipt.postings:
             changes[posting.account.partition("/")[0], posting.asset] += posting.delta
+    transfers = (it for it in receipts_of(result.chain) if it.type == "TRANSFER")
+    attempts = [it.code for it in transfers if it.client == episode.short]
+    was_late = attempts == ["OK"] and any(episode.short in it.names for it in periods)
     for (party, asset), amount in episode.balances.items():
+        if was_late and party == episode.short:
+            continue
         could_act = _could_act(periods, episode, party)
         if could_act is not None and changes[party, asset] != 100 * amount * could_act:
             yield f"{party} got {changes[party, asset]} cents of {asset} after {periods}"

@@ -58,7 +58,7 @@ class Naive:
     def __init__(self, minutes):
         self.minutes, self.balances = minutes, dict(OPENING)
         self.states, self.absent, self.blocks = [], set(), []
-        was_down = frozenset()
+        self.credited, self.overtaken, was_down = set(), set(), frozenset()
         for minute in minutes:
             self.states.append("held")
             self.returned, was_down = was_down - minute.down, minute.down
@@ -71,31 +71,63 @@ class Naive:
 
     def _block(self, down):
         busy, deferred, self.withheld = set(), set(), set()
-        for index, it in self._with("held", "sent"):
+        for index, it in self._with("held", "sent", "unfunded"):
             accounts = {it.payer, it.payee}
             if it.payer in self.absent:
                 deferred |= accounts
+                self.overtaken.add(index)
                 continue
-            if busy.isdisjoint(accounts):
+            if self.states[index] == "unfunded":
+                if busy.isdisjoint(accounts) and self._is_funded(index):
+                    self.states[index] = "held"
+                elif not busy:
+                    self._park(index)
+                    continue
+            if busy.isdisjoint(accounts) and self.states[index] != "unfunded":
                 if accounts & deferred and it.payer in down | self.returned:
                     self.withheld.add(it.payer)
                 else:
                     self.states[index] = "sent"
             busy |= accounts
         block = [(n, self._execute(n, it)) for n, it in self._with("sent") if it.payer not in down]
-        for later, it in self._with("refused"):
+        for later, it in self._with("refused", "unfunded"):
             if any(
                 n < later and code == "OK" and self.minutes[n].payee == it.payer
                 for n, code in block
             ):
-                self.states[later] = "held"
+                self.states[later] = "unfunded"
+                self.credited.add(later)
+        for payer in PARTIES:
+            for index, _ in [it for it in self._with("displaced") if it[1].payer == payer][:1]:
+                if self._can_pay(index):
+                    self.states[index] = "unfunded"
+                    self.credited.add(index)
         self.blocks += [block] if block else []
         return block
+
+    def _can_pay(self, index):
+        return self.balances[self.minutes[index].payer] >= self.minutes[index].cents
+
+    def _is_funded(self, index):
+        return index in self.credited and self._can_pay(index) and self._is_funded_by_plan(index)
+
+    def _park(self, index):
+        is_spent = self._is_funded_by_plan(index) and not self._can_pay(index)
+        self.states[index] = "displaced" if is_spent and index in self.overtaken else "refused"
+        self.overtaken.add(index)
+        self.credited.discard(index)
+
+    def _is_funded_by_plan(self, index):
+        payer, cents = self.minutes[index].payer, self.minutes[index].cents
+        paid = [it for n, it in self._with("paid") if n < index]
+        net = sum(it.cents * ((it.payee == payer) - (it.payer == payer)) for it in paid)
+        return OPENING[payer] + net >= cents
 
     def _execute(self, index, payment):
         self.absent.discard(payment.payer)
         if self.balances[payment.payer] < payment.cents:
-            self.states[index] = "refused"
+            self.states[index] = "unfunded"
+            self.credited.discard(index)
             return "E_FREE_BAL"
         self.balances[payment.payer] -= payment.cents
         self.balances[payment.payee] += payment.cents

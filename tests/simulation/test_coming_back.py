@@ -5,7 +5,19 @@ import pytest
 from tests.cases import sized, slow_if
 from tests.properties import deadlines
 from tests.properties.sales import auction
-from tests.simulation.market_day import HOUR, broken, down, executed, outage, pay, rows, run, script
+from tests.simulation.market_day import (
+    HOUR,
+    broken,
+    down,
+    executed,
+    leg,
+    outage,
+    pay,
+    rows,
+    run,
+    script,
+    step,
+)
 
 LOAN_AND_PAYMENT = script(pay("9h", "a", "b"), pay("10h", "b", "c"))
 IN_ORDER = [("a", "OK"), ("b", "OK")]
@@ -71,6 +83,39 @@ def test_auction_keeps_its_bids_when_all_clients_were_cut_off(second):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", sized(range(4), range(300)))
+@pytest.mark.parametrize("fault", [down("a", "7h", "15h"), outage("7h", "15h")], ids=["a", "all"])
+@pytest.mark.parametrize("queued_at", ["8h", "10h"])
+def test_payment_gets_money_that_comes_late_through_a_queue(queued_at, fault):
+    queued = step(queued_at, "b", "PAYMENT_QUEUE", leg("b", "c", "100.00 EUR"))
+    result = run(script(pay("9h", "a", "b"), queued, pay("11h", "c", "a", "20100.00 EUR")), fault)
+    assert executed(result, "TRANSFER")[-1] == ("c", "OK")
+    assert (list(result.beside.changes.balances), broken(result)) == ([], [])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_queued", [False, True])
+def test_payment_that_fails_without_faults_gets_no_second_attempt_with_later_money(is_queued):
+    steps = [pay("9h", "a", "b"), pay("12h", "c", "b", "50.00 EUR")]
+    if is_queued:
+        steps += [step("10h", "b", "PAYMENT_QUEUE", leg("b", "c", "150.00 EUR"))]
+        steps += [pay("11h", "c", "a", "20100.00 EUR")]
+    else:
+        steps += [pay("11h", "b", "c", "150.00 EUR")]
+    result = run(script(*steps), down("a", "8h", "15h"))
+    assert [code for _, code in executed(result, "TRANSFER")] == ["E_FREE_BAL", "OK", "OK"]
+    assert not result.beside.changes.balances
+
+
+@pytest.mark.slow
+def test_later_money_replaces_funds_that_an_overtaking_payment_has_spent():
+    queued = step("11h", "b", "PAYMENT_QUEUE", leg("b", "c", "1.00 EUR"))
+    steps = [pay("9h", "a", "b"), pay("10h", "b", "c"), queued, pay("16h", "c", "b", "1.00 EUR")]
+    result = run(script(*steps), down("a", "8h", "15h"))
+    assert executed(result, "TRANSFER")[-1] == ("b", "OK")
+    assert not result.beside.changes.balances
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", sized(range(5), range(300)))
 def test_money_fails_only_if_a_party_that_it_needs_was_away_at_a_deadline(seed):
     assert not list(deadlines.problems(*deadlines.play(seed)))

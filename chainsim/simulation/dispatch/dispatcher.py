@@ -70,6 +70,10 @@ class Dispatcher:
         """The waiting steps whose prerequisites have changed, and that may now be sendable."""
         self._withheld: Final[list[Step]] = []
         """The steps that may not overtake a deferred step yet; see ``_waits_for_return``."""
+        self._unfunded: Final[set[Step]] = set()
+        """The held steps that were refused for lack of funds, and don't have them yet."""
+        self._is_disturbed = False
+        """Whether a fault may have delayed a step. Until then, a lack of funds is final."""
         self.held = 0
         """The number of steps that are due, and wait to be sent."""
         self._will_examine = self._will_look = False
@@ -90,10 +94,13 @@ class Dispatcher:
                 self._congested_until_us = now_us + self._settings.patience_us
             self._on_block(now_us, event.block)
         elif isinstance(event, Conditions):
+            self._is_disturbed |= bool(now_us and (event.offline or event.impaired))
             for client in self._patience.on_conditions(event):
                 self._on_return(now_us, client)
         else:
             self._on_answer(now_us, event)
+        if self._unfunded:
+            self._decide_unfunded(now_us)
         if self.held:
             self._set_alarms(now_us)
         effects, self._effects = self._effects, []
@@ -168,6 +175,10 @@ class Dispatcher:
         if earlier or absent:
             return None
         is_free = not step.wait_in_queues(may_overlap=self._may_overlap(step))
+        if step in self._unfunded:
+            if not (is_free and self._is_funded(step)):
+                return None
+            self._unfunded.remove(step)
         if is_free and self._waits_for_return(now_us, step):
             return None
         if closing := self._closings.get(step):
@@ -182,6 +193,8 @@ class Dispatcher:
 
     def _may_overlap(self, step: Step) -> bool:
         """Whether a step can do without the money that recent steps may bring."""
+        if step in self._unfunded:
+            return False
         return not (step.place and step.place.needs_funds) or self._funds.covers(step)
 
     def _waits_for_return(self, now_us: int, step: Step) -> bool:
@@ -217,6 +230,8 @@ class Dispatcher:
         client, plan = step.client, step.plan
         ticket = self._tickets[client] = self._tickets[client] + 1
         step.state, step.sent_us, step.operation = "sent", now_us, self._operation(step)
+        if step.code:
+            self._resending.unwatch(step)
         if sender := self._senders.get(client):
             sender.offered(ticket, step)
             for closing in self._closings.values():
@@ -237,16 +252,27 @@ class Dispatcher:
 
     def _on_block(self, now_us: int, block: Block) -> None:
         self._funds.on_block(block)
-        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+        positions = {}
+        for number, request in enumerate(block.batch.requests[: len(block.receipts)]):
+            receipt = block.receipts[number]
             if receipt.code == OK and self._auctions:
                 self._auctions.books.enter(receipt.client, receipt.type, request.operation)
             if step := self._unexecuted.pop(request.digest, None):
                 step.executed_us = self._senders[step.client].served_us = now_us
+                if step.place is not None:
+                    positions[number] = step.index
+                    if self._is_disturbed and step.state == "sent":
+                        self._resending.watch(step, receipt.code)
                 if receipt.code != OK:
                     continue
                 self._funds.on_ended(step)
                 if self._resending.was_deferred(step):  # its client may never get the reply
                     self._effects.append(Alarm(now_us + self._settings.answer_us, "reply", step))
+        if self._is_disturbed:
+            for account, position in self._funds.timeline.enter(block, positions):
+                for parked in self._resending.on_credit(account, position):
+                    self._hold_unfunded(now_us, parked)
+                self._release_displaced(now_us, account)
 
     def _on_answer(self, now_us: int, answer: Answer) -> None:
         client = answer.node
@@ -267,47 +293,104 @@ class Dispatcher:
                 self._review_withheld()
             if isinstance(step, Probe):
                 self._on_probed(now_us, step, code)
-            elif step is not None and step.place is not None:
+            elif step is not None and step.place is not None and not self._is_early(step, code):
                 self._on_result(now_us, step, code)
             if sender.is_absent:
                 self._set_absent(now_us, client, is_absent=False)
         if sender.backlog:
             self._unexamined.extend(sender.next_of_backlog())
 
+    def _is_early(self, step: Step, code: str) -> bool:
+        """Whether a real client reports a deferred step's success before the block is seen. Refused
+        steps depend on that block, so the result is taken from it."""
+        return code == OK and step.executed_us < step.sent_us and self._resending.was_deferred(step)
+
     def _on_result(self, now_us: int, answered: Step, code: str) -> None:
-        """Mark a step as done, or keep it for resending if its refusal may not last. Repeat this
-        for the refused steps that waited for it."""
+        """Mark a step as done, or keep it for resending if its refusal may not last."""
         if answered.state != "sent":  # the ledger showed its result before its client got it
             return
         answered.code, plan = code, answered.plan
         if code == OK and self._auctions:  # of real processes, a client may report first
             self._auctions.books.enter(plan.party, plan.type, answered.operation)
-        undecided = [answered]
+        if code == OK or not self._keep_refused(now_us, answered):
+            self._finish(now_us, answered)
+        self._unexamined.extend(self._closings)
+
+    def _finish(self, now_us: int, ended: Step) -> None:
+        """Mark a step as done, and also the parked steps that have nothing left to wait for."""
+        undecided = [ended]
         for step in undecided:
-            if step.code != OK and self._keep_refused(now_us, step):
+            if step is not ended and self._keep_refused(now_us, step):
                 continue
             step.state, step.ended_us = "done", now_us
             self._funds.on_ended(step)
             del self._senders[step.client].steps[step]
             self._unexamined.extend(step.leave_queues())
             undecided += self._resending.on_done(step)
-        self._unexamined.extend(self._closings)
+            for (account, _), _ in step.debits if step.last_absent else ():
+                self._release_displaced(now_us, account)
 
     def _keep_refused(self, now_us: int, step: Step) -> bool:
         """Hold or park a refused step for another attempt; return False if it gets none."""
         is_stale = step.operation != self._operation(step) and may_be_repeated(step.plan, step.code)
         if not is_stale:
-            if (remedy := self._resending.remedy(step)) is None:
-                return False
-            step.waited_for = remedy.index
+            awaits_funds = self._is_disturbed and self._resending.watch(step, step.code)
+            remedy = None if awaits_funds and step.debits else self._resending.remedy(step)
+            if remedy is None:
+                if awaits_funds:
+                    self._hold_unfunded(now_us, step)
+                return awaits_funds
             if remedy.state != "done":
-                step.state = "parked"
-                self._defer(now_us, step, remedy.absent or remedy.client)
-                self._unexamined.extend(step.leave_queues())
+                self._park(now_us, step, remedy)
                 return True
+            step.waited_for = remedy.index
         self._hold(step)
         self._defer(now_us, step, "")
         return True
+
+    def _park(self, now_us: int, step: Step, remedy: Step | None) -> None:
+        step.state, absent = "parked", step.last_absent
+        if remedy:
+            step.waited_for, absent = remedy.index, remedy.absent or remedy.client
+        self._defer(now_us, step, absent)
+        self._unexamined.extend(step.leave_queues())
+
+    def _hold_unfunded(self, now_us: int, step: Step) -> None:
+        self._unfunded.add(step)
+        self._hold(step)
+        self._defer(now_us, step, "")
+
+    def _is_funded(self, step: Step) -> bool:
+        """Whether the funds that a step lacked have arrived, from steps planned before it."""
+        funds, is_credited = self._funds, step in self._resending.credited
+        return is_credited and funds.can_pay(step) and funds.covers_as_planned(step)
+
+    def _is_displaced(self, step: Step) -> bool:
+        """Whether steps that overtook a step have spent the funds that it has by the plan."""
+        funds = self._funds
+        return bool(step.last_absent) and not funds.can_pay(step) and funds.covers_as_planned(step)
+
+    def _release_displaced(self, now_us: int, account: str) -> None:
+        for step in self._resending.release_displaced(account, self._funds.can_pay):
+            self._hold_unfunded(now_us, step)
+
+    def _decide_unfunded(self, now_us: int) -> None:
+        """Release, park or give up a step that lacked funds, once no earlier one is under way."""
+        while (step := self._queues.first()) and step in self._unfunded:
+            self._unfunded.remove(step)
+            if self._is_funded(step):
+                self._unexamined.append(step)
+                return
+            self.held -= 1
+            self._closings.pop(step, None)
+            if self._is_displaced(step):
+                self._resending.park_displaced(step)
+                self._park(now_us, step, None)
+            elif remedy := self._resending.park_unfunded(step):
+                self._park(now_us, step, remedy)
+            else:
+                self._finish(now_us, step)
+            self._unexamined.extend(self._closings)
 
     def _on_probed(self, now_us: int, probe: Step, code: str) -> None:
         """If the network serves, go on without the dealers that it has passed over. If not, extend
@@ -373,7 +456,8 @@ class Dispatcher:
         if step.plan.type == "DAY_OPEN":
             self._effects.append(Awaited(now_us, absent, step.index))
             return
-        step.absent = absent
+        step.absent, step.last_absent = absent, absent or step.last_absent
+        self._is_disturbed = True
         for closing in () if absent else self._closings.values():
             closing.on_activity(step.client)
         self._unexamined.extend(step.step_aside() if absent else step.rejoin_queues())

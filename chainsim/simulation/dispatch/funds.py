@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.timeline import Timeline
 from nodes.block import Block
 from nodes.ledger.genesis import OpeningBalance
 from scenarios.plan.order import Holding
@@ -27,6 +28,7 @@ class Funds:
         """The part of ``_due`` that the ledger has booked, or that it never will."""
         self._totals: Final[dict[Step, list[int]]] = {}
         """For each debit of a step that has not ended: ``_due`` up to and including that debit."""
+        self.timeline: Final = Timeline(self._free)
         for balance in opening:
             if balance.partition == "free":
                 self._free[balance.account, balance.asset] += balance.amount
@@ -47,6 +49,15 @@ class Funds:
         if self._totals.pop(step, None):
             for holding, amount in step.debits:
                 self._ended[holding] += amount
+
+    def can_pay(self, step: Step) -> bool:
+        """Whether the ledger would find a step's funds now."""
+        return all(self._free[holding] >= amount for holding, amount in step.debits)
+
+    def covers_as_planned(self, step: Step) -> bool:
+        """Whether the money of the steps that are planned before a step suffices for it."""
+        balance_before = self.timeline.balance_before
+        return all(balance_before(holding, step.index) >= amount for holding, amount in step.debits)
 
     def covers(self, step: Step) -> bool:
         """Whether a step has its funds, in whatever order it and the earlier steps execute."""

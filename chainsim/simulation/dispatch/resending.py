@@ -1,5 +1,6 @@
-"""Decides which refused steps are sent again, because a deferred step has succeeded after all.
+"""Decides which refused steps are sent again, because what they lacked has come after all.
 
+A step that lacked funds is *credited* when a block brings its payer money that the plan puts first.
 A deferred step is *related* to a refusal if it is planned earlier and provides a key that the
 refusal lacks (``scenarios.plan.remedies``).
 """
@@ -8,6 +9,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
+from collections.abc import Callable
 from itertools import takewhile
 from operator import attrgetter
 from typing import Final
@@ -18,6 +20,8 @@ from scenarios.plan import remedies
 from scenarios.plan.remedies import Key
 
 _INDEX: Final = attrgetter("index")
+_ANY: Final[Key] = ("any", "")
+"""A key of every deferred step: through the ledger's queues, any step may bring money to anyone."""
 
 
 class _Index:
@@ -51,6 +55,11 @@ class Resending:
         """The parked steps, by the keys that they lack."""
         self._succeeded: Final[dict[Key, list[Step]]] = defaultdict(list)
         """The deferred steps that have succeeded, in order of time."""
+        self._uncredited: Final = _Index()
+        """The steps that lacked funds and have not been credited since, by their accounts."""
+        self.credited: Final[set[Step]] = set()
+        self._displaced: Final = _Index()
+        """The parked steps whose funds have come, but were spent by steps that overtook them."""
 
     def was_deferred(self, step: Step) -> bool:
         """Whether an unfinished step is or was deferred, so that refused steps may wait for it."""
@@ -60,7 +69,7 @@ class Resending:
         """Note a deferred step; return whether it is deferred for the first time."""
         is_first = not self.was_deferred(step)
         if is_first:
-            self._open.add(step, remedies.provided(step.plan, step.place))
+            self._open.add(step, [*remedies.provided(step.plan, step.place), _ANY])
         return is_first
 
     def remedy(self, refused: Step) -> Step | None:
@@ -76,6 +85,51 @@ class Resending:
                 was_in_time = step.sent_us < step.executed_us < refused.executed_us
                 if step.index < refused.index and not was_in_time:
                     return step
+        return self._park(refused, keys)
+
+    def watch(self, refused: Step, code: str) -> bool:
+        """Look out for credits if a step lacked funds and may be repeated; return whether so."""
+        if code not in remedies.UNFUNDED or not remedies.may_be_repeated(refused.plan, code):
+            return False
+        if refused not in self.credited and refused not in self._uncredited.keys:
+            self._uncredited.add(refused, _accounts(refused, code))
+        return True
+
+    def unwatch(self, step: Step) -> None:
+        self._uncredited.remove(step)
+        self.credited.discard(step)
+
+    def on_credit(self, account: str, position: int) -> list[Step]:
+        """Note money that belongs at a position of the plan; release the parked steps it is for."""
+        steps = self._uncredited.steps.get(("account", account), [])
+        later = steps[bisect_right(steps, position, key=_INDEX) :]
+        self.credited.update(later)
+        for step in reversed(later):
+            self._uncredited.remove(step)
+        return [step for step in reversed(later) if self._parked.remove(step)][::-1]
+
+    def park_unfunded(self, refused: Step) -> Step | None:
+        """Park a step until it is credited anew, and return an earlier deferred step that may
+        bring that about. None: there is no such step, so the refusal is final."""
+        self.credited.discard(refused)
+        self.watch(refused, refused.code)
+        return self._park(refused, [*_accounts(refused, refused.code), _ANY])
+
+    def park_displaced(self, refused: Step) -> None:
+        """Park a step that has its funds by the plan until any money replaces them."""
+        self.unwatch(refused)
+        self._displaced.add(refused, _accounts(refused, refused.code))
+
+    def release_displaced(self, account: str, can_pay: Callable[[Step], bool]) -> list[Step]:
+        """Release the first displaced step of an account, if it can pay now."""
+        steps = self._displaced.steps.get(("account", account), [])
+        released = [step for step in steps[:1] if can_pay(step)]
+        for step in released:
+            self._displaced.remove(step)
+            self.credited.add(step)
+        return released
+
+    def _park(self, refused: Step, keys: list[Key]) -> Step | None:
         for steps in map(self._open.steps.get, keys):
             if steps and steps[0].index < refused.index:
                 self._parked.add(refused, keys)
@@ -84,11 +138,12 @@ class Resending:
 
     def on_done(self, step: Step) -> list[Step]:
         """Release and return the parked steps whose ``remedy`` must be looked up again."""
+        self.unwatch(step)
         found: set[Step] = set()
         for key in self._open.remove(step):
             parked, others = self._parked.steps[key], self._open.steps[key]
             end = len(parked)
-            if step.code == OK:
+            if step.code == OK and key != _ANY:
                 self._succeeded[key].append(step)
             elif others:  # the steps behind it can still hope for it
                 end = bisect_right(parked, others[0].index, key=_INDEX)
@@ -97,3 +152,9 @@ class Resending:
         for each in reversed(released):
             self._parked.remove(each)
         return released
+
+
+def _accounts(refused: Step, code: str) -> list[Key]:
+    """The keys of the accounts in which a step may have lacked funds."""
+    keys = remedies.lacked(refused.plan, refused.place, code)
+    return [key for key in dict.fromkeys(keys) if key[0] == "account"]

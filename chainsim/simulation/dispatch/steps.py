@@ -28,6 +28,7 @@ class Step:
         "ended_us",
         "executed_us",
         "index",
+        "last_absent",
         "operation",
         "place",
         "plan",
@@ -50,6 +51,8 @@ class Step:
         self.state: Literal["planned", "held", "sent", "parked", "done"] = "planned"
         self.absent: NodeId = ""
         """The unresponsive client because of which later steps skip this one; empty if none."""
+        self.last_absent: NodeId = ""
+        """The latest value of ``absent`` that was not empty."""
         self.deal: tuple[Queue, int] | None = None
         """The queue of the step's trade, payment or bid, and the step's rank there."""
         self.queues: tuple[tuple[Queue, int, int], ...] = ()
@@ -177,11 +180,15 @@ class Queue:
         return found
 
     def _first_below(self, limit: int) -> Step | None:
+        return self._members[0][2] if self.first() and self._members[0][0] < limit else None
+
+    def first(self) -> Step | None:
+        """The first step that others have to wait for."""
         members = self._members
         while members:
-            rank, _, step = members[0]
+            step = members[0][2]
             if step.state in ("held", "sent") and (self._is_deal or not step.absent):
-                return step if rank < limit else None
+                return step
             heappop(members)
         return None
 
@@ -193,6 +200,10 @@ class Queues:
         self._rounds: Final = Queue()
         self._accounts: Final[dict[str, Queue]] = defaultdict(Queue)
         self._deals: Final[dict[str, Queue]] = defaultdict(lambda: Queue(is_deal=True))
+
+    def first(self) -> Step | None:
+        """The earliest step of the plan that is due, and neither done nor deferred."""
+        return self._rounds.first()
 
     def enter(self, step: Step) -> None:
         """Add a step that has become due to the queues of its round, accounts and deal."""
