@@ -228,9 +228,10 @@ class Causes:
                 alike.setdefault(self._absence(client), []).append(client.id)
         groups = [*alike.items()]  # the longest absences come first
         for how, ids in groups[:MAX_ABSENCES]:
-            yield f"the machines of {self._names.of(ids)} were {how}"
+            clients, were = ("clients", "were") if ids[1:] else ("client", "was")
+            yield f"the {clients} of {self._names.of(ids)} {were} {how}"
         if groups[MAX_ABSENCES:]:
-            yield "other users' machines were also unavailable, but not for longer"
+            yield "other clients were also unavailable, but not for longer"
 
     def _absence(self, client: ClientDowntime) -> str:
         """Says how long a client was down, and when. Of lost links, only the length is recorded."""
@@ -269,20 +270,21 @@ class Causes:
         """The validators that can't take part at a time, each with a word such as ``down``."""
         members, found = self._members(at_us), dict[str, str]()
         for fault in self._active(at_us, at_us + 1):
-            cut_off = fault.nodes if fault.kind == "isolate" else self._split_off(fault, members)
-            found |= dict.fromkeys(cut_off, "cut off")
+            if fault.kind == "isolate":
+                found |= dict.fromkeys(fault.nodes, "cut off")
+            found |= self._split_off(fault, members)
             if why := self._observed.scenario.faults[fault.index].inability():
                 found |= dict.fromkeys(fault.nodes, why)
         for node, stops in self._history.stops.items():
             found.update((node, it.state) for it in stops if it.from_us <= at_us < it.until_us)
         return {node.id: found[node.id] for node in members if node.id in found}
 
-    def _split_off(self, fault: FaultLine, members: list[NodeLine]) -> set[str]:
+    def _split_off(self, fault: FaultLine, members: list[NodeLine]) -> dict[str, str]:
         """The validators that a partition separates from its largest side. If no side has a quorum,
-        a side that is exactly one city counts as the separated one."""
+        a side that is exactly one city is named; it is cut off only if it is the smaller one."""
         named = {it for group in fault.groups for it in group}
         if not named or set(fault.targets) - named or any("random:" in it for it in named):
-            return set()  # it has a bridge, or its sides are not recorded
+            return {}  # it has a bridge, or its sides are not recorded
         leader = {self._history.leader_before(fault.from_us + 1): "primary"}
         selectors = {
             n.id: {n.id, f"city:{n.city}", f"role:{n.role}", leader.get(n.id)} for n in members
@@ -291,7 +293,9 @@ class Causes:
         sides = [*filter(None, (*sides, set(selectors).difference(*sides)))]
         needed = quorum_size(len(members), self._observed.protocol.fault_model)
         kept = max(sides, key=lambda it: (len(it) >= needed, not _city_of(it, members), len(it)))
-        return set(selectors) - kept
+        is_largest = all(len(side) < len(kept) for side in sides if side is not kept)
+        how = "cut off" if is_largest else "apart from the rest when the network was split"
+        return dict.fromkeys(set(selectors) - kept, how)
 
 
 def _city_of(ids: set[str], members: list[NodeLine]) -> str:

@@ -86,12 +86,19 @@ class Names:
 
     def fault(self, fault: FaultLine) -> str:
         """Describe a fault and its targets, such as ``Manila and Cebu were down``."""
+        template = traits_of(fault.kind).PHRASE
         if fault.kind == "partition":
+            if len(fault.groups) == 2 and len(fault.groups[0]) == len(fault.groups[1]):
+                template = "the network was split, with {who} on one side"
             side = min(fault.groups, key=len, default=())
             fault = replace(fault, groups=(), targets=side, nodes=() if fault.groups[2:] else side)
             if not fault.nodes or not (fault.places or self._members & {*map(party_of, side)}):
                 return "connections failed between parts of the network"
+
+        def target(party: str) -> str:
+            is_client_alone = party not in fault.nodes
+            return self.party(party) + "'s client" * is_client_alone
+
         hit = fault.places or [*dict.fromkeys(map(party_of, fault.nodes))]
-        who = listed(first_few(map(city_name, hit))) if fault.places else self.of(hit)
-        template = traits_of(fault.kind).PHRASE
+        who = listed(first_few(map(city_name if fault.places else target, hit))) or "a participant"
         return template.format(who=who, was="were" if hit[1:] else "was", kind=fault.kind)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -10,12 +11,16 @@ from chainsim.results.censored import censored_in
 from chainsim.results.changes.censorship import Censorship
 from chainsim.results.history import History
 from chainsim.results.requests import Requests
+from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import FaultLine
 from consensus.causes import Cause, cause_of
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.faults.process import Crash
 from scenarios.schema import Scenario
+
+_CUTS: Final = ("isolate", "partition", "flapping")
+_CUT_REASONS: Final = ("clients-cut-off", "links-cut")
 
 
 def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]:
@@ -38,7 +43,23 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
             return replace(line, until_us=None, note=note)
         return line
 
-    return tuple(map(completed, history.fault_periods()))
+    return tuple(map(completed, fault_periods(requests)))
+
+
+def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
+    """The history's fault periods. A cut that is the reason for an outage has had an effect, even
+    if no message was sent across it."""
+    outages = [it for it in requests.service.periods if it.reason.kind in _CUT_REASONS]
+
+    def is_reason(line: FaultLine) -> bool:
+        during = (it for it in outages if it.until_us > line.from_us)
+        return line.kind in _CUTS and any(
+            line.index in it.reason.faults and it.from_us < (line.until_us or NEVER_US)
+            for it in during
+        )
+
+    lines = requests.history.fault_periods()
+    return tuple(replace(it, nothing="") if it.nothing and is_reason(it) else it for it in lines)
 
 
 def _never_back(crash: FaultLine, history: History) -> list[str]:

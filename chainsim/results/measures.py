@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import msgspec
 
+from chainsim.results.fault_lines import fault_periods
 from chainsim.results.figures import measure, measure_all, percentile
 from chainsim.results.summary import (
     MAX_CLIENTS,
@@ -47,7 +48,7 @@ class Measures:
 
     @property
     def faults(self) -> tuple[FaultLine, ...]:
-        return self.history.fault_periods()
+        return fault_periods(self.tables.requests)
 
     @property
     def transactions(self) -> Transactions:

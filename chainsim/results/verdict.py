@@ -8,6 +8,7 @@ from textwrap import shorten, wrap
 from typing import Final, Literal, NamedTuple
 
 from chainsim.exit_codes import ExitCode
+from chainsim.results.changes.wording import outage_of
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, idle_faults, outcome_of
@@ -91,7 +92,7 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
 
 
 def _serious(summary: RunSummary) -> Iterator[Phrase]:
-    yield from (Phrase("money", words) for words in money(summary))
+    yield from _money(summary)
     yield from concerns(summary)
     yield from (Phrase("repair", it.repair) for it in counted(summary) if it.judged and it.repair)
 
@@ -170,6 +171,10 @@ def conclusion(found: Outcome, exit_code: int) -> str:
 
 def money(run: RunResult | RunSummary) -> Iterator[str]:
     """Phrases on the money that failed, was late or went elsewhere, and on the cause."""
+    return (phrase.long for phrase in _money(run))
+
+
+def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
     found, totals = outcome_of(run).concerns, run.money
     harms = [wording.failed(totals), wording.late(totals) if "late" in found else ""]
     waiting = wording.still_open(totals) if "open" in found else ""
@@ -177,9 +182,15 @@ def money(run: RunResult | RunSummary) -> Iterator[str]:
     changed = wording.changed(run.changes, with_party=not harms_lead) if run.changes else ""
     others = wording.missed_bids(totals), wording.extra(totals)
     if harms_lead:
-        return filter(None, (*harms, waiting, wording.cause(totals), changed, *others))
-    cause = wording.cause_of_balances(run.changes) if run.changes else ""
-    return filter(None, (changed, cause, *harms, waiting, *others))
+        before, causes, after = [*harms, waiting], totals.causes, [changed, *others]
+    else:
+        balances = run.changes.balances if run.changes else ()
+        causes = tuple(balance.causes[0] for balance in balances if balance.causes)
+        before, after = [changed], [*harms, waiting, *others]
+    yield from (Phrase("money", words) for words in before if words)
+    if causes:
+        yield Phrase("money", wording.main_cause(causes), outage_of(causes[0]))
+    yield from (Phrase("money", words) for words in after if words)
 
 
 def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:

@@ -163,3 +163,23 @@ def test_a_mere_delay_passes_its_root_on_to_the_payment_that_waits_for_the_money
     causes = causes_of(steps, fault)
     found = [it and wording.cause(it) for it in map(causes.of_delay, range(5))]
     assert (causes.differences, found) == ([], [None, None, root, root, None])
+
+
+def test_a_missed_deadline_names_its_absent_sender_and_the_whole_chain_that_funds_it():
+    funding = pay("9m", "c", "a", "300.00 EUR"), pay("10m", "a", "b", "300.00 EUR")
+    last = step("11m", "b", "PAYMENT_QUEUE", leg("b", "c", "300.00 EUR") + ', deadline = "12m"')
+    found = changed(script(*funding, last), down("a b c", "8m", "14m"))
+    assert found == [("PAYMENT_QUEUE", "a, b and c were absent")] * 2
+
+
+def test_a_bidders_missing_bonds_have_the_cause_of_its_own_bid():
+    both_win = AUCTION.replace('target = "100.00', 'target = "200.00')
+    sale = script(pay("27m", "a", "b", "1100.00 EUR B"))
+    assert changed(f"{both_win}, {sale}", down("a c", "90s", "4m"))[-2:] == [
+        ("AUCTION_SETTLE", "a and c were absent"),
+        ("TRANSFER", "a was absent"),
+    ]
+
+
+def test_an_outage_that_began_with_an_absence_and_ended_first_did_not_follow_it():
+    assert roots(TRADE, down("a c", "8m", "14m"), outage("8m", "10m")) == {"a and c were absent"}

@@ -12,6 +12,7 @@ from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.simulation.faults.idle import ONE_AT_A_TIME
 from scenarios.loader import load_text
+from tests.simulation.market_day import down, pay, scenario, script
 
 BASE = """
 schema = 1
@@ -219,3 +220,12 @@ def test_a_fault_that_never_triggered_is_listed_in_the_summary() -> None:
 def test_a_slowdown_by_factor_one_is_reported_as_idle(kind: str) -> None:
     (line,) = faults(f'[[faults]]\nkind = "{kind}"\nnode = "v1"\nfactor = 1\nat = "0s"\n')
     assert (line.touched, line.nothing) == ({}, "its factor is 1")
+
+
+@pytest.mark.slow
+def test_a_cut_that_is_the_reason_for_an_outage_has_an_effect_even_if_nothing_crosses_it() -> None:
+    both = (down("a b c cb", "8m", "14m").replace("crash", kind) for kind in ("crash", "isolate"))
+    day = scenario(script(pay("9m", "c", "a")), *both, duration="20m")
+    summary = summarise(day, build(day).run(), 0)
+    assert [it.origin.reason.kind for it in summary.service.outages()] == ["clients-cut-off"]
+    assert [line.nothing for line in summary.faults] == ["", ""]

@@ -25,6 +25,7 @@ from chainsim.results.changes.relations import Needs
 from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind, joint
 from nodes.ledger.codes import E_LATE
 from nodes.ledger.issuance.auction_book import is_competitive
+from nodes.ledger.receipts import Posting
 from nodes.ledger.transactions import AuctionClose, Bid, BidCommit, BidReveal
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE, Key
@@ -53,6 +54,8 @@ class Causes:
         """Each step or deal whose outcome differs, with the cause, in the order of the plan."""
         self._missed: Final = defaultdict[str, list[tuple[Pair, Cause]]](list)
         """By auction or offer: the steps that took effect only without faults."""
+        self._participants: Final = defaultdict[Key, set[str]](set)
+        """For an account's share in a sale: the accounts that its bids or orders name."""
         assert context.genesis is not None, "a run with assets has a genesis"
         self._books: Final = Books(context.genesis)
         for request, receipt, _ in reversed(disturbed.foreign):
@@ -63,23 +66,31 @@ class Causes:
         for pair in self.pairs:
             if pair.disturbed.succeeded:
                 self._books.enter(pair.step.party, pair.step.type, pair.step.operation)
+            self._note_participant(pair)
             if not pair.differs:
                 self._note_if_uncounted(pair)
                 continue
-            cause = self._own_cause(pair) or self._cause_elsewhere(pair)
+            parts = self._parts(pair)
+            cause = joint(parts.values()) or self._own_cause(pair) or self._cause_elsewhere(pair)
             self.differences.append((pair, cause))
             self._delays.known[pair.key] = cause
             if pair.undisturbed.succeeded and not pair.disturbed.succeeded:
                 self._note_missed(pair, cause)
             moved = relations.funds(pair.disturbed.postings, pair.undisturbed.postings)
             self._note((*relations.affected(pair), *moved), cause)
+            for account, part in parts.items():
+                self._delays.parts[pair.key, account] = part
+                lost = (it for it in pair.undisturbed.postings if it.account == account)
+                self._note([("account", account), *relations.funds((), lost)], part)
         self._delays.trace(self.pairs)
 
-    def of_change(self, index: int | None) -> Cause | None:
+    def of_change(self, index: int | None, accounts: Iterable[str] = ()) -> Cause | None:
         """The root cause if the step at ``index`` of the plan, or its trade or queued payment, has
-        another outcome than without faults; otherwise None."""
-        step = self._steps.get(index)
-        return step and self._first_causes.get(step.deal)
+        another outcome than without faults; otherwise None. In a sale, that of ``accounts``."""
+        if (step := self._steps.get(index)) is None:
+            return None
+        part = joint(self._delays.parts.get((step.key, account)) for account in accounts)
+        return part or self._first_causes.get(step.deal)
 
     def of_delay(self, index: int | None, due_us: int | None = None) -> Cause | None:
         """The reason why that step or its deal came later than without faults, or had not come by
@@ -115,10 +126,11 @@ class Causes:
             cause = Cause("fault", request.sender, receipt.type)
             for it in receipt.postings:
                 effects[it.account, it.asset][cause] += it.delta
-        for pair, own in self.differences:
+        for pair, whole in self.differences:
             one, other = Counter(pair.undisturbed.postings), Counter(pair.disturbed.postings)
             for sign, postings in ((-1, one - other), (1, other - one)):
                 for it in postings.elements():
+                    own = self._delays.parts.get((pair.key, it.account), whole)
                     key = it.account, it.asset, own.kind, own.outage
                     is_shared = own.outage and own.kind != "absent"
                     cause = in_outage.setdefault(key, own) if is_shared else own
@@ -156,6 +168,31 @@ class Causes:
             cause = _cause("race", pair, self._delays.root(pair, decided_us))
             self._note(relations.affected(pair), cause)
             self._note_missed(pair, cause)
+
+    def _note_participant(self, pair: Pair) -> None:
+        if relations.sale_of(pair.step) and not pair.step.type.startswith("AUCTION_"):
+            keys = relations.provided(pair.step, pair.place)
+            for share in relations.shares(pair.step, keys):
+                self._participants[share].update(name for kind, name in keys if kind == "account")
+
+    def _parts(self, pair: Pair) -> dict[str, Cause]:
+        """For a step that settles a sale in both runs: by account, the absent parties because of
+        which a participant lost its part, for lack of its bid or of its money."""
+        if not (pair.undisturbed.succeeded and pair.disturbed.succeeded):
+            return {}
+        kept, lost = set(pair.disturbed.postings), defaultdict[str, list[Posting]](list)
+        for posting in pair.undisturbed.postings:
+            if posting not in kept:
+                lost[posting.account].append(posting)
+        parts = {}
+        for account in lost:
+            for share in relations.shares(pair.step, [("account", account)]):
+                names = sorted(self._participants[share])
+                own = (posting for name in names for posting in lost.get(name, ()))
+                lacked = self._delays.of_funds(own, pair.disturbed.at_us)
+                if (part := joint((self._inherited([share]), lacked))) and part.kind == "absent":
+                    parts[account] = part
+        return parts
 
     def _note_missed(self, pair: Pair, cause: Cause) -> None:
         for _, sale in relations.sale_of(pair.step):
@@ -231,7 +268,7 @@ class Causes:
 
     def _lack_of_funds(self, pair: Pair) -> Cause | None:
         needs, end_us = relations.funds_needed(pair), pair.disturbed.at_us or NEVER
-        lacked = self._delays.of_funds(pair, end_us) if needs.missing else None
+        lacked = self._delays.of_funds(pair.undisturbed.postings, end_us) if needs.missing else None
         if lacked and lacked.kind == "absent":
             return lacked
         return self._inherited(needs.extra) or self._reordering(pair, needs, self._funds)

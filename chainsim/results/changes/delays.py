@@ -1,7 +1,8 @@
 """Finds the root of a delay against the run without faults: an outage, or absent parties.
 
 A step needs its own sender, the other steps of its deal, the opening of its day, and any step for
-which the dispatcher deferred it. A payment or trade also needs its money (``funds``).
+which the dispatcher deferred it. A payment or trade also needs its money (``funds``), and so
+whatever the steps that should have brought that money need.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from chainsim.results.request_log import RequestRow
 from chainsim.results.requests import Requests
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.spans import Spans
+from nodes.ledger.receipts import Posting
 
 
 class Delays:
@@ -52,6 +54,9 @@ class Delays:
                 self._late_steps[key].append(pair)
         self.known: Final[dict[tuple[int | None, bool], Cause | None]] = {}
         """The causes that a pair passes on to those that need its money, by its ``key``."""
+        self.parts: Final[dict[tuple[tuple[int | None, bool], str], Cause]] = {}
+        """For a step that settles a sale: the causes of single participants' parts, by account."""
+        self._fates: Final = {pair.deal: pair for pair in pairs if pair.is_deal}
 
     def trace(self, pairs: Iterable[Pair]) -> None:
         """Add the late deals to ``known``, each after those that funded it without faults."""
@@ -63,22 +68,43 @@ class Delays:
         """The reason why a step or deal had not happened just before ``until_us``, or before it
         did; None if there is none. What happens after a deadline is thus not blamed for it."""
         until_us = min(until_us, pair.disturbed.at_us or NEVER, self._requests.end_us)
+        postings = pair.undisturbed.postings
         if not pair.is_deal:
-            return joint((self._of_step(pair, until_us), self.of_funds(pair, until_us)))
+            if pair.differs and (fate := self._fates.get(pair.deal)):
+                postings += fate.undisturbed.postings  # the deal would have needed its money too
+            # Money that arrived only just before a late step would have delayed it as long.
+            needed_us = (pair.disturbed.at_us or NEVER) - self._late_us * pair.is_late
+            lacked = self.of_funds(postings, min(until_us, needed_us))
+            return joint((self._of_step(pair, until_us), lacked))
         own, triggers = self._late_steps[pair.deal], self._late_steps[pair.undisturbed.at_us]
         return (
-            joint((self._of_missing(own, until_us), self.of_funds(pair, until_us)))
+            joint((self._of_missing(own, until_us), self.of_funds(postings, until_us)))
             or self._of_missing(triggers, until_us)
-            or self.of_funds(pair, until_us, at_least=1)  # it may have queued behind a larger one
+            or self.of_funds(postings, until_us, at_least=1)  # it may be behind a larger one
             or joint(self._of_step(it, until_us) for it in own if pair.disturbed.succeeded)
         )
 
-    def of_funds(self, pair: Pair, until_us: int, at_least: int = 0) -> Cause | None:
-        """The cause of the deficit that a payment or trade had just before a time."""
-        return joint(
-            self.known.get(it.key) or (None if it.is_deal else self._of_step(it, until_us))
-            for it in self._funds.lacking(pair, until_us - 1, at_least)
-        )
+    def of_funds(
+        self, postings: Iterable[Posting], until_us: int, at_least: int = 0
+    ) -> Cause | None:
+        """The cause of the deficit that some postings had just before a time. It follows the
+        missing money back through each step that lacked money itself."""
+        funders = list(self._funds.lacking(postings, until_us - 1, at_least))
+        causes, followed = list[Cause | None](), set[object]()
+        for funder, account in funders:  # the list grows
+            if known := self.parts.get((funder.key, account)) or self.known.get(funder.key):
+                causes.append(known)
+            elif not funder.is_deal and funder.key not in followed:
+                followed.add(funder.key)
+                causes.append(self._of_step(funder, until_us))
+                funders += (
+                    (earlier, credited)
+                    for earlier, credited in self._funds.lacking(
+                        funder.undisturbed.postings, until_us - 1
+                    )
+                    if earlier.undisturbed.position < funder.undisturbed.position
+                )
+        return joint(causes)
 
     def _of_missing(self, steps: Iterable[Pair], until_us: int) -> Cause | None:
         missing = (it for it in steps if (it.disturbed.at_us or NEVER) >= until_us)
@@ -110,7 +136,7 @@ class Delays:
             first : bisect_left(self._outages, until_us, key=attrgetter("from_us"))
         ]
         if absent and absent_us > outage_us and 2 * absent_us >= served_us:
-            last = outages[-1] if outages else None
+            last = outages[-1] if outages and outages[-1].from_us > min(away)[0] else None
             lost_us = (~away).within(last.from_us, min(until_us, last.until_us)) if last else 0
             is_then_out = last and lost_us > max(0, until_us - last.until_us)
             return replace(absent, outage=last if last and is_then_out else UNSET)

@@ -13,6 +13,7 @@ from chainsim.checks.context import BalanceKey
 from chainsim.results.changes.outcomes import NEVER
 from chainsim.results.changes.pairs import Pair
 from chainsim.results.changes.relations import net_funds
+from nodes.ledger.receipts import Posting
 
 Gap = tuple[int, int, int, Pair]
 """(from, until, amount, pair): a step or deal left a balance lower than without faults."""
@@ -55,10 +56,12 @@ class Funds:
         self._moved: Final = {key: _Sum(moves[key]) for key in gaps}
         self._missing: Final = {key: list(map(_Sum, gaps[key].values())) for key in gaps}
 
-    def lacking(self, pair: Pair, at_us: int, at_least: int = 0) -> Iterator[Pair]:
-        """Yield a step or deal of each party whose missing money ``pair`` needed at a time: those
-        with the largest amounts until they cover the deficit, and any that would cover it alone."""
-        for key, delta in net_funds(pair.undisturbed.postings).items():
+    def lacking(
+        self, postings: Iterable[Posting], at_us: int, at_least: int = 0
+    ) -> Iterator[tuple[Pair, str]]:
+        """Yield a step or deal of each party whose missing money ``postings`` needed at a time, and
+        the account: the largest amounts until they cover the deficit, and any that would alone."""
+        for key, delta in net_funds(postings).items():
             if delta >= 0 or key not in self._missing:
                 continue
             balance = self._opening.get(key, 0) + self._moved[key].at(at_us)
@@ -67,4 +70,4 @@ class Funds:
             for amount, gaps in sorted(amounts, key=itemgetter(0), reverse=True):
                 if amount and (covered < deficit or amount >= deficit):
                     covered += amount
-                    yield gaps.oldest(at_us)
+                    yield gaps.oldest(at_us), key[0]

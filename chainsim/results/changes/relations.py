@@ -80,16 +80,16 @@ def affected(pair: Pair) -> list[Key]:
     """The keys of the deal, names and accounts that a step or deal changed in either run."""
     has_effect = pair.is_deal or pair.undisturbed.succeeded or pair.disturbed.succeeded
     keys = [pair.deal, *provided(pair.step, pair.place), *pair.accounts()]
-    return [*keys, *_shares(pair.step, keys)] if has_effect else []
+    return [*keys, *shares(pair.step, keys)] if has_effect else []
 
 
 def circles(pair: Pair) -> Iterator[list[Key]]:
     """The keys that a step depends on, apart from funds; the closest relation comes first."""
-    yield _shares(pair.step, [("account", it.account) for it in pair.undisturbed.postings])
+    yield shares(pair.step, [("account", it.account) for it in pair.undisturbed.postings])
     yield from (sale_of(pair.step), named(pair), _accounts(pair), _OF_ALL)
 
 
-def _shares(step: Submission, keys: list[Key]) -> list[Key]:
+def shares(step: Submission, keys: list[Key]) -> list[Key]:
     """A key for the part that each account in ``keys`` has in a step's offer or auction."""
     names = [name for kind, name in keys if kind == "account"]
     return [("share", f"{sale} {name}") for _, sale in sale_of(step) for name in names]

@@ -39,18 +39,27 @@ _IN_OUTAGE: Final[dict[Kind, str]] = {
 
 def cause(found: Cause) -> str:
     """A cause as a clause: ``bank-a was absent``. Different causes can have the same clause."""
+    return brief_cause(found) + outage_of(found)
+
+
+def outage_of(found: Cause) -> str:
+    """The end of a cause's clause, which describes its outage; empty if it has none."""
+    return f" ({found.outage})" if found.outage else ""
+
+
+def brief_cause(found: Cause) -> str:
+    """A cause as a clause, without the description of its outage."""
     clause = "{censor} censored {party}" if found.censor else _CAUSES[found.kind]
     if found.outage and found.kind == "absent":
-        clause += ", and then the network was out ({outage})"
+        clause += ", and then the network was out"
     elif found.outage:
-        clause = _IN_OUTAGE.get(found.kind, clause) + " ({outage})"
+        clause = _IN_OUTAGE.get(found.kind, clause)
     *first, last = found.parties
     parties = f"{', '.join(first)} and {last}" if first else last
     return clause.format(
         type=found.type,
         party=names(found.parties) if first[NODES_NAMED - 1 :] else parties,
         was="were" if first else "was",
-        outage=found.outage,
         censor=found.censor,
     )
 

@@ -101,13 +101,11 @@ class Join:
         delay = causes.of_delay(step, row.due.at_us if row.outcome == "late" else None)
         if effect in ("late", "delayed") or (is_harm and row.outcome == "late"):
             return delay or causes.of_change(step) or Cause("unknown")
+        steps, accounts = (origin.step if origin else None, step), (account, *row.sides(account))
         ranked = [
             causes.of_unsold(row.reference) if row.kind == "auction" else None,
-            joint(map(causes.of_change, (origin.step if origin else None, step))),
-            *chain.from_iterable(
-                self.holding_causes.get((it, row.asset), ())
-                for it in (account, *row.sides(account))
-            ),
+            joint(causes.of_change(it, accounts) for it in steps),
+            *chain.from_iterable(self.holding_causes.get((it, row.asset), ()) for it in accounts),
             delay,
         ]
         return next((it for it in ranked if it and it.kind != "unknown"), Cause("unknown"))

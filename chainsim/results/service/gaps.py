@@ -236,7 +236,10 @@ class Gaps:
             can_meet = conduct.joins_early or self._returned_in_one_round
             kind = "next-round" if can_meet and not conduct.resends else "rounds-apart"
         elif self._replaced and blockage.state == "no-quorum":
-            return self._stall(self._since_us, from_us, until_us, self._replaced)
+            reason = self._replaced
+            if reason.kind == "leader-out" and reason.nodes[0] in self._blockages.working:
+                reason = Reason("leader-abandoned", reason.nodes)  # it is back with the quorum
+            return self._stall(self._since_us, from_us, until_us, reason)
         return [Period("stalled", from_us, until_us, reason=Reason(kind))]
 
     def _stall(

@@ -104,7 +104,10 @@ def run(place: Path, text: str, *settings: str) -> Observed:
     [
         ('kind = "crash", node = "city:nairobi"', IN_NAIROBI.format("down")),
         ('kind = "isolate", node = "city:nairobi"', IN_NAIROBI.format("cut off")),
-        ('kind = "partition", groups = [["city:nairobi"]]', IN_NAIROBI.format("cut off")),
+        (
+            'kind = "partition", groups = [["city:nairobi"]]',
+            IN_NAIROBI.format("apart from the rest when the network was split"),
+        ),
         (
             'kind = "pause", nodes = ["cb", "west"]',
             "Two of four validators were paused (Central Bank and west), and three are needed.",
@@ -278,7 +281,7 @@ def test_an_outage_of_a_party_has_its_times_and_all_requests_that_waited(tmp_pat
         '"west", role = "bank"', '"court", role = "licensor"'
     )
     observed = run(tmp_path, text.replace('"west"', '"court"'), "duration=8s")
-    assert "The machines of fund were down for 4.5 s, from 1.5 s to 6 s" in cause(observed)
+    assert "The client of fund was down for 4.5 s, from 1.5 s to 6 s" in cause(observed)
     story = narrative(observed.summary, requests=observed.requests)
     assert "2 transactions waited up to 4 s while" in story.answered
     assert "the licensing authority" in table_of(observed, "payees"), "though it is no validator"

@@ -297,6 +297,7 @@ def test_narrative_of_an_older_summary_omits_unrecorded_figures() -> None:
     ("groups", "words"),
     [
         ((("mof", "a", "b"), ("sbp", "sbp.desk")), "the central bank was cut off from the others"),
+        ((("sbp",), ("mof",)), "the network was split, with the central bank on one side"),
         ((("city:Cebu",),), "Cebu was cut off from the others"),
         ((("mof",), ("sbp",), ("a",)), "connections failed between parts of the network"),
     ],
@@ -328,3 +329,8 @@ def test_phrases_of_faults_and_checks_are_free_of_jargon() -> None:
     words += MISSED.values()
     words += [str(narrative(run)) for run in (QUIET, STUCK, FORKED)]
     assert [text for text in words if JARGON.search(text)] == []
+
+
+def test_narrative_tells_a_client_from_the_validator_of_its_institution() -> None:
+    fault = FaultLine(kind="crash", nodes=("a.desk", "b", "b.desk"), from_us=0)
+    assert "a's client and b were down" in narrative(replace(QUIET, faults=(fault,))).tried

@@ -161,19 +161,10 @@ def changed(changes: Changes, *, with_party: bool = True) -> str:
     return f"{costs[0].party} ends with {' and '.join(words)} ({count})"
 
 
-def cause(summary: Settlements) -> str:
-    """A phrase on the largest cause of what the faults did; empty if they did nothing."""
-    return _first_cause(summary.causes)
-
-
-def cause_of_balances(changes: Changes) -> str:
-    """A phrase on the cause of the largest changed balance; empty if there is none."""
-    return _first_cause([it.causes[0] for it in changes.balances if it.causes])
-
-
-def _first_cause(causes: Sequence[Cause]) -> str:
+def main_cause(causes: Sequence[Cause]) -> str:
+    """A phrase on the first of some causes, without the description of its outage."""
     label = "main cause" if len({cause.root for cause in causes}) > 1 else "cause"
-    return f"{label}: {changes_wording.cause(causes[0])}" if causes else ""
+    return f"{label}: {changes_wording.brief_cause(causes[0])}" if causes else ""
 
 
 def impact_figure(summary: Settlements, it: Impact, name: str) -> str:
