@@ -53,7 +53,8 @@ def test_relations_report_the_figures_and_money_that_a_real_outage_changes(monke
     assert "totals" in report
     assert any("totals" in phrase for phrase in breaches("equivalent", stopped, good, bad))
     assert breaches("worse", stopped, good, bad) == []
-    improved = breaches("worse", stopped, bad, good)
+    slower = bad._replace(figures=bad.figures | {"beside_throughput_ppm": "999999"})
+    improved = breaches("worse", stopped, slower, good)
     assert [phrase.split()[0] for phrase in improved] == [
         "time_down",
         "uptime_ppm",

@@ -71,6 +71,12 @@ def test_an_expected_refusal_changes_no_amount(expectation):
     faults = 'faults=[{kind="crash",nodes=["alder","cedar"],at="9h"}]'
     money = run(steps, f"expect={expectation}", faults).money
     assert (money.impacts[0].value_failed_or_late, money.impacts[0].value_on_others) == (1400, 700)
+    assert (money.count("due"), money.count("failed")) == (3, 3)
+
+
+def test_a_refusal_that_an_expectation_counts_has_failed_without_any_fault():
+    counted = 'expect={receipts=[{tx="TRANSFER",code="E_FREE_BAL",min=1}]}'
+    assert run(transfer(12, "elm", "birch", 7), counted).money.count("failed") == 1
 
 
 @pytest.mark.parametrize("kind", ["crash", "isolate"])

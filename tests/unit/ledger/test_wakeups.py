@@ -174,7 +174,7 @@ def test_audit_reports_every_queued_item_that_could_have_settled_but_did_not(
     found, right = [], []
 
     def compared(cycle: queues.Cycle) -> list[Any]:
-        found.append([it.what.split()[0] for it in omissions(cycle) if " waits, " in it.what])
+        found.append([it.arguments[0] for it in omissions(cycle) if it.check == queues.REFUSALS])
         right.append(could_settle(cycle._books))
         return []
 

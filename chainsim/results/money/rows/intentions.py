@@ -33,7 +33,10 @@ def _reference(step: RequestRow) -> Reference | None:
 
 
 class Intentions:
-    """The refusals that a scenario expects, and the steps that were never due."""
+    """The steps that are planned to be refused, and those that were never due.
+
+    Only the plan says what a step is meant to do. ``[expect]`` judges a run, and changes no amount.
+    """
 
     def __init__(self, requests: Requests, scenario: Scenario) -> None:
         self._requests: Final = requests
@@ -41,12 +44,6 @@ class Intentions:
             n for n, workload in enumerate(scenario.workload) if isinstance(workload, Market)
         }
         """The workloads that send near misses in order to have them refused."""
-        self._expected: Final = {
-            (gate.tx, gate.code, gate.sender)
-            for gate in scenario.expect.receipts
-            # A scenario that counts missed deadlines measures harm, and doesn't intend it.
-            if (gate.count or gate.min) and gate.code not in TOO_LATE
-        }
 
     def expected_refusal(self, step: RequestRow) -> str:
         """The code with which a step that has not succeeded is meant to be refused; else empty."""
@@ -59,8 +56,7 @@ class Intentions:
             return REPEAT
         if plan.workload in self._markets and code not in TOO_LATE:
             return step.code and code
-        names = (plan.type, code, None), (plan.type, code, plan.party)
-        return code if code == REPEAT or self._expected.intersection(names) else ""
+        return code if code == REPEAT else ""
 
     @cached_property
     def _first_uses(self) -> dict[Reference | None, RequestRow]:
