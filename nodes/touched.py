@@ -9,6 +9,8 @@ from typing import Final
 
 LOST: Final = "messages lost"
 HELD: Final = "messages held"
+WITHHELD: Final = "steps held back"
+"""Label for planned steps that a client did not try to send, because it was cut off."""
 DELAYED: Final = "messages delayed"
 COPIED: Final = "messages copied"
 DAMAGED: Final = "messages damaged"

@@ -132,7 +132,13 @@ class Simulation(Setup):
                 context.link_recovery_us,
             )
             availability = context.availability(world.faults.fault)
-            world.dispatch.keep_order(dispatcher, availability, self.recorder, context.block_limit)
+            world.dispatch.keep_order(
+                dispatcher,
+                availability,
+                self.recorder,
+                context.block_limit,
+                world.faults.interpreter.count_withheld,
+            )
 
     def _on_offered(self, record: Offered) -> None:
         """Tells the fault scheduler which request carries out a fault's own transaction."""

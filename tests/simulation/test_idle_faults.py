@@ -229,3 +229,12 @@ def test_a_cut_that_is_the_reason_for_an_outage_has_an_effect_even_if_nothing_cr
     summary = summarise(day, build(day).run(), 0)
     assert [it.origin.reason.kind for it in summary.service.outages()] == ["clients-cut-off"]
     assert [line.nothing for line in summary.faults] == ["", ""]
+
+
+@pytest.mark.slow
+def test_a_cut_that_makes_a_client_hold_back_its_step_has_an_effect() -> None:
+    cut = down("b", "8m", "14m").replace("crash", "isolate")
+    steps = script(pay("9m", "a", "b"), pay("10m", "b", "c"))
+    day = scenario(steps, down("a", "8m", "12m"), cut, duration="20m")
+    _, isolation = summarise(day, build(day).run(), 0).faults
+    assert (set(isolation.touched), isolation.nothing) == ({"steps held back"}, "")

@@ -20,6 +20,7 @@ from chainsim.simulation.dispatch.interface import (
     Effect,
     Event,
     Submit,
+    Withheld,
 )
 from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.resending import Resending
@@ -207,6 +208,7 @@ class Dispatcher:
             return False
         if is_offline:
             patience.expect(now_us, client)
+            self._effects.append(Withheld(client))
         elif not step.resumes_us:
             step.resumes_us = until_us
             self._effects.append(Alarm(until_us, "resume"))

@@ -7,12 +7,21 @@ from typing import Final
 
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
-from chainsim.simulation.dispatch.interface import Alarm, Appended, Conditions, Due, Event, Submit
+from chainsim.simulation.dispatch.interface import (
+    Alarm,
+    Appended,
+    Conditions,
+    Due,
+    Event,
+    Submit,
+    Withheld,
+)
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Record
 from consensus.messages import Batch
+from consensus.types import NodeId
 
 
 class DispatchDriver:
@@ -23,6 +32,7 @@ class DispatchDriver:
         self._dispatcher = Dispatcher(world.settings)
         self._availability: Availability | None = None
         self._block_limit: Callable[[Batch], str] = lambda _batch: ""
+        self._on_withheld: Callable[[int, NodeId], None] = lambda _now_us, _client: None
         self._planned = self._height = 0
 
     @property
@@ -36,11 +46,12 @@ class DispatchDriver:
         availability: Availability,
         recorder: Recorder,
         block_limit: Callable[[Batch], str],
+        on_withheld: Callable[[int, NodeId], None],
     ) -> None:
         """Use ``dispatcher`` for a plan with ordered steps, and tell it what ``recorder`` shows of
         the network and the ledger. Call it before the run. ``block_limit`` names the limit that a
-        full block has reached."""
-        self._block_limit = block_limit
+        full block has reached, and ``on_withheld`` learns when an offline client holds a step."""
+        self._block_limit, self._on_withheld = block_limit, on_withheld
         self._dispatcher, self._availability = dispatcher, availability
         availability.subscribe(recorder, self._on_record)
 
@@ -58,6 +69,8 @@ class DispatchDriver:
                 world.network.hosts[effect.client].submit(event.at_us, event_id, order)
             elif isinstance(effect, Alarm):
                 world.scheduler.push_far(effect.at_us, self._on_alarm, effect)
+            elif isinstance(effect, Withheld):
+                self._on_withheld(event.at_us, effect.client)
             else:
                 world.recorder.note(effect)
 

@@ -61,10 +61,16 @@ class Submit(msgspec.Struct, frozen=True, gc=False):
     cosigners: tuple[str, ...]
 
 
+class Withheld(msgspec.Struct, frozen=True):
+    """A step stays unsent because its client is offline, so no message meets the fault."""
+
+    client: NodeId
+
+
 Answer = records.Submitted | records.Final | records.Refused
 """A client has signed a submission, has its result, or has given it up."""
 Note = records.Offered | records.Held | records.Deferred | records.Awaited
 """A record to add to the trace."""
 
 Event = Due | Answer | Conditions | Appended | Alarm
-Effect = Submit | Alarm | Note
+Effect = Submit | Alarm | Withheld | Note

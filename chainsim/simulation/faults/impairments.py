@@ -61,7 +61,7 @@ def hindered(
         for rule, entries in groupby(window.links or (), itemgetter(2)):
             links = [entry[:2] for entry in entries]
             chance = max(rule.loss, rule.corrupt)
-            if rule.cut or rule.gate or rule.clog or chance >= CERTAIN:
+            if carries_nothing(rule):
                 for source, target in links:
                     cut[source, target] = None
                     if world.network.ORDERED:
@@ -112,6 +112,11 @@ def hindered(
         (shared_us, loss_ppm(shared)),
         tuple((types, named(links)) for types, links in dropped),
     )
+
+
+def carries_nothing(rule: LinkRule) -> bool:
+    """Whether no message passes a link while the rule applies."""
+    return bool(rule.cut or rule.gate or rule.clog) or max(rule.loss, rule.corrupt) >= CERTAIN
 
 
 def _client_links(

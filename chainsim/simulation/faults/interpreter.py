@@ -16,7 +16,7 @@ import msgspec
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.devices.clock import Clock
 from chainsim.simulation.devices.clock import Pace as ClockPace
-from chainsim.simulation.faults.impairments import hindered
+from chainsim.simulation.faults.impairments import carries_nothing, hindered
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import Host
 from chainsim.simulation.links import LinkRule
@@ -25,10 +25,11 @@ from chainsim.simulation.scheduler import INSTANCE_SHIFT, KERNEL
 from chainsim.simulation.settings import SimulationError
 from consensus.effects import Effect, TimerKey
 from consensus.events import Event
+from consensus.types import NodeId
 from nodes.byzantine import Options
 from nodes.hostile_clients import Tactics
 from nodes.node import Node
-from nodes.touched import HELD
+from nodes.touched import HELD, WITHHELD
 from scenarios.faults.primitives import (
     EVERYBODY,
     Freeze,
@@ -95,6 +96,18 @@ class Interpreter:
     def _on_free(self, now_us: int, _event_id: int, _host: Host) -> None:
         self._world.faults.ahead -= 1
         self._emit_impairments(now_us)
+
+    def count_withheld(self, now_us: int, client: NodeId) -> None:
+        """Count a step that an offline client holds back as an effect of the faults that cut it
+        off, as its lost request would have been."""
+        sender = self._world.network.hosts[client].instance
+        for window in self._active:
+            rules = (entry[2] for entry in window.links or () if entry[0] == sender)
+            if any(map(carries_nothing, rules)):
+                is_first = not window.touched.counts
+                window.touched.add(WITHHELD)
+                if is_first:
+                    self._emit_impairments(now_us)
 
     def _emit_impairments(self, now_us: int) -> None:
         hosts = self._world.hosts
