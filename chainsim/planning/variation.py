@@ -43,8 +43,9 @@ TOLERANCE: Final = Decimal("0.02")
 """A search ends when its interval is this small, relative to the upper bound."""
 _QUANTITY: Final = re.compile(r"([0-9]+(?:\.[0-9]+)?)\s*([^0-9.\s].*)?")
 _LIMIT: Final = re.compile(r"\s*(\w+)\s*(<=|>=|<|>|==|!=)\s*(\S.*?)\s*")
-Verdict = Literal["holds", "not judged", "unmet", "STALLS", "UNSAFE"]
-"""Outcome of a run's checks, expected or not, best first. ``unmet``: only an expectation fails."""
+Verdict = Literal["holds", "not judged", "screened", "unmet", "STALLS", "UNSAFE"]
+"""Outcome of a run's checks, expected or not, best first. ``unmet``: only an expectation fails.
+``screened``: only the market ran, so nothing was checked."""
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
@@ -87,6 +88,13 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Upper bounds of the ``rising`` metrics whose requests became final while the run settled."""
     money: Money = Money()
     """What was due and what became of it; ``verdict`` covers only checks and expectations."""
+    estimate: Money | None = None
+    """The result of the market alone, if this full run confirms a screened one."""
+
+    @property
+    def is_screened(self) -> bool:
+        """Whether only the market ran, so that the row knows nothing of consensus and latencies."""
+        return self.verdict == "screened"
 
     def figure(self, name: str) -> Measured | None:
         """The figure with this name; None if it is unknown."""
