@@ -17,7 +17,7 @@ def seconds(us: int | None) -> str:
     whole = (us + 500_000) // 1_000_000
     if whole < 600:
         return f"{whole} s"
-    if whole < 7200:
+    if whole < 3600:
         return "{} min {} s".format(*divmod(whole, 60)).removesuffix(" 0 s")
     return long_duration(us)
 
@@ -29,11 +29,11 @@ def _tenths(us: int, unit: int, places: int = 1) -> str:
 
 
 def long_duration(us: int) -> str:
-    """Like ``seconds``, but from five minutes on ``68 min``, ``4 h 2 min`` or ``3 d 5 h``."""
+    """Like ``seconds``, but from five minutes on ``48 min``, ``4 h 2 min`` or ``3 d 5 h``."""
     minutes = (us + 30_000_000) // 60_000_000
     if us < 300_000_000:
         return seconds(us)
-    if minutes < 120:
+    if minutes < 60:
         return f"{minutes} min"
     if minutes < 48 * 60:
         return "{} h {} min".format(*divmod(minutes, 60)).removesuffix(" 0 min")

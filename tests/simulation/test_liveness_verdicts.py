@@ -74,10 +74,10 @@ OUTAGE = {
 def test_recovery_delayed_by_doubled_round_timers_passes_and_is_explained_at_any_run_length(
     duration,
 ):
-    """The returning validators climb through rounds 0 to 10: 2 s x (2^11 - 1) is 68 minutes."""
+    """The returning validators climb through rounds 0 to 10: 2 s x (2^11 - 1) is 1 h 8 minutes."""
     code, line, _ = run(duration=duration, **OUTAGE)
     assert code == 0
-    assert "service resumed 68 min after the repair because round timers had doubled" in line
+    assert "service resumed 1 h 8 min after the repair because round timers had doubled" in line
 
 
 @pytest.mark.slow

@@ -297,7 +297,7 @@ def test_payment_that_fails_in_both_runs_is_not_attributed_to_the_outage():
     assert verdict(summary).startswith(
         "9,000.00 EUR failed to settle (1 transfer), also without the faults; no service"
     )
-    assert "10.00 EUR settled on time, but 60 min later than planned" in full_verdict(summary)
+    assert "10.00 EUR settled on time, but 1 h later than planned" in full_verdict(summary)
 
 
 def test_main_cause_is_that_of_the_largest_value_and_not_of_the_most_rows():
