@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from chainsim.api.table import Table
 from chainsim.exit_codes import Refused
-from chainsim.results.coalitions import smallest, to_fork, to_halt
+from chainsim.results.coalitions import cities_needed, smallest, to_fork, to_halt
 from chainsim.results.downtime.wording import cause
 from chainsim.runs.failover import yearly_downtime
 from consensus.types import max_byzantine, max_faulty, quorum_size
@@ -116,6 +116,7 @@ class Seats:
             "downtime": self.downtime.get(name),
             "fault_model": fault_model,
             "max_faulty": max_faulty(n, fault_model),
+            "cities_needed": cities_needed(n, fault_model),
         }
 
     def _unused(self, reliability: Reliability) -> Iterator[str]:

@@ -48,7 +48,7 @@ def command(
 
 def _show(found: Seats) -> None:
     from chainsim.terminal.downtime import assumptions_view, downtime_view
-    from chainsim.terminal.seats import committee_view
+    from chainsim.terminal.seats import committee_view, placement_warning
 
     console = output.console()
     for name, members in found.sets.items():
@@ -56,6 +56,8 @@ def _show(found: Seats) -> None:
             console.print()
         label = name if len(found.sets) > 1 else ""
         console.print(committee_view(members, label, found.fault_model))
+        if warning := placement_warning(members, found.fault_model):
+            console.print(warning, style="yellow")
         if found.downtime:
             console.print(downtime_view(found.downtime[name]))
     if found.downtime:

@@ -71,6 +71,13 @@ def to_fork(n: int, fault_model: Tolerance = "byzantine") -> int:
     return 1 if fault_model == "crash" else 2 * quorum_size(n) - n
 
 
+def cities_needed(n: int, fault_model: Tolerance = "byzantine") -> int | None:
+    """The fewest cities in which ``n`` validators keep a quorum after the loss of any one city;
+    None if the quorum needs every validator."""
+    spare = to_halt(n, fault_model) - 1
+    return -(-n // spare) if spare else None
+
+
 def smallest(groups: Iterable[str], needed: int) -> tuple[Coalition, ...]:
     """The sets of groups (such as cities) that control ``needed`` validators with none to spare.
 

@@ -11,7 +11,7 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.coalitions import Coalition, smallest, to_fork, to_halt
+from chainsim.results.coalitions import Coalition, cities_needed, smallest, to_fork, to_halt
 from consensus.types import Tolerance, max_faulty, quorum_size
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Validator
@@ -45,6 +45,24 @@ def committee_view(
     return Group(
         Text(f"{change}: {facts}" if change else facts),
         Padding(table, (0, 0, 0, 2)),
+    )
+
+
+def placement_warning(members: Sequence[Validator], fault_model: Tolerance) -> str:
+    """Explains why no move between the validators' cities lets the network survive the loss of each
+    city; empty if some placement does, or if there is only one city."""
+    n, cities = len(members), len({member.city for member in members})
+    needed = cities_needed(n, fault_model)
+    if cities == 1 or (needed and needed <= cities):
+        return ""
+    reason = (
+        f"A city may host at most {to_halt(n, fault_model) - 1}, so they need {needed} cities."
+        if needed
+        else "The quorum needs all of them, so add validators."
+    )
+    return (
+        f"No placement of {n} validators in these {cities} cities survives the loss of each city. "
+        + reason
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -152,3 +153,29 @@ def test_failover_takes_an_extra_timeout_if_two_successive_leaders_share_the_fai
     one, two = found["current"]["downtime"]["failovers"]
     assert (two["leaders_in_a_row"], two["failed_name"]) == (2, "dubai")
     assert 1.8e6 < two["gap_us"] - one["gap_us"] < 4.5e6
+
+
+@pytest.mark.parametrize(
+    ("cities", "protocol", "needed", "remedy"),
+    [
+        ("aaabbcc", "pbft", 4, "at most 2, so they need 4 cities"),
+        ("aaaabcd", "pbft", 4, None),
+        ("aabcd", "pbft", 5, "at most 1, so they need 5 cities"),
+        ("abc", "raft", 3, None),
+        ("aaabb", "raft", 3, "at most 2, so they need 3 cities"),
+        ("ab", "raft", None, "add validators"),
+    ],
+)
+def test_seats_says_when_no_placement_survives_the_loss_of_each_city(
+    chainsim: Chainsim, cities: str, protocol: str, needed: int | None, remedy: str | None
+) -> None:
+    validators = ",".join(f'{{id="v{n}",city="{city}"}}' for n, city in enumerate(cities))
+    Path("placed.toml").write_text(
+        f'schema = 3\nname = "placed"\nduration = "1s"\nvalidators = [{validators}]\n'
+        f'consensus.protocol = "{protocol}"\n'
+        'network.latency = { kind = "constant", value = "2ms" }\n'
+    )
+    shown = chainsim("seats", "placed.toml", COLUMNS="200").stdout
+    assert remedy in shown if remedy else "No placement" not in shown
+    report = json.loads(chainsim("seats", "placed.toml", "--json").stdout)
+    assert report["current"]["cities_needed"] == needed
