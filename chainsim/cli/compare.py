@@ -155,9 +155,9 @@ def _show(compared: Comparison, *, everything: bool) -> None:
     if compared.words:
         console.print(Text(f"{compared.words}\n"))
     rows = compared.rows if everything else compared.differing
-    money = [row for row in rows if row.section == MONEY]
+    money = [row for row in compared.rows if row.section == MONEY] if rows else []
     items = sum(row.itemises_money for row in rows)
-    is_folded = not everything and items > (0 if money else MAX_ITEMS)
+    is_folded = not everything and items > (0 if any(not it.equal for it in money) else MAX_ITEMS)
     others = [it for it in rows if it.section != MONEY and not (is_folded and it.itemises_money)]
     for group in filter(None, (money, others)):  # amounts need wider columns than the rest
         for part in _sections(group, compared.runs, console.width):

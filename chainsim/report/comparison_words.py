@@ -6,10 +6,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from chainsim.report.compared_money import has_like_money, money_sentences
 from chainsim.report.narrative import holdings
 from chainsim.report.plain_words import listed, plain
-from chainsim.results.money.summary import wording
-from chainsim.results.money.summary.values import Column
 from chainsim.results.outcome import outcome_of
 from chainsim.results.summary import RunSummary
 from scenarios.metrics import METRICS
@@ -20,6 +19,9 @@ MAX_SETTINGS: Final = 2
 ALIKE_US: Final = 100_000
 """Users don't notice smaller differences between durations."""
 
+CAPTIONS: Final = ("name", "title", "description")
+"""The settings that have no effect on a run."""
+
 PART: Final = re.compile(r"((?:faults|workload)\[\d+\])\..*")
 """Matches the path of a field within a fault or a workload."""
 
@@ -27,33 +29,20 @@ PART: Final = re.compile(r"((?:faults|workload)\[\d+\])\..*")
 def in_words(
     names: Sequence[str], summaries: Sequence[RunSummary], settings: Sequence[tuple[str, ...]]
 ) -> str:
-    """Summarises each run's outcome for users, then the differing settings. Each item of
-    ``settings`` is a name followed by its value in each run."""
+    """Summarises each run's money, its outcome for users, and then the differing settings. Each
+    item of ``settings`` is a name followed by its value in each run."""
+    changes = _changes(settings)
+    is_related = len({it.scenario for it in summaries}) == 1 or len(changes) <= MAX_SETTINGS + 1
+    is_alike = is_related and len({(it.seed, it.version, it.world) for it in summaries}) == 1
+    is_change = is_alike and len(names) == 2 and bool(changes) and "duration" not in changes
+    money = list(money_sentences(names, summaries, is_change=is_change))
     contrasts = list(_contrasts(summaries))
     clauses = [f"{name}: {', '.join(own)}" for name, *own in zip(names, *contrasts, strict=True)]
-    service = "; ".join(clauses) if contrasts else ""
-    if not has_like_money(summaries):
-        limits = (wording.SOURCES[it.money.source] for it in summaries)
-        name, limit = next(it for it in zip(names, limits, strict=True) if it[1])
-        caveat = f"Money is not compared with {name}: {limit}"
-        service = f"{service}. {caveat}" if service else caveat
-    return f"{service or 'Users were served alike'}. {_differing_settings(summaries, settings)}."
-
-
-def has_like_money(summaries: Sequence[RunSummary]) -> bool:
-    """Whether the runs' totals count the same kinds of settlement, so that they can be compared."""
-    return len({it.money.source for it in summaries if it.has_assets}) <= 1
-
-
-def _harms(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
-    """Yields one phrase per run on failed money, and on late money, if the runs differ in it."""
-    verbs: dict[Column, str] = {"failed": "failed to settle"}
-    if any("late" in outcome_of(it).concerns for it in summaries):
-        verbs["late"] = "settled late"
-    for column, verb in verbs.items():
-        values = [wording.values(it.money, column) for it in summaries]
-        if len(set(values)) > 1:
-            yield [f"{it or 'nothing'} {verb}" for it in values]
+    service = ["; ".join(clauses)] if contrasts else [] if money else ["Users were served alike"]
+    cause = (
+        _differing(summaries, changes) if is_related else "These are runs of different scenarios"
+    )
+    return "\n".join(". ".join(line) + "." for line in (money, [*service, cause]) if line)
 
 
 def _safety(summary: RunSummary) -> str:
@@ -65,15 +54,13 @@ def _safety(summary: RunSummary) -> str:
 
 
 def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
-    """For each aspect in which the runs differ (holdings, money, or a figure that all recorded),
+    """For each aspect in which the runs differ (holdings, or a figure that all recorded),
     yields one phrase per run. A violation of safety is mentioned even if all runs have it."""
-    is_like = has_like_money(summaries)
-    harms = list(_harms(summaries)) if is_like else []
+    is_like = has_like_money(summaries) and not any(it.money.count("failed") for it in summaries)
     states = [holdings(it) if it.has_assets else _safety(it) for it in summaries]
     is_unsafe = any("safety" in outcome_of(it).violated for it in summaries)
-    if is_unsafe or (is_like and not harms and len(set(states)) > 1):
+    if is_unsafe or (is_like and len(set(states)) > 1):
         yield states
-    yield from harms
     measured = [summary.measured for summary in summaries]
     for name, metric in METRICS.items():
         if metric.plain and all(name in own for own in measured):
@@ -83,19 +70,20 @@ def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
                 yield [f"{run.measured[name]} {plain(run, name)}" for run in summaries]
 
 
-def _differing_settings(
-    summaries: Sequence[RunSummary], settings: Sequence[tuple[str, ...]]
-) -> str:
-    if len({summary.scenario for summary in summaries}) > 1:
-        return "These are runs of different scenarios"
-    found: dict[str, str] = {}
-    for name, *values in settings:
+def _changes(settings: Sequence[tuple[str, ...]]) -> dict[str, str]:
+    """The differing settings, each with its values in brackets. A fault or workload is one."""
+    changes: dict[str, str] = {}
+    for name, *values in (it for it in settings if it[0] not in CAPTIONS):
         part = PART.fullmatch(name)
         if part is None or name.endswith(".kind"):
-            found[part[1] if part else name] = f" ({' / '.join(v.strip('()') for v in values)})"
+            changes[part[1] if part else name] = f" ({' / '.join(v.strip('()') for v in values)})"
         else:
-            found.setdefault(part[1], "")
-    words = [f"{name}{values}" for name, values in found.items()]
+            changes.setdefault(part[1], "")
+    return changes
+
+
+def _differing(summaries: Sequence[RunSummary], changes: dict[str, str]) -> str:
+    words = [f"{name}{values}" for name, values in changes.items()]
     if len(words) > MAX_SETTINGS + 1:
         words[MAX_SETTINGS:] = [f"{len(words) - MAX_SETTINGS} more settings"]
     if words:

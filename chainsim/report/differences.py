@@ -18,7 +18,8 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.report import compared_amounts
-from chainsim.report.comparison_words import has_like_money, in_words
+from chainsim.report.compared_money import has_like_money
+from chainsim.report.comparison_words import in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.results.measured import FORMATS
@@ -82,7 +83,7 @@ class Comparison(msgspec.Struct, frozen=True):
     rows: tuple[Row, ...]
     partings: tuple[Divergence, ...]
     words: str = ""
-    """Plain-language summary of the differences; empty if there are none."""
+    """Plain-language summary; empty for equal runs in which no money failed or was late."""
 
     @property
     def differing(self) -> tuple[Row, ...]:
@@ -110,7 +111,9 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
         rows = [row for row in rows if row.section != "checks" or row.name not in added]
     partings = tuple(_divergences(folders, summaries, names))
     compared = Comparison(names, (*settings, *rows), partings)
-    if compared.equal:
+    if compared.equal and not any(
+        it.money.count("failed") + it.money.count("late") for it in summaries
+    ):
         return compared
     changed = [(row.name, *row.shown) for row in settings if not row.equal]
     return msgspec.structs.replace(compared, words=in_words(names, summaries, changed))

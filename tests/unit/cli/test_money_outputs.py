@@ -131,7 +131,7 @@ def test_compare_leads_with_money_and_folds_its_details(chainsim, outage):
     calm = api.run(MARKET, {"faults": []}, out="runs")
     command = ("compare", str(calm.folder), str(outage.folder), "--label", "A", "--label", "B")
     done = chainsim(*command)
-    assert "B: 700 JPY failed to settle, 950.25 EUR settled late" in " ".join(lines_of(done))
+    assert "B: 700 JPY failed to settle and 950.25 EUR settled late" in " ".join(lines_of(done))
     assert "≠ EUR late 0 950.25 EUR (1)" in lines_of(done)
     assert "obligations.totals" not in done.stdout
     assert "obligations.totals" in chainsim(*command, "--all").stdout
