@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import decimal
+from bisect import bisect_right
 from collections.abc import Iterator
-from typing import Final
+from itertools import accumulate
+from typing import Final, Literal
 
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Account
@@ -11,6 +14,7 @@ from nodes.ledger.transactions import Money as Quantity
 from nodes.ledger.transactions import PaymentQueue, Transfer
 from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import AccountId
+from scenarios.rng import Stream
 from scenarios.units import Amount, Duration, Money, parse_amount
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
@@ -19,6 +23,8 @@ _SENDERS = ("dealer", "sbp")
 """Roles that may always transfer; a VASP may while it is licensed."""
 SMALLEST: Final = "1.00 PKR"
 LARGEST: Final = "1000.00 PKR"
+_RESOLUTION: Final = 10**12
+"""The integer that stands for 1 in weights and random fractions."""
 
 
 class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
@@ -39,6 +45,13 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
     """Whether payments wait in the ledger's queue until they are funded or netted."""
     deadline: Duration | None = None
     """With ``queue``: the time from sending a payment to its expiry. Left out: no expiry."""
+    amounts: Literal["uniform", "log-normal"] | None = None
+    """The distribution of amounts. Log-normal ones have a heavy tail: their median is the geometric
+    mean of ``smallest`` and ``largest``, which lie three standard deviations from it. Left out:
+    uniform."""
+    shares: Literal["equal", "zipf"] | None = None
+    """The accounts' shares of the payments. With ``"zipf"``, the nth of them in the order of
+    genesis has the weight 1/n, as payer and as payee. Left out: equal."""
 
     def _limits(self, genesis: Genesis) -> tuple[Amount, Amount]:
         """The smallest and the largest amount."""
@@ -65,11 +78,15 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
         stream = context.stream("transfers")
         accounts = self.accounts(context.genesis)
         low, high = self._limits(context.genesis)
-        for at_us in self.arrival_times(context):
-            first = stream.below(len(accounts))
-            second = (first + 1 + stream.below(len(accounts) - 1)) % len(accounts)
+        draw_pairs = _zipf_pairs if self.shares == "zipf" else _uniform_pairs
+        draw_amounts = _log_normal_amounts if self.amounts == "log-normal" else _uniform_amounts
+        for at_us, (first, second), amount in zip(
+            self.arrival_times(context),
+            draw_pairs(stream, len(accounts)),
+            draw_amounts(stream, low.minor, high.minor),
+            strict=False,
+        ):
             source, target = accounts[first], accounts[second]
-            amount = low.minor + stream.below(high.minor - low.minor + 1)
             body = self._payment(at_us, source.id, target.id, Quantity(low.asset, amount))
             yield Submission.of(at_us, source.owner, body)
 
@@ -108,3 +125,40 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
             yield ScenarioError(
                 where, f"transfers need two accounts that hold {low.asset} and may send it"
             )
+
+
+def _uniform_pairs(stream: Stream, count: int) -> Iterator[tuple[int, int]]:
+    """Yield pairs of different indexes below ``count``, all equally likely."""
+    while True:
+        first = stream.below(count)
+        yield first, (first + 1 + stream.below(count - 1)) % count
+
+
+def _zipf_pairs(stream: Stream, count: int) -> Iterator[tuple[int, int]]:
+    """Yield pairs of different indexes below ``count``, where the nth has the weight 1/n.
+
+    A pair is as likely as its reverse, so that no account gains or loses cash on average.
+    """
+    bounds = list(accumulate(_RESOLUTION // rank for rank in range(1, count + 1)))
+    while True:
+        first, second = (bisect_right(bounds, stream.below(bounds[-1])) for _ in range(2))
+        if first != second:
+            yield first, second
+
+
+def _uniform_amounts(stream: Stream, low: int, high: int) -> Iterator[int]:
+    while True:
+        yield stream.between(low, high)
+
+
+def _log_normal_amounts(stream: Stream, low: int, high: int) -> Iterator[int]:
+    """Yield amounts from ``low`` to ``high`` whose logarithms are nearly normal.
+
+    The mean of three uniform numbers is bell-shaped, and ends three standard deviations from its
+    centre. Unlike those of floats, ``ln`` and ``exp`` of decimals are the same on every platform.
+    """
+    exact = decimal.Context(prec=19, rounding=decimal.ROUND_HALF_EVEN)
+    step = exact.divide(exact.ln(exact.divide(high, low)), 3 * _RESOLUTION)
+    while True:
+        steps = sum(stream.below(_RESOLUTION) for _ in range(3))
+        yield round(exact.multiply(low, exact.exp(exact.multiply(step, steps))))

@@ -11,7 +11,7 @@ from tests.cases import sized, slow_if
 from tools.acceptance.scenarios import FAST, play
 
 SEED = 4
-LONG = ("crash-while-paying-10000", "lossy-100-validators")
+LONG = ("crash-while-paying-10000", "lossy-100-validators", "national-day")
 """The longest scenarios, which ``make scenarios`` runs."""
 NAMES = [name for name in loader.shipped() if name not in LONG]
 RUN_ELSEWHERE = {

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import datetime
+import math
+import statistics
+from collections import Counter
 from functools import partial
 from pathlib import Path
 
@@ -30,7 +33,7 @@ from scenarios.schema import Scenario
 from scenarios.workload import Submission
 from scenarios.workload.auction import Auction, bid_log
 from scenarios.workload.bodies import read_body
-from tests.unit.scenarios.bare_market import number
+from tests.unit.scenarios.bare_market import number, receipts_of
 
 DATA = Path(__file__).parents[3] / "scenarios" / "data"
 
@@ -71,6 +74,17 @@ def test_request_numbers_count_from_1_for_each_client() -> None:
     assert all(counts == list(range(1, len(counts) + 1)) for counts in numbers.values())
 
 
+@pytest.mark.slow
+def test_cash_of_the_national_day_is_scarce_but_settles_everything_without_faults() -> None:
+    receipts = receipts_of(load("national-day"))
+    types = Counter(receipt.type for receipt in receipts)
+    assert {receipt.code for receipt in receipts} == {"OK"}
+    assert types["PAYMENT_QUEUE"] == types["PAYMENT_SETTLE"] == 15_000
+    assert types["AUCTION_SETTLE"] == types["COUPON_PAY"] == 1
+    settling = {receipt.height for receipt in receipts if receipt.type == "PAYMENT_SETTLE"}
+    assert len(settling) < 14_700, "hundreds of payments wait for a later block"
+
+
 def transfers(**changes: str) -> Scenario:
     settings = "".join(f"{name} = {value}\n" for name, value in changes.items())
     return load_text(
@@ -88,6 +102,24 @@ class TestTransfers:
     def test_fractional_transfer_interval_accumulates_no_rounding_error(self) -> None:
         scenario = transfers(rate='"7/m"', start='"0s"', stop='"30s"')
         assert [s.at_us for s in plan(scenario)] == [0, 8_571_428, 17_142_857, 25_714_285]
+
+    def test_log_normal_amounts_span_six_standard_deviations(self) -> None:
+        scenario = transfers(
+            rate='"200/s"', stop='"11s"', amounts='"log-normal"', largest='"1000000.00 PKR"'
+        )
+        sent = [body for body in bodies(scenario, "TRANSFER") if isinstance(body, Transfer)]
+        digits = [math.log10(body.amount.amount / 100) for body in sent]
+        assert 0 <= min(digits) < max(digits) <= 6
+        assert statistics.median(digits) == pytest.approx(3, abs=0.1)
+        assert statistics.stdev(digits) == pytest.approx(1, abs=0.05)
+
+    def test_zipf_shares_weight_payers_and_payees_alike(self) -> None:
+        between = '["dealer-a/cash", "dealer-b/cash", "dealer-c/cash"]'
+        scenario = transfers(rate='"240/s"', stop='"11s"', shares='"zipf"', between=between)
+        sent = [body for body in bodies(scenario, "TRANSFER") if isinstance(body, Transfer)]
+        pairs = Counter(body.source[7] + body.target[7] for body in sent)
+        expected = {"ab": 600, "ba": 600, "ac": 400, "ca": 400, "bc": 200, "cb": 200}
+        assert pairs == pytest.approx(expected, abs=50)
 
     def test_transfers_use_only_the_configured_amounts_and_accounts(self) -> None:
         scenario = transfers(
