@@ -52,6 +52,17 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
         number = self._days.number_at(at_us)
         return self.of_day(number + (at_us >= self.of_day(number)[1]))[1]
 
+    def extended(self, close_us: int, extension_us: int = CLOCK_DAY_US) -> int:
+        """A close, postponed by some time on the market's clock, but at most until midnight."""
+        start_us, length_us = self._days.span_us(self._days.number_at(close_us - 1))
+        clock_us = min(self._times_us[1] + extension_us, CLOCK_DAY_US)
+        return start_us + clock_us * length_us // CLOCK_DAY_US
+
+    def extension_until(self, close_us: int, at_us: int) -> int:
+        """The shortest extension that postpones a close until ``at_us``; see ``extended``."""
+        start_us, length_us = self._days.span_us(self._days.number_at(close_us - 1))
+        return max(0, -((start_us - at_us) * CLOCK_DAY_US // length_us) - self._times_us[1])
+
     def periods(self, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
         """Yield the start and the end of each open period between two times."""
         for opens_us, closes_us in map(self.of_day, count(self._days.number_at(from_us))):

@@ -59,6 +59,10 @@ class Calendar(Table, frozen=True, kw_only=True):
     hours: Hours | None = None
     """The market's opening hours on each business day. Uptime and rates count only them, and the
     close is the cut-off for payments and obligations. Left out: the whole day."""
+    extension: Duration | None = None
+    """The longest time for which the operator keeps a day open after the close of ``hours``, while
+    settlements of that day are outstanding. They then keep their value date. It must end by
+    midnight, and a compressed day scales it. Left out: every day closes on time."""
 
 
 @with_settings(Limits)

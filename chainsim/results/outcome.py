@@ -51,6 +51,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "changed": run.changes is not None and run.changes.balance_count > 0,
         "open": run.ended != "interrupted" and bool(run.value_date.waiting and money.count("open")),
         "missed-bids": run.money.missed_bids > 0,
+        "extended": bool(run.money.extension and run.money.extension.used_us),
         "outage": is_long,
         "short-outages": not is_long and run.service.time_us(*OUTAGE_STATES) >= LONG_OUTAGE_US,
         "doubt": any(check.doubt for check in checks),

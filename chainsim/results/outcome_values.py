@@ -13,6 +13,7 @@ Concern = Literal[
     "changed",
     "open",
     "missed-bids",
+    "extended",
     "dropped",
     "outage",
     "short-outages",
@@ -23,7 +24,8 @@ Concern = Literal[
 ]
 """A fact that leads the verdict although no check fails, most serious first. ``unpaid``, ``failed``
 and ``late`` are outcomes of settlements; ``changed`` means that the faults changed a balance, and
-``open`` that money which was planned to move by the end still waits."""
+``open`` that money which was planned to move by the end still waits. ``extended`` means that the
+operator kept a day open after its close."""
 Failure = Literal["safety", "liveness"]
 
 

@@ -52,6 +52,8 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
             outcome := cut_off_outcome(batch)
         ):
             close_us, settled_us = clock.cut_off(row.due_us), batch.settled_us
+            if clock.hours and batch.due.overtime:
+                close_us = clock.hours.extended(close_us, clock.extension_us)
         yield (
             *(row.client, party, ticket, row.number or None, row.type),
             *(

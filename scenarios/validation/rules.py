@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from consensus.types import Tolerance, max_faulty
 from nodes.ledger.genesis import Genesis
+from scenarios.business_days import CLOCK_DAY_US
 from scenarios.cities import CityMatrix, city_matrix, format_pairs, matrix_names, own_matrix
 from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
 from scenarios.faults import Fault
@@ -41,7 +42,7 @@ from scenarios.schema import (
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import inline
-from scenarios.units import PPM, UnitError
+from scenarios.units import PPM, UnitError, parse_hours, show_duration
 from scenarios.validation.clients import reply_problems, room_problems
 from scenarios.validation.expect import expect_problems
 from scenarios.validation.faults import fault_problems
@@ -255,6 +256,18 @@ def _missing_pairs(scenario: Scenario, *, has_clients: bool) -> Iterator[Scenari
         yield ScenarioError("network.latency", f"no latency for {format_pairs(needed)}; {remedy}")
 
 
+def _extension(scenario: Scenario) -> Iterator[ScenarioError]:
+    hours, extension_us = scenario.calendar.hours, scenario.calendar.extension
+    if not extension_us:
+        return
+    if hours is None:
+        remedy = 'set calendar.hours, such as "07:00-18:00"'
+        yield ScenarioError("calendar.extension", f"there is no close to extend; {remedy}")
+    elif extension_us > (left_us := CLOCK_DAY_US - parse_hours(hours)[1]):
+        remedy = f"expected at most {show_duration(left_us)} after the hours {hours}"
+        yield ScenarioError("calendar.extension", f"a day can't cross midnight; {remedy}")
+
+
 def _times(scenario: Scenario) -> Iterator[ScenarioError]:
     if scenario.duration == 0:
         yield ScenarioError("duration", "expected a duration above zero")
@@ -264,6 +277,7 @@ def _times(scenario: Scenario) -> Iterator[ScenarioError]:
         opens_us, closes_us = OpeningHours(text, scenario.calendar.day).of_day(0)
         if opens_us == closes_us:
             yield ScenarioError("calendar.day", "the day is too short to contain calendar.hours")
+    yield from _extension(scenario)
     for path, fault in entries("faults", scenario.faults, Fault):
         for name in ("at", "until"):
             value = getattr(fault, name)

@@ -79,12 +79,15 @@ class BusinessClock:
         timed: bool = True,
         hours: OpeningHours | None = None,
         real_weeks: RealWeeks | None = None,
+        extension_us: int = 0,
     ) -> None:
         """``starts`` has each day's opening time. With ``timed``, the last day lasts ``day_us``.
-        ``real_weeks`` is the scenario's timetable if closed days take time."""
+        ``real_weeks`` is the scenario's timetable if closed days take time, and ``extension_us``
+        its ``calendar.extension``. All methods return regular closes, without that extension."""
         self.day_us: Final = day_us
         self.timed: Final = timed
         self.hours: Final = hours
+        self.extension_us: Final = extension_us
         self._days: Final = sorted(starts)
         self._starts: Final = sorted(starts.values())
         self.days: Final = real_weeks or DayGrid(day_us, self._starts)

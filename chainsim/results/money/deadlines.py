@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from chainsim.results.money.clock import BusinessClock, RealCalendar
-from chainsim.results.money.movement import Due, Lateness, Movement
+from chainsim.results.money.movement import Due, Lateness, Movement, Overtime
 from chainsim.results.money.summary.obligations import Outcome
 from nodes.ledger.closed_days import ClosedDays
 from scenarios.business_days import CLOCK_DAY_US
@@ -66,7 +66,7 @@ class Deadlines(NamedTuple):
 
     def _due(self, row: Movement) -> Due:
         clock, due = self.clock, row.due
-        day, limits_us = due.date, [due.at_us, self._real_end_us(due)]
+        day, limits_us = due.date, [self._real_end_us(due)]
         if (agreed_us := due.agreed_us) is not None and clock.timed:
             # After the close or on a closed day, it is the next business day's trade.
             if clock.hours or agreed_us not in clock.days:
@@ -79,8 +79,19 @@ class Deadlines(NamedTuple):
         requested_us = due.requested_us if clock.timed or not row.is_owed else None
         if requested_us is not None and (row.ended_us is None or clock.has_cut_off(requested_us)):
             limits_us.append(clock.cut_off(requested_us))
-        at_us = min([us for us in limits_us if us is not None and us < _NEVER_US], default=None)
-        return replace(due, date=day, at_us=at_us)
+        at_us = _earliest(due.at_us, day_end_us := _earliest(*limits_us))
+        overtime = self._overtime(row, at_us) if at_us and at_us == day_end_us else None
+        if overtime and clock.hours:
+            extended_us = clock.hours.extended(overtime.close_us, clock.extension_us)
+            at_us = min(extended_us, overtime.limit_us)
+        return replace(due, date=day, at_us=at_us, overtime=overtime)
+
+    def _overtime(self, row: Movement, due_us: int) -> Overtime | None:
+        """The time that an extension can give a row; None unless it is outstanding at a close."""
+        hours, has_ended = self.clock.hours, row.ending and (row.ended_us or 0) <= due_us
+        if hours is None or has_ended or hours.close_after(due_us - 1) != due_us:
+            return None
+        return Overtime(due_us, min(hours.extended(due_us), row.due.at_us or _NEVER_US))
 
     def _real_end_us(self, due: Due) -> int | None:
         """The real end of a row's payment day; None if only the ledger's days count."""
@@ -90,3 +101,7 @@ class Deadlines(NamedTuple):
         if due.agreed_us is not None:  # a trade without a date isn't due before it is agreed
             day = max(day, real.moment(due.agreed_us).date())
         return real.end_of(day, self.closed)
+
+
+def _earliest(*limits_us: int | None) -> int | None:
+    return min([us for us in limits_us if us is not None and us < _NEVER_US], default=None)

@@ -51,6 +51,14 @@ class Payout(msgspec.Struct, frozen=True, gc=False):
     """For those accounts: the frozen or reserved cash that they receive themselves."""
 
 
+class Overtime(NamedTuple):
+    """The period after a regular close in which an extension can keep a movement on time."""
+
+    close_us: int
+    limit_us: int
+    """Midnight, or the movement's own deadline if that is earlier."""
+
+
 class Due(msgspec.Struct, frozen=True, gc=False):
     """The limits on when a movement must settle."""
 
@@ -61,6 +69,8 @@ class Due(msgspec.Struct, frozen=True, gc=False):
     """For a payment: when it was requested. It is due by the end of that day."""
     agreed_us: int | None = None
     """For a trade without a settlement date: when it was to be agreed. It is due on that day."""
+    overtime: Overtime | None = None
+    """Set in the table if the movement is due at a close, and has not ended by then."""
 
 
 class Plan(msgspec.Struct, frozen=True, gc=False):

@@ -44,6 +44,8 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     clock: BusinessClock = BusinessClock({}, 0)
     tolerance_us: int = 0
     """The longest wait that is normal; a row that waits longer is delayed."""
+    until_us: int = 0
+    """The time up to which the rows are known: the end of the run or, if it is idle, of its day."""
     accounts: Mapping[str, Account] = {}
     currencies: Sequence[str] = ()
     units: Mapping[str, str] = {}
@@ -143,6 +145,7 @@ class SettlementLog:
             rows=[deadlines.judge(attempts.planned(trades.followed(row))) for row in rows],
             clock=clock,
             tolerance_us=self._tolerance_us,
+            until_us=deadlines.until_us,
             accounts=books.accounts,
             currencies=books.genesis.currencies,
             units={id_: unit_of(security.terms) for id_, security in books.securities.items()},
@@ -157,7 +160,12 @@ class SettlementLog:
         first, has_plan = books.genesis.first_business_day, self._openings is not None
         starts = starts_of(self._openings or (), self.register.opened, first, books.closed)
         clock = BusinessClock(
-            starts, scenario.calendar.day, timed=has_plan, hours=self._hours, real_weeks=self._weeks
+            starts,
+            scenario.calendar.day,
+            timed=has_plan,
+            hours=self._hours,
+            real_weeks=self._weeks,
+            extension_us=scenario.calendar.extension or 0,
         )
         end_us, until_us = max(now_us, requests.service.length_us), now_us
         if is_idle and has_plan:

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from chainsim.results.changes.values import MAX_CAUSES, Cause
 from chainsim.results.money.movement import Movement
+from chainsim.results.money.overtime import extension_of
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.subjects import in_turns, summarise
 from chainsim.results.money.summary.values import COLUMN_OF, Line, Part, Settlements, Sum, Usage
@@ -73,6 +74,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         missed_bids=endings["missed-auction"] + endings["replaced"],
         missed_orders=endings["replaced"] or msgspec.UNSET,
         impacts=table.impacts,
+        extension=extension_of(table) or msgspec.UNSET,
     )
 
 
@@ -128,7 +130,9 @@ def _has_missed_close(table: SettlementTable) -> bool:
     if hours is None or not late:
         return False
     return all(
-        hours.close_after(max(0, (row.due.at_us or 0) - 1)) <= (row.ended_us or 0) for row in late
+        row.due.overtime
+        or hours.close_after(max(0, (row.due.at_us or 0) - 1)) <= (row.ended_us or 0)
+        for row in late
     )
 
 

@@ -9,6 +9,7 @@ from typing import Final, Literal, cast, get_args
 import msgspec
 
 from chainsim.results.changes.values import Cause
+from chainsim.results.money.extension import Extension
 from chainsim.results.money.summary.obligations import FAILURES, Obligations, Outcome
 
 Column = Literal["due", "on_time", "late", "failed", "open"]
@@ -161,6 +162,8 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The number of orders that did not get into an offer which other orders filled."""
     impacts: tuple[Impact, ...] = ()
     """What the faults cost, the home currency first; empty without ``expect.beside``."""
+    extension: Extension | msgspec.UnsetType = msgspec.UNSET
+    """The extension of the day that was used or needed; set if rows were outstanding at a close."""
 
     def count(self, part: Part) -> int:
         """The number of rows of one part, in all assets."""

@@ -1,0 +1,85 @@
+"""The extension of the business day that a run used or would have needed, and its wording.
+
+Lengths are microseconds on the market's clock, like ``calendar.extension``, even if days are
+compressed. ``overtime`` derives the value from the table of settlements.
+"""
+
+from __future__ import annotations
+
+import datetime
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.text.quantities import long_duration, plural
+
+_MINUTE_US: Final = 60_000_000
+
+Kind = Literal["used", "needed", "impossible", "unknown"]
+"""Whether an extension lets all outstanding rows keep their value date.
+
+- used: that of the scenario did.
+- needed: the scenario has none, or too short a one; ``needed_us`` would have been enough.
+- impossible: a row failed, or was still unsettled at its own deadline or at midnight.
+- unknown: the run ended while a row could still settle on its day.
+"""
+
+
+class Extension(msgspec.Struct, frozen=True, kw_only=True):
+    """The rows that were outstanding at a regular close, and the time that they took after it."""
+
+    kind: Kind
+    date: datetime.date | None
+    """The day on which rows were outstanding for longest; None if the run doesn't open it."""
+    days: int
+    """The number of days with outstanding rows."""
+    outstanding: int
+    """The number of those rows, on all days."""
+    settled: int
+    """The number of them that an extension can save: they settled later on the same day."""
+    settled_within_us: int
+    """The shortest extension that saves the ``settled`` rows."""
+    needed_us: int | None
+    """The shortest extension that saves all rows; None if that is impossible or unknown."""
+    allowed_us: int
+    """``calendar.extension``; 0 without it."""
+    used_us: int
+    """The longest time for which a day was kept open, up to the end of the run."""
+
+
+def describe(extension: Extension) -> str:
+    """A clause such as "the day was extended by 31 min", without a capital or a full stop."""
+    if extension.kind == "used":
+        return _used(extension)
+    if not extension.used_us:
+        return _needed(extension)
+    return f"{_used(extension)}, but {_needed(extension)}"
+
+
+def _used(extension: Extension) -> str:
+    length = _length(min(_rounded_up(extension.used_us), extension.allowed_us))
+    if extension.days > 1:
+        return f"{extension.days:,} days were extended by up to {length}"
+    return f"the day was extended by {length}"
+
+
+def _needed(extension: Extension) -> str:
+    length = _length(_rounded_up(extension.settled_within_us))
+    rows = f"{plural(extension.outstanding, 'settlement')} outstanding at the close"
+    if extension.kind == "needed":
+        return f"an extension of {length} would have been needed"
+    if extension.kind == "unknown":
+        return "the run ended too early to tell what extension would have been needed"
+    if extension.settled:
+        return f"an extension of {length} saves only {extension.settled:,} of the {rows}"
+    return f"no extension up to midnight would have saved the {rows}"
+
+
+def _rounded_up(us: int) -> int:
+    """A length in whole minutes, so that a scenario which states it has enough."""
+    return -(-us // _MINUTE_US) * _MINUTE_US
+
+
+def _length(us: int) -> str:
+    minutes, rest_us = divmod(us, _MINUTE_US)
+    return long_duration(us) if rest_us or minutes >= 60 else f"{minutes} min"
