@@ -7,7 +7,7 @@ from itertools import groupby
 
 from consensus.messages import Batch, CoSignature, Request
 from nodes.ledger.execution import Ledger
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.receipts import BlockOutcome, Receipt
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.plan.submissions import submissions
@@ -25,12 +25,19 @@ def number(plan):
 
 def receipts_of(scenario: Scenario) -> list[Receipt]:
     """The receipts if the transactions of each planned time form one block, in random order."""
+    return [receipt for block in blocks_of(scenario) for receipt in block.receipts]
+
+
+def blocks_of(scenario: Scenario, interval_us: int = 1) -> list[BlockOutcome]:
+    """The outcomes if the transactions of each interval form one block, in random order."""
     keys = Keys(scenario.seed, "fast")
     genesis = make_genesis(scenario, keys)
     ledger, order = Ledger(genesis, None, keys.scheme.verifier()), Stream(scenario.seed, "order")
-    receipts: list[Receipt] = []
+    blocks = []
     plan = number(submissions(scenario, genesis, keys))
-    for at_us, planned in groupby(plan, key=lambda item: item[0].at_us):
+    for at_us, planned in groupby(
+        plan, key=lambda item: item[0].at_us // interval_us * interval_us
+    ):
         requests = []
         for item, count in planned:
             signers = {
@@ -42,8 +49,6 @@ def receipts_of(scenario: Scenario) -> list[Receipt]:
                 Request(genesis.hash, 0, item.party, count, item.operation, key, b"", cosigned)
             )
         order.shuffle(requests)
-        receipts += ledger.execute_block(
-            ledger.height + 1, 0, Batch(at_us, tuple(requests))
-        ).receipts
+        blocks.append(ledger.execute_block(ledger.height + 1, 0, Batch(at_us, tuple(requests))))
     assert not ledger.audit()
-    return receipts
+    return blocks

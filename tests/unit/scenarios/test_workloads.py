@@ -33,7 +33,7 @@ from scenarios.schema import Scenario
 from scenarios.workload import Submission
 from scenarios.workload.auction import Auction, bid_log
 from scenarios.workload.bodies import read_body
-from tests.unit.scenarios.bare_market import number, receipts_of
+from tests.unit.scenarios.bare_market import blocks_of, number
 
 DATA = Path(__file__).parents[3] / "scenarios" / "data"
 
@@ -76,13 +76,19 @@ def test_request_numbers_count_from_1_for_each_client() -> None:
 
 @pytest.mark.slow
 def test_cash_of_the_national_day_is_scarce_but_settles_everything_without_faults() -> None:
-    receipts = receipts_of(load("national-day"))
+    scenario = load("national-day", ["workload[0].fx_after=1h"])
+    blocks = blocks_of(scenario, interval_us=60_000_000)
+    receipts = [each for block in blocks for each in (*block.receipts, *block.system_receipts)]
     types = Counter(receipt.type for receipt in receipts)
     assert {receipt.code for receipt in receipts} == {"OK"}
     assert types["PAYMENT_QUEUE"] == types["PAYMENT_SETTLE"] == 15_000
     assert types["AUCTION_SETTLE"] == types["COUPON_PAY"] == 1
-    settling = {receipt.height for receipt in receipts if receipt.type == "PAYMENT_SETTLE"}
-    assert len(settling) < 14_700, "hundreds of payments wait for a later block"
+    delayed = sum(
+        int(dict(receipt.data)["queued_us"]) > 0
+        for receipt in receipts
+        if receipt.type == "PAYMENT_SETTLE"
+    )
+    assert 200 < delayed < 2_000
 
 
 def transfers(**changes: str) -> Scenario:
