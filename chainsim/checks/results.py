@@ -17,7 +17,7 @@ from nodes.ledger.references import REPEAT, shown_code
 from nodes.ledger.transactions import Body, decode
 
 ENVELOPE_CODES = frozenset({"E_SIG", "E_NONCE", "E_CHAIN", "E_EXPIRED", "E_SCHEMA"})
-"""Failures that don't use up the request number (docs/reference/ledger.md, Transactions)."""
+"""Failures that don't use up the request number (nodes/ledger/README.md, Transactions)."""
 
 
 class Outcome(msgspec.Struct, frozen=True, array_like=True):

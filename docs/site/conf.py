@@ -1,7 +1,7 @@
 """Sphinx's settings for ``make docs``, which builds the Markdown pages into a site.
 
 The source folder is the repository's root, so a relative link means the same as on a git host.
-The tables of ``docs/README.md`` are the navigation, and the table of modules in
+The sections of ``docs/README.md`` are the navigation, and the table of modules in
 ``docs/reference/public-api.md`` selects what the API reference covers.
 """
 
@@ -15,12 +15,13 @@ import chainsim
 
 DOCS = Path(__file__).parents[1]
 API = "docs/site/api"
+PACKAGES = ("chainsim", "consensus", "nodes", "scenarios", "tests", "tools")
 
 project = "chainsim"
 release = chainsim.__version__
 extensions = ["myst_parser", "sphinx.ext.autodoc"]
 root_doc = "README"
-include_patterns = ["*.md", "docs/**", "consensus/*/README.md", "tests/**.md", "tools/*.md"]
+include_patterns = ["*.md", "docs/**", *(f"{package}/**.md" for package in PACKAGES)]
 exclude_patterns = [".*", "build", "runs"]
 smartquotes = False
 highlight_language = "none"
@@ -50,16 +51,11 @@ html_copy_source = False
 
 
 def navigation() -> Iterator[str]:
-    """Yields a hidden table of contents for the introduction and each table of the index."""
-    introduction, *tables = re.split(r"\n\n(?=\|)", (DOCS / "README.md").read_text("utf-8"))
-    for part in (introduction, *tables):
-        caption = (
-            "" if part is introduction else f":caption: {part.split('|')[1].strip().title()}\n"
-        )
-        yield f"\n```{{toctree}}\n:hidden:\n{caption}\n"
-        if part is introduction:
-            yield "All pages <docs/README>\n"
-        for title, target in re.findall(r"\[([^]]+)\]\(([^)]+)\.md\)", part):
+    """Yields a hidden table of contents for each section of the index."""
+    yield "\n```{toctree}\n:hidden:\n\nAll pages <docs/README>\n```\n"
+    for section in (DOCS / "README.md").read_text("utf-8").split("\n## ")[1:]:
+        yield f"\n```{{toctree}}\n:hidden:\n:caption: {section.splitlines()[0]}\n\n"
+        for title, target in re.findall(r"\[([^]]+)\]\(([^)]+)\.md\)", section):
             page = (DOCS / target).resolve().relative_to(DOCS.parent.resolve()).as_posix()
             if page != root_doc:
                 yield f"{title[0].upper()}{title[1:]} <{page}>\n"

@@ -20,7 +20,7 @@ BUILDS: Final = (
     "borrowed",
     "mixed",
 )
-"""The ways to build a certificate; docs/reference/adversary.md describes them."""
+"""The ways to build a certificate; nodes/byzantine/README.md describes them."""
 RECENT_CERTIFICATES: Final = 6
 """The number of distinct certificates that are remembered for each shape."""
 RECENT_SIGNATURES: Final = 4096

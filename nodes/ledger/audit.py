@@ -1,4 +1,4 @@
-"""Checks a state against the invariants of docs/reference/ledger.md (1 to 6, 8, 9, 10 and 13).
+"""Checks a state against the invariants of nodes/ledger/README.md (1 to 6, 8, 9, 10 and 13).
 
 It reads the whole state, so it is for tests and checks, not for execution.
 """

@@ -28,7 +28,8 @@ from scenarios import loader
 from scenarios.schema import Scenario
 
 ROOT = Path(__file__).parents[2]
-PATTERNS = ("*.md", "docs/**/*.md", "consensus/*/README.md", "tests/**/*.md", "tools/*.md")
+FOLDERS = ("chainsim", "consensus", "docs", "nodes", "scenarios", "tests", "tools")
+PATTERNS = ("*.md", *(f"{folder}/**/*.md" for folder in FOLDERS))
 PAGES = tuple(sorted(page for pattern in PATTERNS for page in ROOT.glob(pattern)))
 
 FENCE = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)

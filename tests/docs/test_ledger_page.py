@@ -98,7 +98,8 @@ def test_ledger_page_lists_every_market_measure() -> None:
 
 
 def test_each_ledger_invariant_names_an_existing_check() -> None:
-    section = PAGE.split("\n## Invariants\n")[1].split("\n## ")[0]
+    rules = (ROOT / "nodes/ledger/README.md").read_text(encoding="utf-8")
+    section = rules.split("\n## Invariants\n")[1].split("\n## ")[0]
     rows = re.findall(r"^\| (\d+) \|.*\| `([a-z-]+)` \|$", section, flags=re.MULTILINE)
     assert [int(number) for number, _ in rows] == list(range(1, section.count("\n| ") - 1))
     assert {name for _, name in rows} <= set(CHECKS)

@@ -53,7 +53,7 @@ class Minute(NamedTuple):
 
 
 class Naive:
-    """The rules of docs/reference/order.md, by scanning all payments before each block."""
+    """The rules in the dispatcher's README, by scanning all payments before each block."""
 
     def __init__(self, minutes):
         self.minutes, self.balances = minutes, dict(OPENING)

@@ -1,7 +1,8 @@
 """Recomputes what faults changed, and tests each cause that the product names against raw facts.
 
-The rules are those of ``docs/reference/causes.md``. A confirmed cause is true and connected to the
-difference; where several such causes exist, this module does not decide between them.
+The rules are those of ``chainsim/results/changes/README.md``.
+A confirmed cause is true and connected to the difference; where several such causes exist, this
+module does not decide between them.
 """
 
 from __future__ import annotations

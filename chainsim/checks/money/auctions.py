@@ -4,7 +4,7 @@ Bids count only if they are valid and in time, and a sealed one only as it was s
 recomputes the allotment from the bids and the cut-off, and each winner's price with accrued
 interest. An auction settles once, not before its date and in order of rank. An allotment lapses
 exactly if its buyer can't pay or may not hold it, or if it would exceed the series' limit or
-backing (docs/reference/ledger.md, "Auctions").
+backing (nodes/ledger/README.md, "Auctions").
 """
 
 from __future__ import annotations

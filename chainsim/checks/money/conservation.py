@@ -2,7 +2,7 @@
 
 In each receipt and asset, the postings sum to what was minted less what was burned. No supply and
 no partition of an account falls below zero. At the end the balances of this book are those of every
-honest validator (docs/reference/ledger.md, invariants 1 to 3).
+honest validator (nodes/ledger/README.md, invariants 1 to 3).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Coupon entitlements and market claims (docs/reference/ledger.md, "Coupons")."""
+"""Coupon entitlements and market claims (nodes/ledger/README.md, "Coupons")."""
 
 from __future__ import annotations
 

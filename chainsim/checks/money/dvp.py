@@ -3,7 +3,7 @@
 The check reads the terms of each instruction from the ordered DVP_PROPOSE. Accepting reserves
 exactly both legs, once. Settling moves exactly both, between the settlement date and the deadline.
 Cancelling or expiring returns exactly what was reserved. Securities that are sold and not delivered
-when their series is redeemed give way to the proceeds (docs/reference/ledger.md, invariant 5).
+when their series is redeemed give way to the proceeds (nodes/ledger/README.md, invariant 5).
 """
 
 from __future__ import annotations

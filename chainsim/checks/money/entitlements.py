@@ -2,7 +2,7 @@
 
 An account earns the coupon on its holding at the record date. A trade or issue that was due by then
 and settles later earns it for the buyer. A frozen holding earns a frozen coupon. The issuer's own
-accounts earn nothing (docs/reference/ledger.md, "Coupons"). A coupon that is never paid doesn't
+accounts earn nothing (nodes/ledger/README.md, "Coupons"). A coupon that is never paid doesn't
 violate this property.
 """
 

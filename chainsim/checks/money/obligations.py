@@ -4,7 +4,7 @@ The check compares the run's register of obligations with the postings of each r
 no rule of the ledger. Each account's cash changes by exactly what the obligations that the receipt
 settles say, with the tax going to its authority. A refund equals the cash that is released. Only
 transfers, seizures, minting and burning move cash without an obligation. Under rules versions 1
-and 2, a difference is a note and no violation (docs/reference/ledger.md, "Obligations").
+and 2, a difference is a note and no violation (nodes/ledger/README.md, "Obligations").
 """
 
 from __future__ import annotations

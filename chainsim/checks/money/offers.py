@@ -3,7 +3,7 @@
 An order needs its owner or custodian, and a subscription a licensed exchange or a bank.
 Oversubscribed orders are scaled to whole units. An allotment lapses exactly if its accounts may
 not take part, or if the series has matured or can't grow. A buy-back cancels what it buys
-(docs/reference/ledger.md, "Fixed-price offers").
+(nodes/ledger/README.md, "Fixed-price offers").
 """
 
 from __future__ import annotations

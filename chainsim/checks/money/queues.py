@@ -3,7 +3,7 @@
 A netting settles exactly the largest set of payments that overdraws no payer, overtakes none of a
 payer's earlier payments, and that no freeze, bar, licence or pause forbids. A matched trade settles
 only if it could be accepted and settled at that moment. Nothing that could settle is left waiting,
-unless the ledger has used all its passes (docs/reference/ledger.md, "Queues").
+unless the ledger has used all its passes (nodes/ledger/README.md, "Queues").
 
 An item that can't settle sleeps until a receipt changes what it waits for (``wake``).
 """

@@ -6,7 +6,7 @@ redemption are cash that is frozen under the same orders. From a frozen account 
 transfer or a redemption takes anything. A barred party receives coupons and redemptions, may
 withdraw cash and metal, and moves nothing else. Client balances at an exchange that may not hold
 client assets only fall, with two exceptions: coupons and redemptions, which the issuer owes, and,
-by policy, settlement of what was fully reserved before a suspension (docs/reference/ledger.md,
+by policy, settlement of what was fully reserved before a suspension (nodes/ledger/README.md,
 invariants 7 and 8).
 """
 

@@ -3,7 +3,7 @@
 Issues stay within the supply limit, the value of a sukuk's one asset, or the metal that one vault
 has recently attested. Metal leaves only with that vault's signature. Redemption comes at maturity,
 after the last coupon, and leaves no supply. The issuer cancels only its own holdings
-(docs/reference/ledger.md, invariants 9, 10 and 13).
+(nodes/ledger/README.md, invariants 9, 10 and 13).
 """
 
 from __future__ import annotations

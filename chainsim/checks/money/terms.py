@@ -1,4 +1,4 @@
-"""Calendar and interest arithmetic, from the formulas in docs/reference/ledger.md.
+"""Calendar and interest arithmetic, from the formulas in nodes/ledger/README.md.
 
 Payments are exact fractions of face value. Prices and yields are floats, so callers allow for
 rounding.

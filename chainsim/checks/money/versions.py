@@ -1,6 +1,6 @@
 """The audit's own table of rules versions: their changes, and the transactions that each reads.
 
-This is written from docs/reference/ledger.md, and shares nothing with the ledger's own table.
+This is written from nodes/ledger/README.md, and shares nothing with the ledger's own table.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Divides the seeds of the default strategy, ``swarm``, among the others.
 
-The shares follow what each strategy finds per CPU second; see ``docs/internals/testing.md``. They
+The shares follow what each strategy finds per CPU second; see ``chainsim/explore/README.md``. They
 depend only on the job and the seed, never on measured time, so a seed is the same in every sweep.
 """
 

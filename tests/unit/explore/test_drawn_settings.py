@@ -28,7 +28,7 @@ def test_each_setting_is_either_randomised_in_sweeps_or_documented_as_fixed():
         for seed in range(30):
             scenario = drawn(base, strategy, model_of(base), seed)
             varied |= {name for name, value in settings(scenario).items() if value != own[name]}
-    page = (ROOT / "docs/reference/exploring.md").read_text(encoding="utf-8")
+    page = (ROOT / "chainsim/explore/README.md").read_text(encoding="utf-8")
     table = page.partition("| not drawn | reason |")[2].partition("\n\n")[0]
     explained = {
         name for row in table.splitlines()[2:] for name in re.findall("`(.+?)`", row.split("|")[1])

@@ -143,7 +143,7 @@ def test_each_licensing_step_requires_the_previous_ones() -> None:
 
 
 def test_licence_follows_only_documented_transitions() -> None:
-    """All pairs of states, against the drawing in docs/reference/ledger.md."""
+    """All pairs of states, against the drawing in nodes/ledger/README.md."""
     drawn = {
         ("NONE", "NOC_GRANTED"),
         ("NOC_GRANTED", "APPLIED"),
