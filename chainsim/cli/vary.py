@@ -20,7 +20,7 @@ from chainsim.api.variants import Variants, Varied
 from chainsim.api.varying import Runs, rank_cells
 from chainsim.cli import options, output, variation_export
 from chainsim.cli.progress import interruptible
-from chainsim.cli.ranking_table import ranking_view, remarks
+from chainsim.cli.ranking_table import ranking_view
 from chainsim.cli.report import needs_extra
 from chainsim.cli.scenario_argument import load
 from chainsim.cli.sweeping import watching
@@ -116,7 +116,9 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
     if variants.figure is None:
         _print_in_order(request, rows, None, is_interrupted=is_interrupted)
     else:
-        ranking = Ranking(variants.figure, rows, variants.fixed_faults)
+        ranking = Ranking(
+            variants.figure, rows, variants.fixed_faults, is_complete=not is_interrupted
+        )
         _print_ranked(request, variants, ranking, is_interrupted)
     codes = [ExitCode(row.exit_code) for row in rows]
     codes = [it for it in codes if request.strict or it == ExitCode.SAFETY]
@@ -155,11 +157,7 @@ def _print_ranked(
         output.write_json(head | variation_export.as_json(rows, None, further))
     else:
         console = output.console()
-        notes = list(remarks(ranking, repeat))
-        if request.seeds > 1:
-            notes.append(Text(f"each row is the worst of {request.seeds} seeds", "dim"))
-        view = ranking_view(ranking, repeat, console.width)
-        for part in (*view, *[Text()] * bool(notes), *notes):
+        for part in ranking_view(ranking, repeat, console.width):
             console.print(part, soft_wrap=isinstance(part, Text) and bool(part.no_wrap))
     if request.chart is not None:
         from chainsim.report.heat_map import draw

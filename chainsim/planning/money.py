@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final, Literal
 
 import msgspec
@@ -12,6 +13,7 @@ from chainsim.results.money.summary.obligations import Obligations
 from chainsim.results.money.summary.values import Column, Impact, Line, Settlements, Sum
 from chainsim.results.outcome import Concern, outcome_of
 from chainsim.results.run_result import RunResult
+from chainsim.text.scales import Scale, scale_of, spoken
 from scenarios.units import places_of
 
 Harm = Literal["failed", "late", "changed", "open"]
@@ -23,6 +25,17 @@ PHRASES: Final[dict[Harm, str]] = {
     "changed": "the faults changed a balance",
     "open": "money still waited at the end",
 }
+
+HARM: Final = ("value_failed", "value_late")
+"""The two parts of ``value_failed_or_late``."""
+AMOUNTS: Final = {
+    "value_failed": "failed",
+    "value_late": "late",
+    "still_open": "still open",
+    "value_on_others": "on others",
+    "extra_liquidity": "extra liquidity",
+}
+"""The amounts of an ``Impact`` that a stress test shows, with their headings."""
 
 _HARMS: Final[dict[Concern, Harm]] = {
     "unpaid": "failed",
@@ -57,6 +70,18 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     def impact(self, asset: str) -> Impact:
         """What the faults cost in one asset."""
         return self.settlements.impact(asset)
+
+    def amount(self, asset: str, name: str) -> int | None:
+        """One amount of the impact in an asset; None without a run to compare with."""
+        return self.impact(asset).figure(name) if self.impacts else None
+
+    def scale(self, amounts: Iterable[int], asset: str) -> Scale:
+        """The scale for a table of these amounts."""
+        return scale_of(amounts, asset, self.units.get(asset, ""), self.decimals)
+
+    def spoken(self, minor: int, asset: str) -> str:
+        """Format a rounded amount for a sentence."""
+        return spoken(minor, asset, self.units.get(asset, ""), self.decimals)
 
     def places(self, asset: str) -> int:
         """The decimal places of an asset's amounts."""

@@ -29,8 +29,15 @@ class Ranking:
     Amounts that no rate connects can't be compared, so each such asset has an order of its own.
     """
 
-    def __init__(self, figure: str, rows: Sequence[Row], fixed_faults: int = 0) -> None:
+    def __init__(
+        self, figure: str, rows: Sequence[Row], fixed_faults: int = 0, *, is_complete: bool = True
+    ) -> None:
         self.figure: Final = figure
+        self.rows: Final = rows
+        """The runs in the order of the user's values."""
+        self.is_complete: Final = is_complete
+        """False after an interruption, when the worst run may be missing."""
+        self.is_screened: Final = any(it.is_screened or it.estimate is not None for it in rows)
         self.fixed_faults: Final = fixed_faults
         """The number of faults that all runs have besides the varied ones."""
         self.is_money: Final = figure in IMPACT_FIGURES
@@ -45,18 +52,20 @@ class Ranking:
         """A run's figure; None if it is unknown."""
         if not self.is_money:
             return row.metrics.get(self.figure)
-        return row.money.impact(asset).figure(self.figure) if row.money.impacts else None
+        return row.money.amount(asset, self.figure)
 
     def is_lower_bound(self, row: Row, asset: str) -> bool:
         """Whether a run's cost may be higher than its ``value``."""
-        return self.is_money and row.money.impact(asset).is_lower_bound(self.figure)
+        if not self.is_money:
+            return self.figure in row.rising
+        return row.money.impact(asset).is_lower_bound(self.figure)
 
     def _order(self, rows: Sequence[Row], asset: str) -> list[Row]:
         sign = -1 if not self.is_money and lower_is_worse(self.figure) else 1
 
         def badness(row: Row) -> tuple[int, ...]:
             value, impact = self.value(row, asset), row.money.impact(asset)
-            money = impact.still_open, *map(impact.figure, IMPACT_FIGURES)
+            money = map(impact.figure, ("still_open", BY_MONEY, "value_failed", *IMPACT_FIGURES))
             waits = (row.metrics.get(name, 0) for name in TIE_BREAKERS)
             return value is not None, sign * (value or 0), *money, *waits
 

@@ -8,6 +8,7 @@ from typing import Final
 
 from chainsim.planning import setting_labels
 from chainsim.planning.ranges import START_PATH, TARGET_PATH
+from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row
 from chainsim.text.names import shown_node
 from scenarios.syntax.overrides import parse_value
@@ -44,6 +45,35 @@ def start_index(point: Point) -> int | None:
     )
 
 
+def is_outage(setting: str) -> bool:
+    """Whether a setting is the target or the start of a fault."""
+    path = setting.partition("=")[0]
+    return bool(TARGET_PATH.fullmatch(path) or START_PATH.fullmatch(path))
+
+
+def named_labels(points: Sequence[Point]) -> list[tuple[str, ...]]:
+    """Like ``labels``, but other settings than targets and starts have a name: ``city=dubai``."""
+    heads = zip(points[0], setting_labels.headings(points[0]), strict=True)
+    names = ["" if is_outage(setting) else f"{head}=" for setting, head in heads]
+    return [tuple(map(str.__add__, names, own)) for own in labels(points)]
+
+
+def alternatives(ranking: Ranking, asset: str) -> dict[str, list[Row]]:
+    """The runs, the worst first, for each value of the settings that vary besides a fault's target
+    and start. Empty unless both kinds vary."""
+    points = [row.point for row in ranking.rows]
+    names = {
+        point: ", ".join(
+            it for setting, it in zip(point, own, strict=True) if not is_outage(setting)
+        )
+        for point, own in zip(points, named_labels(points), strict=True)
+    }
+    groups: dict[str, list[Row]] = {name: [] for name in names.values()}
+    for row in ranking.worst_seeds(asset):
+        groups[names[row.point]].append(row)
+    return groups if len(groups) > 1 and any(map(is_outage, points[0])) else {}
+
+
 class Axes:
     """Runs by target and start. All varied settings other than the start count as the target."""
 
@@ -52,7 +82,7 @@ class Axes:
         self.targets: Final[dict[str, dict[str, Row]]] = {}
         """The runs of each target by start; both are in the order of ``rows``."""
         index, times = start_index(rows[0].point), dict[str, tuple[str, int]]()
-        for row, own in zip(rows, labels([it.point for it in rows]), strict=True):
+        for row, own in zip(rows, named_labels([it.point for it in rows]), strict=True):
             start = "" if index is None else own[index]
             target = ", ".join(it for place, it in enumerate(own) if place != index)
             self.targets.setdefault(target, {}).setdefault(start, row)

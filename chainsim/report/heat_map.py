@@ -7,15 +7,19 @@ from datetime import date
 from itertools import groupby
 from math import nan
 from pathlib import Path
+from textwrap import wrap
 from typing import Any, Final
 
 from matplotlib import colormaps
-from matplotlib.colors import LogNorm, Normalize
+from matplotlib.colors import Colormap, ListedColormap, LogNorm, Normalize
 from matplotlib.figure import Figure
+from matplotlib.patches import Rectangle
 from matplotlib.ticker import FuncFormatter, NullFormatter
 
-from chainsim.planning.ranking import Ranking
+from chainsim.planning.money import HARM
+from chainsim.planning.ranking import BY_MONEY, Ranking
 from chainsim.planning.stress_labels import DATED, Axes
+from chainsim.planning.stress_tables import MAX_ASSETS
 from chainsim.planning.variation import Row
 from chainsim.report.figure_files import literal, write
 from chainsim.results.measured import FORMATS, lower_is_worse
@@ -23,83 +27,143 @@ from chainsim.text.quantities import plural
 from scenarios.metrics import METRICS
 
 MAX_TARGETS: Final = 30
-MAX_ASSETS: Final = 4
+FEW_TARGETS: Final = 12
+"""With more targets, a map leaves out those whose figure is zero at every start."""
 MAX_TICKS: Final = 24
+WIDTH_INCHES: Final = 10
 WIDE_RANGE: Final = 100
 """Colours are logarithmic if the largest value is more than this multiple of the smallest."""
 TITLES: Final = {
+    "value_failed": "Value that failed because of the fault",
+    "value_late": "Value that settled late because of the fault",
     "value_failed_or_late": "Value that failed or was late because of the fault",
     "value_on_others": "Value that others failed to settle on time because of the fault",
     "extra_liquidity": "Extra liquidity that the fault made necessary",
 }
-MAGNITUDES: Final = ((10**12, " trillion"), (10**9, " billion"), (10**6, " million"), (1, ""))
 
 
 def draw(ranking: Ranking, target: Path) -> None:
-    """Saves one map for each asset of the ranking, in the format of the file's extension."""
-    maps = {it: Axes(ranking.worst_seeds(it)) for it in ranking.assets[:MAX_ASSETS]}
-    height = sum(1.7 + 0.3 * min(len(it.targets), MAX_TARGETS) for it in maps.values())
-    figure = Figure(figsize=(10, max(2.6, height)), layout="constrained")
-    for (asset, axes), [panel] in zip(
-        maps.items(), figure.subplots(len(maps), 1, squeeze=False), strict=True
-    ):
-        _panel(figure, panel, ranking, asset, axes)
-    write(figure, target)
+    """Saves all maps of the ranking, in the format of the file's extension."""
+    maps = [it for asset in ranking.assets[:MAX_ASSETS] for it in maps_of(ranking, asset)]
+    write(figure_of(maps), target)
 
 
-def _panel(figure: Figure, panel: Any, ranking: Ranking, asset: str, axes: Axes) -> None:
-    """Zero is grey. A start without a run, or with an unknown figure, is white."""
-    targets = dict(list(axes.targets.items())[:MAX_TARGETS])
-    sample: Row = ranking.orders[asset][0]
-    scale = 10 ** sample.money.places(asset) if ranking.is_money else 1
-    is_inverse = not ranking.is_money and lower_is_worse(ranking.figure)
-    found = [
-        [ranking.value(runs[it], asset) if it in runs else None for it in axes.starts]
-        for runs in targets.values()
-    ]
-    known = [it / scale for line in found for it in line if it or (is_inverse and it == 0)]
-    low, high = min(known, default=1), max(known, default=1)
-    is_wide = not is_inverse and high > WIDE_RANGE * low
-    norm = LogNorm(low, high) if is_wide else Normalize(low if is_inverse else 0, high)
-    zeros = [[1 if it == 0 else nan for it in line] for line in found]
-    values = [
-        [it / scale if it is not None and (it or is_inverse) else nan for it in line]
-        for line in found
-    ]
-    borders = {"edgecolors": "white", "linewidth": 1 if len(axes.starts) <= 100 else 0}
-    panel.pcolormesh(zeros, cmap=colormaps["Greys"], vmin=0, vmax=8, **borders)
-    colours = colormaps["YlOrRd_r" if is_inverse else "YlOrRd"]
-    mesh = panel.pcolormesh(values, cmap=colours, norm=norm, **borders)
-    bounds = [
-        (column + 0.5, line + 0.5)
-        for line, runs in enumerate(targets.values())
-        for column, start in enumerate(axes.starts)
-        if start in runs and ranking.is_lower_bound(runs[start], asset)
-    ]
-    if bounds:
-        panel.scatter(*zip(*bounds, strict=True), marker="+", color="black")
-    if known:
-        text = _amount if ranking.is_money else FORMATS[METRICS[ranking.figure].unit]
-        ticks = FuncFormatter(lambda it, _: text(it if ranking.is_money else round(it)))
-        bar = figure.colorbar(mesh, ax=panel, format=ticks, pad=0.02)
+def maps_of(ranking: Ranking, asset: str) -> list[HeatMap]:
+    """The map of the ranking's figure. Failed and late value have one each, if they occur."""
+    parts = HARM if ranking.figure == BY_MONEY else ()
+    names = [it for it in parts if any(row.money.amount(asset, it) for row in ranking.rows)]
+    return [HeatMap(ranking, asset, name) for name in names or [ranking.figure]]
+
+
+def figure_of(maps: Sequence[HeatMap]) -> Figure:
+    """Draws maps one below the other."""
+    heights = [0.5 + 0.22 * len(it.targets) for it in maps]
+    figure = Figure(figsize=(WIDTH_INCHES, sum(heights) + 1.2 * len(maps)), layout="constrained")
+    panels = figure.subplots(len(maps), 1, squeeze=False, height_ratios=heights)
+    for heat_map, [panel] in zip(maps, panels, strict=True):
+        heat_map.draw(panel)
+    return figure
+
+
+class HeatMap:
+    """One figure of all runs. Zero is grey; a missing run or an unknown figure is white."""
+
+    def __init__(self, ranking: Ranking, asset: str, name: str) -> None:
+        self._ranking: Final = ranking
+        self._asset: Final = asset
+        self._name: Final = name
+        self._axes: Final = Axes(ranking.worst_seeds(asset))
+        self._is_inverse: Final = not ranking.is_money and lower_is_worse(name)
+        targets = list(self._axes.targets.items())
+        if ranking.is_money and targets[FEW_TARGETS:]:
+            targets.sort(key=lambda it: -max(self._value(row) or 0 for row in it[1].values()))
+            targets = [
+                it for it in targets if not all(map(self._is_zero, it[1].values()))
+            ] or targets
+        self.targets: Final = dict(targets[:MAX_TARGETS])
+        self.title: Final = TITLES.get(name, name)
+
+    def draw(self, panel: Any) -> None:
+        starts = self._axes.starts
+        cells = [[runs.get(it) for it in starts] for runs in self.targets.values()]
+        legend = [*self._colour(panel, cells), *self._mark(panel, cells)]
+        if len(self.targets) < (count := len(self._axes.targets)):
+            rest = ", the others are zero" * (len(self.targets) < MAX_TARGETS)
+            legend.append(f"the worst {len(self.targets)} of {count} targets{rest}")
+        panel.invert_yaxis()
+        panel.set_yticks([it + 0.5 for it in range(len(cells))], list(map(literal, self.targets)))
+        if any(starts):
+            _label_starts(panel, starts)
+        else:
+            panel.set_xticks([])
+        title = self.title
+        if others := self._ranking.fixed_faults:
+            title += f",\ntogether with the scenario's {plural(others, 'other fault')}"
+        lines = wrap("; ".join(legend), 100)
+        panel.set_title(title, loc="left", fontsize=11, pad=8 + 11 * len(lines))
+        above = {"xycoords": "axes fraction", "textcoords": "offset points", "va": "bottom"}
+        panel.annotate("\n".join(lines), (0, 1), (0, 3), fontsize=8.5, color="0.3", **above)
+        panel.tick_params(length=0)
+        panel.spines[:].set_visible(False)
+
+    def _value(self, row: Row) -> int | None:
+        if self._ranking.is_money:
+            return row.money.amount(self._asset, self._name)
+        return self._ranking.value(row, self._asset)
+
+    def _is_zero(self, row: Row) -> bool:
+        return self._value(row) == 0 and not self._ranking.is_lower_bound(row, self._asset)
+
+    def _colour(self, panel: Any, cells: list[list[Row | None]]) -> list[str]:
+        """Fill the cells and draw the colour bar; return the phrases of the legend."""
+        is_inverse = self._is_inverse
+        values = [[self._value(row) if row else None for row in line] for line in cells]
+        borders = {"edgecolors": "white", "linewidth": 1 if len(cells[0]) <= 100 else 0}
+        zeros = [[1 if it == 0 else nan for it in line] for line in values]
+        panel.pcolormesh(zeros, cmap=colormaps["Greys"], vmin=0, vmax=8, **borders)
+        legend = ["grey: zero"] * (not is_inverse)
+        known = {it for line in values for it in line if it is not None and (it or is_inverse)}
+        if not known:
+            return legend
+        low, high = float(min(known)), float(max(known))
+        is_wide = not is_inverse and high > WIDE_RANGE * low
+        mesh = panel.pcolormesh(
+            [[float(it) if it in known else nan for it in line] for line in values],
+            cmap=self._colours(),
+            norm=LogNorm(low, high) if is_wide else Normalize(low if is_inverse else 0, high),
+            **borders,
+        )
+        ticks = FuncFormatter(lambda value, _: literal(self._text(round(value))))
+        bar = panel.figure.colorbar(mesh, ax=panel, format=ticks, pad=0.02, aspect=4 + len(cells))
         bar.ax.yaxis.set_minor_formatter(NullFormatter())
-        unit = sample.money.units.get(asset)
-        bar.set_label(literal(f"{unit} of {asset}" if unit else asset))
-    panel.invert_yaxis()
-    panel.set_yticks([it + 0.5 for it in range(len(targets))], list(map(literal, targets)))
-    if any(axes.starts):
-        _label_starts(panel, axes.starts)
-    else:
-        panel.set_xticks([])
-    worst = f"; the worst {MAX_TARGETS} targets" * (len(axes.targets) > MAX_TARGETS)
-    notes = "grey: zero" * (not is_inverse) + "; colours are logarithmic" * is_wide + worst
-    notes += "; +: at least" * bool(bounds)
-    title = TITLES.get(ranking.figure, ranking.figure)
-    if ranking.fixed_faults:
-        title += f",\ntogether with the scenario's {plural(ranking.fixed_faults, 'other fault')}"
-    panel.set_title(f"{title} ({notes})" if notes else title, loc="left", fontsize=11)
-    panel.tick_params(length=0)
-    panel.spines[:].set_visible(False)
+        return legend + ["colours are logarithmic"] * is_wide
+
+    def _colours(self) -> Colormap:
+        """A colour map without its palest part, which would look like zero."""
+        base = colormaps[{"value_failed": "Reds", "value_late": "Blues"}.get(self._name, "YlOrRd")]
+        colours = ListedColormap([base(it) for it in range(55, 225)])
+        return colours.reversed() if self._is_inverse else colours
+
+    def _text(self, value: int) -> str:
+        if not self._ranking.is_money:
+            return FORMATS[METRICS[self._name].unit](value)
+        money = self._ranking.orders[self._asset][0].money
+        return money.spoken(value, self._asset) if value else "0"
+
+    def _mark(self, panel: Any, cells: list[list[Row | None]]) -> list[str]:
+        """Mark lower bounds and confirmed runs; return the phrases of the legend."""
+        ranking = self._ranking
+        runs = [(x, y, row) for y, line in enumerate(cells) for x, row in enumerate(line) if row]
+        bounds = [
+            (x + 0.5, y + 0.5) for x, y, row in runs if ranking.is_lower_bound(row, self._asset)
+        ]
+        if bounds:
+            panel.scatter(*zip(*bounds, strict=True), marker="+", color="black")
+        for x, y, row in runs:
+            if ranking.is_screened and not row.is_screened:
+                panel.add_patch(Rectangle((x, y), 1, 1, fill=False, linewidth=1.8, clip_on=False))
+        screening = "framed: full run; unframed: screened estimate"
+        return ["+: at least"] * bool(bounds) + [screening] * ranking.is_screened
 
 
 def _label_starts(panel: Any, starts: Sequence[str]) -> None:
@@ -125,8 +189,3 @@ def _label_starts(panel: Any, starts: Sequence[str]) -> None:
     below.tick_params(length=0, pad=6)
     below.spines[:].set_visible(False)
     below.set_xlabel("start of the fault", labelpad=4 if days[0][1] else 14)
-
-
-def _amount(value: float) -> str:
-    size, word = next((it for it in MAGNITUDES if value >= it[0]), MAGNITUDES[-1])
-    return f"{value / size:,.6g}{word}"

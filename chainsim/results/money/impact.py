@@ -28,7 +28,7 @@ class _Tally:
     def __init__(self) -> None:
         self.count = self.unknown = 0
         self.is_unsettled = False
-        self.value = self.on_others = self.still_open = Fraction()
+        self.value = self.late = self.on_others = self.still_open = Fraction()
         self.liquidity: Final = defaultdict[date | None, Fraction](Fraction)
         self.assets: Final = set[str]()
 
@@ -44,6 +44,8 @@ class _Tally:
             at_least=bool(self.unknown or self.still_open),
             is_unsettled=self.is_unsettled,
             per_usd_e4={it: valuation.per_usd_e4[it] for it in sorted(converted - {USD})},
+            value_failed=round(self.value) - round(self.late),
+            value_late=round(self.late),
         )
 
 
@@ -69,6 +71,7 @@ def impacts(
                 else:
                     tally.count += 1
                     tally.value += worth
+                    tally.late += worth if row.outcome == "late" else 0
                     tally.on_others += 0 if is_own else worth
     for it in filter(lambda it: it.extra, usage(table)):
         tally = tallies[valuation.unit_of(it.currency)]

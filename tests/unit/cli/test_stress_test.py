@@ -150,7 +150,7 @@ def test_the_chart_is_a_heat_map_and_workers_give_the_same_rows(chainsim, tmp_pa
     assert chainsim(*RUN, *PARTIES, *STARTS, "--csv", "--jobs", "2").stdout == alone.stdout
     drawn = (tmp_path / "map.svg").read_text()
     for label in ("alder's client", "14:00", "Thu 2027-03-11", "EUR", "USD"):
-        assert f"<!-- {label} -->" in drawn
+        assert f" {label} -->" in drawn
 
 
 @pytest.mark.slow
@@ -161,7 +161,8 @@ def test_money_that_is_held_up_at_the_end_is_never_called_zero(chainsim, tmp_pat
     [harmless] = (it for it in shown.splitlines() if it.startswith("Zero at every start"))
     assert "alder" not in harmless
     assert "+: at least" in (tmp_path / "map.svg").read_text()
-    assert "6,500.00 EUR still open" in shown
+    assert "open" in shown.partition("alder")[0]
+    assert "14:00 >=0 >=0 6,500.00 >=0 of 2" in " ".join(shown.split())
 
 
 def test_the_csv_names_the_amounts_that_are_lower_bounds(chainsim):

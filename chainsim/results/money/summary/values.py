@@ -112,10 +112,13 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the faults held up rows that can still settle, and will need liquidity then."""
     per_usd_e4: dict[str, int] = {}
     """The rates at which other currencies were converted, in 10^-4 units for a US dollar."""
+    value_failed: int | msgspec.UnsetType = msgspec.UNSET
+    value_late: int | msgspec.UnsetType = msgspec.UNSET
+    """The two parts of ``value_failed_or_late``; release 0.6.0 did not record them."""
 
     def figure(self, name: str) -> int:
-        """The value of one of the ``IMPACT_FIGURES``."""
-        return cast(int, getattr(self, name))
+        """The value of an amount, such as one of the ``IMPACT_FIGURES``."""
+        return getattr(self, name) or 0
 
     def is_lower_bound(self, name: str) -> bool:
         """Whether one of the ``IMPACT_FIGURES`` may be higher than its value."""

@@ -1,0 +1,102 @@
+"""The notes that a reader needs to trust a stress test's order, for the terminal and the page."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from chainsim.planning.money import AMOUNTS, Money
+from chainsim.planning.ranking import Ranking
+from chainsim.planning.stress_labels import named_labels
+from chainsim.planning.stress_tables import MAX_ASSETS, NAMES_WIDTH
+from chainsim.planning.variation import Row
+from chainsim.results.money.summary import wording
+from chainsim.results.outcome import Tone
+from chainsim.text.names import fit_names
+from chainsim.text.quantities import plural
+
+MAX_DIFFERENCES: Final = 5
+"""The number of runs whose differences from their screened result are listed."""
+
+
+class Note(NamedTuple):
+    """Some sentences. Those with the tone ``good`` only explain the method."""
+
+    tone: Tone
+    text: str
+    example: Row | None = None
+    """A run whose command follows the text."""
+
+
+def notes(ranking: Ranking) -> Iterator[Note]:
+    """Yield the violations, the gaps in the figures, and the method."""
+    rows = ranking.orders[ranking.assets[0]]
+    for verdict, harm in (("UNSAFE", "safety"), ("STALLS", "liveness")):
+        if broken := [row for row in rows if row.verdict == verdict]:
+            runs = plural(len(broken), "run")
+            yield Note("bad", f"{verdict}: {harm} is violated in {runs}, as in", broken[0])
+    yield from (Note("warning", it) for it in _gaps(ranking))
+    if ranking.is_screened:
+        yield from _screening(ranking)
+    if (seeds := len({row.seed for row in rows if row.point == ranking.rows[0].point})) > 1:
+        yield Note("good", f"Each row is the worst of {seeds} seeds.")
+    impacts = (it for row in rows for it in row.money.impacts if ranking.is_money)
+    if rates := {code: rate for it in impacts for code, rate in it.per_usd_e4.items()}:
+        yield Note("good", f"In all amounts, {wording.conversion(rates)}.")
+    if ranking.assets[1:]:
+        yield Note(
+            "good", "Each asset has its own order, because the scenario states no rate for it."
+        )
+
+
+def _gaps(ranking: Ranking) -> Iterator[str]:
+    rows = ranking.rows
+    if unknown := sum(ranking.value(row, ranking.assets[0]) is None for row in rows):
+        yield f"{ranking.figure} is unknown in {plural(unknown, 'run')}, ranked last."
+    if ranking.fixed_faults:
+        faults = plural(ranking.fixed_faults, "other fault")
+        yield f"The figures include the harm of the scenario's {faults}."
+    bounded = sum(any(it.at_least or it.is_unsettled for it in row.money.impacts) for row in rows)
+    if bounded and ranking.is_money:
+        yield (
+            f"In {plural(bounded, 'run')}, money was still held up at the end, or unknown. "
+            "Such figures are lower bounds (>=); a longer duration may rank them higher."
+        )
+    if others := ranking.assets[MAX_ASSETS:]:
+        yield f"Only --csv and --json rank the harm in {fit_names(others, NAMES_WIDTH)}."
+
+
+def _screening(ranking: Ranking) -> Iterator[Note]:
+    rows = ranking.orders[ranking.assets[0]]
+    if screened := sum(row.is_screened for row in rows):
+        yield Note(
+            "good",
+            f"Only screened: {screened:,} of {plural(len(rows), 'run')}. The market ran without "
+            "its validators, so these amounts are estimates, and consensus was not checked.",
+        )
+    if any(order[0].is_screened for order in ranking.orders.values()):
+        yield Note("warning", "The worst case is an estimate: no full run has confirmed it.")
+    confirmed = [
+        (", ".join(label), "; ".join(_errors(row.estimate, row.money)))
+        for row, label in zip(rows, named_labels([it.point for it in rows]), strict=True)
+        if row.estimate is not None
+    ]
+    runs = plural(len(confirmed), "full run")
+    if differing := [it for it in confirmed if it[1]]:
+        yield Note(
+            "warning",
+            f"Screening differs from {len(differing):,} of {runs}; other rows may be wrong too.",
+        )
+        for label, errors in differing[:MAX_DIFFERENCES]:
+            yield Note("warning", f"For {label}, its estimate was {errors}.")
+    elif confirmed:
+        yield Note("good", f"{runs} confirmed the screened amounts exactly.")
+
+
+def _errors(estimate: Money, full: Money) -> Iterator[str]:
+    """Yield each difference itself, since the two amounts may be rounded alike."""
+    for asset, money in {it.asset: own for own in (estimate, full) for it in own.impacts}.items():
+        for name, heading in AMOUNTS.items():
+            if error := (estimate.amount(asset, name) or 0) - (full.amount(asset, name) or 0):
+                side = "high" if error > 0 else "low"
+                yield f"{money.spoken(abs(error), asset)} too {side} ({heading})"
