@@ -12,18 +12,18 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.report.names import city_name, first_few
 from chainsim.report.observed import Observed
-from chainsim.report.outages import interruptions
-from chainsim.report.plain_words import listed, refusal, sentences, spelled
-from chainsim.results.money.summary import wording
+from chainsim.report.plain_words import refusal
 from chainsim.results.money.summary.obligations import Obligation
 from chainsim.results.money.summary.row_wording import LIMITS
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service.periods import ClientDowntime, Outage, Period
-from chainsim.results.summary import FaultLine, NodeLine
+from chainsim.results.story.names import city_name
+from chainsim.results.story.recovery import interruptions
+from chainsim.results.summary import FaultLine, NodeLine, RunSummary
 from chainsim.results.verdict import RESOURCES
 from chainsim.runs.settings import parameters
+from chainsim.text.prose import first_few, listed, sentences, spelled
 from chainsim.text.quantities import long_duration
 from consensus.types import max_byzantine, quorum_size
 from scenarios.schema import conduct
@@ -43,30 +43,14 @@ def cause(observed: Observed) -> str:
 
 
 def money_cause(observed: Observed) -> str:
-    """Why money failed to settle, was late or ended elsewhere, and what liquidity the faults cost;
-    empty if there is nothing to say."""
-    costs = (f"because of the faults: {it}" for it in wording.impact(observed.summary.money))
-    causes = _part_of_faults(observed), *_own_reasons(observed)
-    return sentences([*causes, *costs, _liquidity(observed)])
+    """The reasons for failed settlements that the story leaves out; empty without any."""
+    return sentences([_unattributed(observed.summary), *_own_reasons(observed)])
 
 
-def _part_of_faults(observed: Observed) -> str:
-    """Says what the comparison with the run without faults shows, or that there is none."""
-    summary = observed.summary
-    money, changes = summary.money, summary.changes
-    harmed = money.count("failed") + money.count("late")
-    is_caused = money.has_harm_by_faults
-    if changes and (changes.balance_count or (money.is_compared and is_caused)):
-        of_rows = money.causes if is_caused or not changes.balances else ()  # no mere delays
-        causes = (*of_rows, *(cause for it in changes.balances for cause in it.causes))
-        named = first_few(observed.names.cause(it) for it in causes if it.kind != "unknown")
-        if not named:
-            return "the run without faults ends differently, but the record doesn't show why"
-        return f"cause of what the faults changed: {'; '.join(named)}"
-    if not harmed or not summary.effective_faults:
+def _unattributed(summary: RunSummary) -> str:
+    money = summary.money
+    if money.is_compared or not (money.has_harm_by_faults and summary.effective_faults):
         return ""
-    if money.is_compared:
-        return "the faults made no settlement fail or miss its deadline"
     return "no amount is attributed to a fault: settlements were not compared with a fault-free run"
 
 
@@ -88,18 +72,6 @@ def _own_reasons(observed: Observed) -> Iterator[str]:
 
     if failures := first_few(reason(it) for it in worst if it.reason):
         yield f"why settlements failed: {'; '.join(failures)}"
-
-
-def _liquidity(observed: Observed) -> str:
-    """Gives the largest rise in a party's daily need of liquidity, for each currency."""
-    money, rises = observed.summary.money, dict[str, str]()
-    for it in money.liquidity:  # the largest rises come first
-        if it.extra and it.currency not in rises:
-            extra, used = (wording.money(money, own, it.currency) for own in (it.extra, it.used))
-            day = f" on {it.date}" if it.date else ""
-            rises[it.currency] = f"{observed.names.party(it.party)}, by {extra} to {used}{day}"
-    words = "; ".join(first_few(rises.values()))
-    return words and f"the faults raised the need for liquidity most for {words}"
 
 
 class Causes:
@@ -156,10 +128,6 @@ class Causes:
         if not (outages := interruptions(self._summary)):
             return
         outage = max(outages, key=lambda it: it.length_us)
-        if outages[1:]:
-            yield f"service stopped {len(outages):,} times; the longest outage was {outage.length}"
-        elif "outage" not in outcome_of(self._summary).concerns:
-            yield f"service stopped for {outage.length}"
         origin, first = outage.origin, outage.periods[0]
         if origin.state == "no-quorum":
             if first.state == "changing-leader" and 10 * first.length_us >= outage.length_us:

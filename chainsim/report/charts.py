@@ -13,9 +13,9 @@ from bokeh.models import Range1d, Span
 
 from chainsim.report import backdrop, style
 from chainsim.report.observed import Observed
-from chainsim.report.outages import is_start_up
 from chainsim.report.style import seconds
 from chainsim.results.service.periods import OUTAGE_STATES, State
+from chainsim.results.story.recovery import is_start_up
 
 MAX_CURVES: Final = 12
 """More validators than this are drawn as a band between the lowest and the highest."""

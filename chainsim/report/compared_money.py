@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from chainsim.report.plain_words import listed
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.values import Column, Line
 from chainsim.results.outcome import outcome_of
 from chainsim.results.summary import RunSummary
+from chainsim.text.prose import listed
 
 VERBS: Final[dict[Column, str]] = {
     "failed": "failed to settle",

@@ -7,10 +7,11 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.report.compared_money import has_like_money, money_sentences
-from chainsim.report.narrative import holdings
-from chainsim.report.plain_words import listed, plain
+from chainsim.report.plain_words import plain
 from chainsim.results.outcome import outcome_of
+from chainsim.results.story.alarms import holdings
 from chainsim.results.summary import RunSummary
+from chainsim.text.prose import listed
 from scenarios.metrics import METRICS
 
 MAX_SETTINGS: Final = 2

@@ -1,24 +1,23 @@
-"""Arranges ``summary.money`` for the report's first screen. Nothing is added up here."""
+"""Arranges ``summary.money`` for the report's tables. Nothing is added up here."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from itertools import groupby
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from chainsim.report.names import Names
-from chainsim.report.plain_words import sentences
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.row_wording import time_scale
 from chainsim.results.money.summary.subjects import in_turns
 from chainsim.results.money.summary.values import COLUMNS, Column, Line, Settlements, Sum
+from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
+from chainsim.text.prose import sentences
 from chainsim.text.quantities import long_duration
 
 ANYWAY: Final = "also without the faults"
-MAX_UNFOLDED: Final = 3
-"""The number of payers, and of payees, that are visible before the table is unfolded."""
 
 
 class Cell(NamedTuple):
@@ -34,13 +33,14 @@ class Row(NamedTuple):
 
     name: str
     cells: dict[Column, Cell]
-    is_folded: bool = False
 
 
 class MoneyTable(NamedTuple):
     """The totals of each asset, followed by the same columns for payers and for payees."""
 
     headings: dict[Column, str]
+    rounded: list[Row]
+    """The totals for the first screen; the name of each row states its scale."""
     totals: list[Row]
     payers: list[Row]
     payees: list[Row]
@@ -48,21 +48,30 @@ class MoneyTable(NamedTuple):
 
 
 def money_table(summary: RunSummary, names: Names) -> MoneyTable:
-    """The table of the first screen. It has the column ``open`` only if something is open."""
+    """The table of settlements. It has the column ``open`` only if something is open."""
     found = summary.money
     columns = [it for it in COLUMNS if it != "open" or found.count(it)]
 
     def cells(line: Line) -> dict[Column, Cell]:
-        return {column: _cell(found, line, column) for column in columns}
+        exact = partial(wording.value, found, asset=line.asset)
+        return {column: _cell(line, column, exact) for column in columns}
+
+    def rounded(line: Line) -> Row:
+        # The scale suits the harm, which may be a tiny part of what was due.
+        harms = [part.value for part in (line.failed, line.late) if part.value]
+        scale = wording.scale(found, harms or [line.due.value], line.asset)
+        number = partial(wording.scaled, unit=scale)
+        return Row(f"in {scale.label}", {it: _cell(line, it, number) for it in columns})
 
     def parties(lines: Iterable[Line]) -> list[Row]:
         return [
-            Row(names.party(it.party) or "all others", cells(it), place >= MAX_UNFOLDED)
-            for place, it in enumerate(_worst_first(found, lines))
+            Row("unsold" if it.is_unsold else names.party(it.party) or "all others", cells(it))
+            for it in _worst_first(found, lines)
         ]
 
     return MoneyTable(
         headings={it: wording.HEADINGS[it].capitalize() for it in columns},
+        rounded=list(map(rounded, found.totals)),
         totals=[Row(f"Total in {it.asset}", cells(it)) for it in found.totals],
         payers=parties(found.payers),
         payees=parties(found.payees),
@@ -83,21 +92,21 @@ def _is_hit(line: Line) -> bool:
     return bool(line.failed or line.late)
 
 
-def _cell(found: Settlements, line: Line, column: Column) -> Cell:
+def _cell(line: Line, column: Column, value: Callable[[Sum], str]) -> Cell:
     whole, up_to = line.part(column), "up to " if line.delayed.count > 1 else ""
     delay = f"delayed by {up_to}{long_duration(line.longest_delay_us)}"
     if line.delayed_anyway == line.delayed:
         delay += f", {ANYWAY}"
     elif line.delayed_anyway:
-        delay += f", {wording.value(found, line.delayed_anyway, line.asset)} of it {ANYWAY}"
+        delay += f", {value(line.delayed_anyway)} of it {ANYWAY}"
     part, words = {
         "on_time": (line.delayed, delay),
         "late": (line.late_anyway, ANYWAY),
         "failed": (line.failed_anyway, ANYWAY),
     }.get(column, (Sum(), ""))
     if part != whole:
-        words = f"of which {wording.value(found, part, line.asset)} ({part.count:,}) {words}"
-    return Cell(whole.count, wording.value(found, whole, line.asset), words if part else "")
+        words = f"of which {value(part)} ({part.count:,}) {words}"
+    return Cell(whole.count, value(whole), words if part else "")
 
 
 def _notes(summary: RunSummary) -> Iterator[str]:
@@ -119,5 +128,7 @@ def _notes(summary: RunSummary) -> Iterator[str]:
         yield "“Late” is after the end or close of the due day, or after an earlier deadline"
         if scale := time_scale(found.details.day_us):
             yield f"in this run {scale}"
+    if found.details.count("unsold"):
+        yield "“Failed” includes unsold securities, at their face value"
     if found.count("open"):
         yield "“Open” had not reached its deadline when the run ended"

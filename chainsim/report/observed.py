@@ -16,7 +16,6 @@ import msgspec
 from chainsim.exit_codes import Interrupted, Refused
 from chainsim.external.commands import flag, may_run
 from chainsim.report.messages import MessageLog
-from chainsim.report.names import Names, unique_roles
 from chainsim.report.recording import Recording, recording_of
 from chainsim.report.timeline import Timeline
 from chainsim.report.workload import Workload
@@ -24,6 +23,7 @@ from chainsim.results import run_folder
 from chainsim.results.history import History
 from chainsim.results.request_log import RequestLog
 from chainsim.results.requests import Requests, read_requests
+from chainsim.results.story.names import Names, party_names
 from chainsim.results.summary import RunSummary, from_json
 from chainsim.runs.replay import REAL, UNREADABLE, replay
 from chainsim.runs.settings import world_settings
@@ -43,7 +43,6 @@ from consensus.declaration import Declaration
 from consensus.lazy import lazy
 from consensus.protocol import known
 from consensus.types import Committee, Member
-from scenarios.genesis import merged
 from scenarios.schema import Scenario, ledger_nodes
 from scenarios.workload import Submission
 
@@ -86,15 +85,8 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
         return read_requests(self.log, summary.virtual_time_us, summary.service, self.plan)
 
     @lazy
-    def parties(self) -> dict[str, str]:
-        """The names of the parties that have a full name or a unique role, by id."""
-        parties = merged(self.scenario).parties
-        roles = {it.id: it.role for it in self.summary.nodes} | {it.id: it.role for it in parties}
-        return unique_roles(roles) | {it.id: it.name for it in parties if it.name}
-
-    @lazy
     def names(self) -> Names:
-        return Names(self.summary, self.parties)
+        return Names(self.summary, party_names(self.summary, self.scenario))
 
     @property
     def validators(self) -> tuple[str, ...]:

@@ -1,4 +1,4 @@
-"""Selects the outages that the report explains, and gives the uptime of their days."""
+"""Gives the uptime of the days on which service was interrupted."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ import datetime
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from chainsim.results.outcome import LONG_OUTAGE_US
-from chainsim.results.service.periods import OUTAGE_STATES, Outage
+from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from scenarios.rng import PPM
 
@@ -19,23 +19,6 @@ class Day(NamedTuple):
     date: datetime.date
     is_complete: bool
     """Whether the run covers at least 99 % of the day. Uptime counts only the covered part."""
-
-
-def interruptions(summary: RunSummary) -> list[Outage]:
-    """The run's outages, except the ordinary election of its first leader."""
-    return [it for it in summary.service.outages() if not is_start_up(summary, it)]
-
-
-def is_start_up(summary: RunSummary, outage: Outage) -> bool:
-    """Whether an outage is a brief first election that no fault can have prolonged."""
-    reasons = [period.reason for period in outage.periods]
-    is_troubled = any(reason.elections or reason.outlasted_us for reason in reasons)
-    is_disturbed = any(it.began and it.from_us < outage.until_us for it in summary.effective_faults)
-    return (
-        outage.length_us < LONG_OUTAGE_US
-        and all(reason.kind == "first-election" for reason in reasons)
-        and not (is_troubled and is_disturbed)
-    )
 
 
 def days_with_outages(summary: RunSummary) -> Iterator[Day]:

@@ -30,20 +30,22 @@ from chainsim.report.differences import Comparison
 from chainsim.report.money import money_table
 from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed
-from chainsim.report.plain_words import sentences
 from chainsim.report.style import DASHES, STATES, Strokes
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary import wording as money_wording
 from chainsim.results.money.summary.market_values import auction_overview
 from chainsim.results.money.summary.obligations import BREACHES
-from chainsim.results.outcome import Tone, outcome_of
+from chainsim.results.outcome import Tone
 from chainsim.results.run_folder import SCENARIO
 from chainsim.results.service.periods import LABELS, Service, State
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, notes, verdict
 from chainsim.text.foreign import harmless, harmless_json
 from chainsim.text.names import shown_node
+from chainsim.text.prose import sentences
 from chainsim.text.quantities import grouped, seconds
 from scenarios import loader
 
@@ -107,16 +109,19 @@ def page(observed: Observed) -> str:
     drawn = {name: figure for name, figure in figures.items() if figure is not None}
     document, places = _document(drawn)
     contents, omissions = _contents(observed)
+    story = story_of(summary, observed.scenario)
     moments, left_out = tables.moments(observed)
     return TEMPLATES.get_template("page.html").render(
         summary=summary,
         clock=summary.clock,
         names=observed.names,
-        tone=outcome_of(summary).tone,
+        tone=story.outcome.tone,
         tones=TONES,
         verdict=verdict(summary),
         notes=notes(summary),
-        story=narrative(summary, observed.parties, observed.requests),
+        story=story,
+        story_sentences=sentences_of(story),
+        narrative=narrative(summary, observed.requests),
         cause=cause(observed),
         money_cause=money_cause(observed),
         money=summary.money,

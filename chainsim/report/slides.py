@@ -15,11 +15,11 @@ from matplotlib.figure import Figure
 
 from chainsim.report import figure_files
 from chainsim.report.figure_files import literal
-from chainsim.report.names import Names
 from chainsim.report.narrative import longest_wait
 from chainsim.report.observed import read_summary, recorded_requests
 from chainsim.report.style import SERIES, time_unit
 from chainsim.results.requests import Requests
+from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.text.moments import Clock
 

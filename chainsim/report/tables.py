@@ -11,11 +11,12 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.report.observed import Observed
-from chainsim.report.outages import Day, days_with_outages, interruptions
+from chainsim.report.outages import Day, days_with_outages
 from chainsim.report.plain_words import plain
 from chainsim.report.style import Strokes
 from chainsim.results.measured import Measured
 from chainsim.results.money.summary.market_values import Auction
+from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.queues import queue_rows

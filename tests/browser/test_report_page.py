@@ -180,7 +180,7 @@ def test_the_save_link_downloads_the_recorded_scenario(
 )
 def test_the_page_fits_the_window_and_shows_all_figures(visit: Visit) -> None:
     shown = visit.page.locator("#answer .story")
-    assert shown.inner_text().startswith("✗ The run misses its expectations")
+    assert shown.text_content().startswith("✗ The run misses its expectations")
     assert shown.bounding_box()["y"] < 200
     table = visit.page.locator("#money").bounding_box()
     assert table["y"] + table["height"] < 800, "the money is in the first screen"

@@ -25,6 +25,7 @@ from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
 from tests.cases import slow_if
 from tests.unit.dashboard.support import live, screen, until
+from tests.unit.report.test_narrative import banner
 
 MARKET = """
 name = "market"
@@ -76,11 +77,11 @@ def test_unpaid_coupon_appears_in_every_output_even_if_it_was_never_declared(
     tmp_path: Path,
 ) -> None:
     summary = from_json(to_json(run_recorded(scenario(), tmp_path, "off")).encode())
-    for text in (verdict(summary), str(narrative(summary))):
-        assert "166,000,000.00 PKR" in text
+    for text in (verdict(summary), banner(summary) + str(narrative(summary))):
+        assert "1.17 billion PKR" in text
         assert "everything holds" not in text
         assert "no money was" not in text.lower()
-    assert verdict(summary).startswith("1,166,000,000.00 PKR failed to settle")
+    assert verdict(summary).startswith("1.17 billion PKR failed to settle")
     assert summary.exit_code == ExitCode.OK
     assert summary.settlement.market["final_by_value_date_ppm"] == 0
     write_tables(Path(summary.run_dir) / run_folder.CHAIN, tmp_path)
@@ -331,5 +332,5 @@ def test_the_dashboard_names_a_default_once_the_payment_day_is_over() -> None:
     until(run, 15_000_000)
     assert "unpaid" not in screen(app, 80, 24)
     until(run, 16_000_000)
-    assert "MONEY    ✗ 1,166,000,000.00 PKR failed to settle (11 of 11" in screen(app, 80, 24)
+    assert "MONEY    ✗ 1.17 billion PKR failed to settle (11 of 11" in screen(app, 80, 24)
     assert "✗ redemption of MTB-84D-05MAR2021, due 2021-03-05" in screen(app, 200, 70)

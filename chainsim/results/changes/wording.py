@@ -8,6 +8,7 @@ from chainsim.results.changes.values import Cause, ChangedReceipt, Changes, Cost
 from chainsim.text.amounts import amount
 from chainsim.text.names import NODES_NAMED, names
 from chainsim.text.quantities import long_duration, plural
+from chainsim.text.scales import spoken
 
 KINDS: Final[dict[Kind, str]] = {
     "deadline": "a missed deadline",
@@ -69,6 +70,11 @@ def money(changes: Changes, minor: int, asset: str) -> str:
     return amount(minor, asset, changes.units.get(asset, ""), changes.decimals)
 
 
+def rounded(changes: Changes, minor: int, asset: str) -> str:
+    """Like ``money``, but rounded for a sentence."""
+    return spoken(minor, asset, changes.units.get(asset, ""), changes.decimals)
+
+
 def headline(changes: Changes) -> str:
     """The numbers of balances and receipts that differ, with the kinds of their causes."""
     if not changes.balance_count and not changes.receipt_count:
@@ -91,8 +97,10 @@ def cost(changes: Changes, found: Cost) -> str:
     parts = []
     if found.difference:
         direction = "more" if found.difference > 0 else "less"
-        parts.append(f"ends with {money(changes, abs(found.difference), found.asset)} {direction}")
+        parts.append(
+            f"ends with {rounded(changes, abs(found.difference), found.asset)} {direction}"
+        )
     if found.delayed:
         delay = long_duration(found.longest_delay_us)
-        parts.append(f"received {money(changes, found.delayed, found.asset)} up to {delay} later")
+        parts.append(f"received {rounded(changes, found.delayed, found.asset)} up to {delay} later")
     return ", and ".join(parts)

@@ -10,10 +10,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Iterable, Sequence
 from fractions import Fraction
-from typing import Final, Literal, NamedTuple
+from typing import Final, NamedTuple
 
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import FAILURES
+from chainsim.results.money.summary.values import Breach
 
 _BUSINESSES: Final = {
     **dict.fromkeys(("auction", "allotment", "buy-back"), "sale"),
@@ -21,8 +22,6 @@ _BUSINESSES: Final = {
 }
 _EXPECTED: Final = ("planned-refusal", "never-agreed")
 """The endings that an expected refusal gives to a row that has failed."""
-
-Breach = Literal["failed", "late"]
 
 
 class Match(NamedTuple):

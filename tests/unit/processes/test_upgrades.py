@@ -14,8 +14,7 @@ from chainsim.processes.deployed.orders import Order
 from chainsim.processes.deployed.service import Service, role_of
 from chainsim.processes.deployed.submit import OperatorClient, client_of, operation_of
 from chainsim.processes.gate import Release
-from chainsim.report.narrative import narrative
-from chainsim.results.verdict import outcome
+from chainsim.results.verdict import headline
 from chainsim.runs.recorded import summarise
 from chainsim.trace.recorder import Recorder
 from nodes.ledger import request_execution, unknown_rules
@@ -24,6 +23,7 @@ from nodes.ledger.transactions import RulesUpgrade, Transaction
 from nodes.ledger.versions import LATEST_RULES
 from tests.stored.deployment import http_get
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
+from tests.unit.report.test_narrative import banner
 
 pytestmark = pytest.mark.slow
 BEFORE = SCENARIO.replace('"cash"', f'"cash", rules_version = {LATEST_RULES - 1}')
@@ -189,12 +189,11 @@ async def test_collect_says_that_a_repaired_split_has_ended_and_follows_the_last
     summary = summarise(found.scenario, result, 0)
     assert (summary.exit_code, result.chain[0].receipts[0].code) == (3, "OK")
     replaced = f"{stale} executed block 1 differently, and has since replaced it"
-    assert outcome(summary).endswith(f"{replaced}; all honest validators now hold one ledger")
-    story = narrative(summary)
-    assert f"{replaced}; all honest validators now hold one ledger." in story.happened
-    assert "two ledgers" not in story.happened
-    assert "were lost" not in story.happened
-    assert story.money == "No money was misplaced."
+    assert headline(summary)[-1].endswith(f"{replaced}; all honest validators now hold one ledger")
+    assert f"{replaced}; all honest validators now hold one ledger" in banner(summary)
+    assert "two ledgers" not in banner(summary)
+    assert "were lost" not in banner(summary)
+    assert "No money was misplaced" in banner(summary)
 
 
 async def test_refusal_of_an_earlier_call_asks_for_a_new_reference_and_not_for_an_upgrade(

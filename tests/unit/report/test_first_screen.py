@@ -10,18 +10,19 @@ from msgspec.structs import replace
 
 from chainsim.report.cause import cause, money_cause
 from chainsim.report.money import money_table
-from chainsim.report.names import city_name
 from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed, observe
 from chainsim.report.tables import figures, key_figures
 from chainsim.results.changes.values import Cause, Changes, Cost
 from chainsim.results.money.summary.values import Line, Settlements, Sum, Usage
 from chainsim.results.service.periods import ClientDowntime, Period
+from chainsim.results.story.names import city_name
 from chainsim.results.summary import Baseline, Pace
 from chainsim.terminal.service import service_table
 from chainsim.text.moments import Clock
 from scenarios.loader import load_text
 from tests.unit.report.conftest import recorded
+from tests.unit.report.test_narrative import banner
 from tests.unit.report.test_page import Reader
 
 NETWORK = """
@@ -218,7 +219,10 @@ def test_a_payment_that_fails_in_both_runs_is_not_put_under_the_outage(tmp_path:
     observed = run(tmp_path, text, "duration=8s", "expect.beside=undisturbed")
     failed = table_of(observed, "totals")["Total in KES"]["failed"]
     assert failed == "1: 7,000.00 KES also without the faults"
-    assert money_cause(observed).startswith("The faults made no settlement fail")
+    assert "7,000.00 KES failed to settle (1 transfer), also without the faults" in banner(
+        observed.summary
+    )
+    assert "shortfall" not in banner(observed.summary)
 
 
 def test_the_worst_hit_parties_of_any_currency_come_first(market: Observed) -> None:
@@ -228,7 +232,7 @@ def test_the_worst_hit_parties_of_any_currency_come_first(market: Observed) -> N
     lines.append(Line(asset="USD", party="e", due=one + one, late=one, on_time=one, delayed=one))
     summary = replace(market.summary, settlements=Settlements(payers=tuple(lines)))
     rows = money_table(summary, market.names).payers
-    assert [it.name for it in rows if not it.is_folded] == ["d", "e", "a"]
+    assert [it.name for it in rows[:3]] == ["d", "e", "a"]
     assert rows[-1].name == "all others"
 
 
@@ -298,16 +302,16 @@ def test_first_screen_gives_what_the_run_without_faults_shows(market: Observed) 
     assert table_of(observed, "payees")["a"]["on_time"] == (
         "2: 3.00 KES delayed by up to 2 s, 1.00 KES of it also without the faults"
     )
-    assert money_cause(observed).endswith("most for Central Bank, by 7.00 KES to 9.00 KES.")
+    assert "most for Central Bank, by 7.00 KES." in banner(observed.summary)
     story = narrative(observed.summary)
-    assert "1 bid that would have won missed the auction." in story.happened
+    assert "1 bid that would have won missed the auction." in banner(observed.summary)
     assert "1.00 KES settled only because of the faults." in story.money
 
 
 def test_headline_gives_the_money_that_remained_open(tmp_path: Path) -> None:
     text = MARKET.replace(', until = "6s"', "")
     observed = run(tmp_path, text, "duration=4500ms", "expect.liveness=ignore")
-    assert "457.00 KES remained open" in narrative(observed.summary).happened
+    assert "457.00 KES remained open" in banner(observed.summary)
 
 
 @pytest.mark.slow
@@ -340,10 +344,8 @@ def test_first_screen_shows_the_title_the_money_and_html_escaped_names(market: O
     assert opening.strip().startswith("Power <b>fails</b>")
     assert "East <i>Bank</i>" in opening
     assert "4 validators in Nairobi, Mombasa and Kisumu" in opening
-    assert "! 457.00 KES missed the close and settled late (4 of 5 settlements)." in opening
-    assert "Total in KES 458.00 KES (5) 1.00 KES (1) 457.00 KES (4) none" in " ".join(
-        opening.split()
-    )
+    assert "457.00 KES missed the close and settled late (4 of 5 settlements)." in opening
+    assert "in KES 458.00 (5) 1.00 (1) 457.00 (4) none" in " ".join(opening.split())
 
 
 @pytest.mark.slow
@@ -355,7 +357,8 @@ def test_changes_caused_by_faults_are_listed_and_totalled_for_each_party(tmp_pat
     observed = run(tmp_path, MARKET.replace(', until = "6s"', ""), *settings)
     text = Reader(page(observed)).ids
     # East misses a coupon of 400 KES and keeps the 7 KES that it could not send to West.
-    assert "East <i>Bank</i> ends with 393.00 KES less" in text["answer"]
+    assert "network was out; the shortfall fell on East <i>Bank</i> (400.00 KES)" in text["answer"]
+    assert "East <i>Bank</i>ends with 393.00 KES less" in text["changes"]
     assert "Treasuryends with 450.00 KES more" in text["changes"]
     assert "Treasuryissuer9,000.00 KES8,550.00 KES" in text["changes"]
     assert "Treasury2027-03-300.00 KES450.00 KESnone" in text["liquidity"]
@@ -377,16 +380,16 @@ def test_a_changed_balance_leads_the_page_and_is_explained(market: Observed) -> 
         beside=Baseline(disturbed=pace, undisturbed=pace, digest="", changes=changes),
         settlements=Settlements(is_compared=True, causes=(Cause("absent", "cb"),)),
     )
-    assert narrative(summary).happened.startswith("Treasury ends with 5.00 KES less")
+    assert "Treasury ends with 5.00 KES less" in banner(summary)
     assert "misplaced" not in str(narrative(summary))
-    assert "Central Bank was absent" in money_cause(replace(market, summary=summary))
+    assert "because Central Bank was absent" in banner(summary)
 
 
 def test_an_older_run_gives_what_it_recorded_and_says_what_is_missing(market: Observed) -> None:
     older = replace(market, summary=replace(market.summary, settlements=None))
     assert table_of(older, "totals")["Total in KES"]["late"] == "3: 450.00 KES"
     assert "counted only obligations" in money_table(older.summary, older.names).note
-    assert "1 of 2 payments (7.00 KES) missed the close" in narrative(older.summary).happened
+    assert "1 of 2 payments (7.00 KES) missed the close" in banner(older.summary)
 
 
 def test_the_summary_names_each_client_that_was_down(market: Observed) -> None:

@@ -8,8 +8,11 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.report.narrative import longest_wait, narrative
-from chainsim.report.plain_words import BROKEN, LASTING, MISSED, STALLS, SUDDEN
+from chainsim.report.plain_words import LASTING, SUDDEN
 from chainsim.results.money.summary.market_values import Settlement
+from chainsim.results.story.alarms import BROKEN, MISSED, STALLS
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import (
     CheckLine,
     ClientLine,
@@ -23,6 +26,7 @@ from chainsim.results.summary import (
     Subject,
     Transactions,
 )
+from scenarios.schema import Scenario
 
 JARGON = re.compile(
     r"\b(views?|quorum|primary|backups?|digests?|heights?|blocks?|byzantine|consensus|"
@@ -123,9 +127,16 @@ FORKED = replace(
 )
 
 
+def banner(summary: RunSummary, scenario: Scenario | None = None) -> str:
+    sentences = sentences_of(story_of(summary, scenario))
+    assert len(sentences) <= 4
+    return " ".join(sentences)
+
+
 def test_narrative_of_a_passing_run_reports_answers_and_correct_money() -> None:
+    assert banner(QUIET).startswith("No faults were injected.")
     assert str(narrative(QUIET)) == (
-        "No check failed, and the run meets its expectations. No faults were injected. 40 of 40 "
+        "40 of 40 "
         "transactions got a final answer. No money was misplaced. In this simulation, 4 validators "
         "kept a common ledger for 61 s. The speeds of machines and connections are assumptions, "
         "and other random delays may give another result."
@@ -141,36 +152,37 @@ def test_narrative_describes_a_run_with_real_processes_as_a_real_trial() -> None
 
 def test_narrative_mentions_message_loss_without_injected_faults() -> None:
     lossy = replace(QUIET, messages=Messages(sent=9, delivered=7, dropped=2, by_type={}))
-    assert "injected, but connections lost some messages." in narrative(lossy).tried
+    assert "Connections lost some messages." in narrative(lossy).tried
 
 
 def test_narrative_of_a_stall_names_the_cause_and_the_waiting_users() -> None:
     story = narrative(STUCK)
-    assert "the finance ministry and the central bank were down" in story.tried
-    assert "stood still, as too few validators could work together" in story.happened
+    assert "the finance ministry and the central bank were down" in banner(STUCK)
+    assert "stood still, as too few validators could work together" in banner(STUCK)
     assert story.answered == "12 of 40 transactions got a final answer; 28 still waited at the end."
 
 
 def test_narrative_of_a_fork_does_not_say_that_money_vanished() -> None:
     checks = (check("conservation", "money", ok=False), check("agreement", "safety", ok=False))
-    story = narrative(replace(FORKED, checks=checks))
-    assert story.happened.startswith("Honest validators recorded different transactions")
-    assert "money" not in str(story).lower()
-    assert "vanished" in narrative(replace(FORKED, checks=checks[:1])).happened
+    run = replace(FORKED, checks=checks)
+    story = narrative(run)
+    assert banner(run).startswith("Honest validators recorded different transactions")
+    assert "money" not in f"{banner(run)} {story}".lower()
+    assert "vanished" in banner(replace(FORKED, checks=checks[:1]))
 
 
 def test_narrative_of_a_fork_calls_ownership_uncertain() -> None:
     story = narrative(FORKED)
-    assert "exchange-a and exchange-b cheated" in story.tried
-    assert "there are two ledgers now." in story.happened
+    assert "exchange-a and exchange-b cheated" in banner(FORKED)
+    assert "there are two ledgers now." in banner(FORKED)
     assert "There is proof that exchange-a cheated." in story.tried
-    assert story.money == "Ownership is uncertain."
+    assert "Ownership is uncertain." in banner(FORKED)
 
 
 @pytest.mark.parametrize(
     ("other", "reverted", "words"),
     [
-        (check("client-history", "safety", ok=False), False, "Users were told results"),
+        (check("client-history", "safety", ok=False), False, "users were told results"),
         (replace(check("durability", "safety", ok=False), categories=("replaced",)), True, "lost"),
         (check("conservation", "money"), True, "it has ended"),
     ],
@@ -181,16 +193,16 @@ def test_repaired_split_leaves_ownership_uncertain_if_it_may_have_reached_users(
     split = replace(
         check("agreement", "safety", ok=False), repair="it has ended", reverted=reverted
     )
-    story = narrative(replace(FORKED, checks=(split, other)))
-    assert (words in story.happened, "two ledgers" in story.happened) == (True, False)
-    assert story.money == "Ownership is uncertain."
+    run = replace(FORKED, checks=(split, other))
+    assert (words in banner(run), "two ledgers" in banner(run)) == (True, False)
+    assert "Ownership is uncertain." in banner(run)
 
 
 @pytest.mark.parametrize(
     ("wanted", "words"),
     [
-        ("violated", "The scenario is designed to show this failure."),
-        ("ignore", "The scenario permits this outcome, but it is a failure."),
+        ("violated", "the scenario is designed to show this failure."),
+        ("ignore", "the scenario permits this outcome, but it is a failure."),
     ],
 )
 def test_narrative_reports_a_failure_even_if_the_scenario_allows_it(
@@ -200,25 +212,26 @@ def test_narrative_reports_a_failure_even_if_the_scenario_allows_it(
         FORKED, ok=True, exit_code=0, expectations=(outcome("safety", wanted, "violated"),)
     )
     story = narrative(passed)
-    assert "there are two ledgers now" in story.happened
-    assert words in story.happened
+    assert "there are two ledgers now" in banner(passed)
+    assert words in banner(passed)
     assert "No money was misplaced" not in story.money
 
 
 def test_narrative_reports_an_expected_failure_that_did_not_occur() -> None:
     tame = replace(QUIET, exit_code=1, expectations=(outcome("safety", "violated", "holds"),))
-    assert "not the expected one (holds; wanted: violated)" in narrative(tame).happened
+    assert "not the expected one (holds; wanted: violated)" in banner(tame)
 
 
 def test_narrative_explains_an_unmet_expectation() -> None:
     late = ExpectationLine(
         name="finality_p99", ok=False, wanted="at most 1s", got="2.4 s", subject="finality_p99"
     )
-    story = narrative(replace(QUIET, exit_code=1, expectations=(late,)))
+    run = replace(QUIET, exit_code=1, expectations=(late,))
+    story = narrative(run)
     assert "40 of 40 transactions got a final answer." in story.answered
     assert (
         "misses its expectations: "
-        "answers took too long (99 % came within 2.4 s; wanted: at most 1s)" in (story.happened)
+        "answers took too long (99 % came within 2.4 s; wanted: at most 1s)" in (banner(run))
     )
     assert story.money.startswith("No money was misplaced")
 
@@ -231,8 +244,8 @@ def test_narrative_claims_nothing_if_no_check_was_judged() -> None:
         checks=tuple(replace(line, judged=False) for line in PASSED),
         expectations=(),
     )
-    story = str(narrative(idle))
-    assert story.startswith("Whether the network serves its users in time could not be judged.")
+    story = banner(idle) + str(narrative(idle))
+    assert "whether the network serves its users in time could not be judged." in story
     assert "Nothing could be judged, so the run proves nothing." in story
     assert "No transaction was requested." in story
     assert "Whether holdings are correct could not be judged." in story
@@ -242,22 +255,21 @@ def test_narrative_claims_nothing_if_no_check_was_judged() -> None:
 def test_narrative_does_not_present_ineffective_faults_as_survived() -> None:
     fault = FaultLine(kind="crash", nodes=("mof",), from_us=1, nothing="it was down already")
     never = replace(fault, index=1, began=False)
-    story = narrative(replace(QUIET, faults=(fault, never))).tried
+    story = banner(replace(QUIET, faults=(fault, never)))
     assert "planned faults had no effect, so the run tests none" in story
     assert "down" not in story
     acted = replace(fault, index=2, nothing="", until_us=10_000_001)
-    story = narrative(replace(QUIET, faults=(fault, acted))).tried
+    story = banner(replace(QUIET, faults=(fault, acted)))
     assert "the finance ministry was down" in story
-    assert "One more was planned and had no effect" in story
+    assert "1 planned fault had no effect" in story
 
 
 def test_narrative_reports_wrong_holdings_if_a_money_check_fails() -> None:
     broken = replace(
         QUIET, exit_code=3, checks=(*PASSED[:2], replace(PASSED[2], ok=False), *PASSED[3:])
     )
-    story = narrative(broken)
-    assert "A party delivered or paid and did not get the other side." in story.happened
-    assert story.money == "Some holdings of money or securities were wrong."
+    assert "A party delivered or paid and did not get the other side." in banner(broken)
+    assert "Some holdings of money or securities were wrong." in banner(broken)
 
 
 def test_narrative_of_an_interrupted_run_covers_only_the_observed_part() -> None:
@@ -269,9 +281,9 @@ def test_narrative_of_an_interrupted_run_covers_only_the_observed_part() -> None
         expectations=(ExpectationLine(name="min_height", ok=False, wanted="9", got="1"),),
     )
     story = narrative(cut)
-    assert story.happened.startswith("The run was interrupted")
+    assert banner(cut).startswith("The run was interrupted")
     assert "39 of 40 transactions got a final answer; 1 still waited" in story.answered
-    assert "expectations" not in story.happened
+    assert "expectations" not in banner(cut)
     assert story.money.startswith("No money was misplaced until then")
 
 
@@ -285,7 +297,7 @@ def test_narrative_of_an_older_summary_omits_unrecorded_figures() -> None:
         figures={},
         views={"a": 0, "b": 0},
     )
-    story = str(narrative(bare))
+    story = banner(bare) + str(narrative(bare))
     assert "2 validators kept" in story
     assert "28 still waited at the end" in story
     assert "The network did not serve all users in time" in story
@@ -306,31 +318,32 @@ def test_narrative_names_the_smaller_side_of_a_partition(
     groups: tuple[tuple[str, ...], ...], words: str
 ) -> None:
     fault = FaultLine(kind="partition", nodes=(), from_us=0, groups=groups, note="it stays so")
-    tried = narrative(replace(QUIET, faults=(fault,))).tried
-    assert tried == f"Injected on purpose: {words}. Note: it stays so."
+    run = replace(QUIET, faults=(fault,))
+    assert banner(run).startswith(f"From 0 s on, {words}.")
+    assert narrative(run).tried == "The faults were injected on purpose. Note: it stays so."
 
 
 def test_a_stored_run_with_a_fault_and_a_check_that_no_longer_exist_is_described() -> None:
     fault = FaultLine(kind="meteor", nodes=("mof",), from_us=0)
     failed = check("gravity", "safety", ok=False)
-    opening = narrative(replace(QUIET, faults=(fault,), checks=(failed,)))
-    assert "had a fault (meteor)" in opening.tried
-    assert "broke the rule gravity" in opening.happened
+    opening = banner(replace(QUIET, faults=(fault,), checks=(failed,)))
+    assert "had a fault (meteor)" in opening
+    assert "broke the rule gravity" in opening
 
 
 def test_the_most_severe_failed_check_is_described_rather_than_the_first() -> None:
     failed = tuple(check(name, "safety", ok=False) for name in ("true-votes", "durability"))
-    happened = narrative(replace(QUIET, checks=failed)).happened
-    assert happened.startswith("Confirmed transactions were lost.")
+    happened = banner(replace(QUIET, checks=failed))
+    assert happened.startswith("Confirmed transactions were lost")
 
 
 def test_phrases_of_faults_and_checks_are_free_of_jargon() -> None:
     words = [*LASTING.values(), *SUDDEN.values(), *BROKEN.values(), *STALLS.values()]
     words += MISSED.values()
-    words += [str(narrative(run)) for run in (QUIET, STUCK, FORKED)]
+    words += [banner(run) + str(narrative(run)) for run in (QUIET, STUCK, FORKED)]
     assert [text for text in words if JARGON.search(text)] == []
 
 
 def test_narrative_tells_a_client_from_the_validator_of_its_institution() -> None:
     fault = FaultLine(kind="crash", nodes=("a.desk", "b", "b.desk"), from_us=0)
-    assert "a's client and b were down" in narrative(replace(QUIET, faults=(fault,))).tried
+    assert "a's client and b were down" in banner(replace(QUIET, faults=(fault,)))

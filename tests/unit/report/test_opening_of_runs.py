@@ -7,24 +7,25 @@ from msgspec.structs import replace
 from chainsim.report.comparison_words import in_words
 from chainsim.report.narrative import narrative
 from chainsim.results.money.summary.market_values import Auction, AuctionRow, LateBid, Settlement
-from tests.unit.report.test_narrative import FORKED, PASSED, QUIET, STUCK
+from chainsim.results.story.names import Names
+from tests.unit.report.test_narrative import FORKED, PASSED, QUIET, STUCK, banner
 
 
 def test_narrative_mentions_unsettled_auctions_and_lapsed_bids() -> None:
     row = AuctionRow(bid="1", bidder="a", price="", amount="", allotted="", figures={})
     unsettled = Auction(series="PIB", title="", state="ALLOTTED", source="", rows=(row,))
     unpaid = replace(unsettled, state="SETTLED", rows=(row, replace(row, outcome="lapsed")))
-    story = narrative(replace(QUIET, settlement=Settlement(auctions=(unsettled, unpaid))))
-    assert "An auction of PIB was not settled" in story.happened
-    assert "1 winning bid lapsed" in story.happened
+    run = replace(QUIET, settlement=Settlement(auctions=(unsettled, unpaid)))
+    assert "an auction of PIB was not settled" in banner(run)
+    assert "1 winning bid lapsed" in banner(run)
 
 
-def test_narrative_gives_the_extension_of_an_auction_and_names_late_bidders() -> None:
+def test_remarks_give_the_extension_of_an_auction_and_name_late_bidders() -> None:
     auction = Auction(series="PIB", title="", state="SETTLED", source="", rows=())
     late = LateBid(bid="1", bidder="a", accepted=False)
     auction = replace(auction, extended_us=600_000_000, late_bids=(late,))
-    story = narrative(replace(QUIET, settlement=Settlement(auctions=(auction,))), {"a": "Bank A"})
-    assert "extended by 10 min; 1 bid of Bank A missed the auction of PIB." in story.money
+    remarks = "; ".join(Names(QUIET, {"a": "Bank A"}).remarks(auction))
+    assert "extended by 10 min; 1 bid of Bank A missed the auction of PIB" in remarks
 
 
 def test_narrative_mentions_answers_after_the_end_only_if_liveness_passed() -> None:

@@ -15,13 +15,13 @@ import msgspec
 import pytest
 
 from chainsim.report.messages import BUDGET, MessageLog
-from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed, observe
 from chainsim.trace.records import MessageMoved
 from consensus.messages import Commit
 from scenarios.loader import load_text, resolved_toml
 from scenarios.metrics import METRICS, Metric
 from tests.unit.report.conftest import recorded, scenario_text
+from tests.unit.report.test_narrative import banner
 
 
 class Reader(HTMLParser):
@@ -146,7 +146,7 @@ def test_the_page_shows_the_verdict_of_every_check_and_expectation(
 
 def test_the_page_opens_with_a_narrative_without_jargon(reader: Reader, observed: Observed) -> None:
     opening = reader.ids["answer"]
-    assert f"✗ {narrative(observed.summary).happened}" in opening
+    assert f"✗ {banner(observed.summary, observed.scenario)}" in opening
     for term in ("digest", "height", "view", "p50", observed.summary.digest[:8]):
         assert term not in opening
     assert "transactions.final" in reader.numbers

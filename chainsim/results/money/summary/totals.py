@@ -111,7 +111,7 @@ def _by_party(
     table: SettlementTable, entries: Mapping[str, Sequence[_Entry]], side: int
 ) -> Iterator[Line]:
     """For each asset, yield the lines of the payers (side 0) or payees (side 1) that are worst hit,
-    followed by a line for the others."""
+    followed by a line for the others. Unsold securities come before the payers."""
     for asset, group in entries.items():
         by_party: dict[str, list[_Entry]] = defaultdict(list)
         ranks: dict[str, list[int]] = defaultdict(lambda: [0, 0, 0])
@@ -119,6 +119,8 @@ def _by_party(
             by_party[party := table.owner(entry.accounts[side])].append(entry)
             gravity = 0 if entry.row.outcome in BREACHES else 1 if entry.row.is_delayed else 2
             ranks[party][gravity] += entry.value or 1
+        if side == 0 and {entry.row.kind for entry in by_party.get("", ())} == {"auction"}:
+            yield replace(_line(asset, "", by_party.pop("")), is_unsold=True)
         for party in nlargest(MAX_PARTIES, filter(None, ranks), key=ranks.__getitem__):
             yield _line(asset, party, by_party.pop(party))
         if by_party:

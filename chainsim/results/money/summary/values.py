@@ -10,7 +10,7 @@ import msgspec
 
 from chainsim.results.changes.values import Cause
 from chainsim.results.money.extension import Extension
-from chainsim.results.money.summary.obligations import FAILURES, Obligations, Outcome
+from chainsim.results.money.summary.obligations import BREACHES, FAILURES, Obligations, Outcome
 
 Column = Literal["due", "on_time", "late", "failed", "open"]
 COLUMNS: Final[tuple[Column, ...]] = get_args(Column)
@@ -22,6 +22,7 @@ COLUMN_OF: Final[dict[Outcome, Column]] = {
 }
 """The column in which each outcome counts. Rows with other outcomes were not due."""
 
+Breach = Literal["failed", "late"]
 Part = Literal[Column, "delayed", "late_anyway", "failed_anyway", "delayed_anyway", "extra"]
 
 
@@ -71,9 +72,17 @@ class Line(msgspec.Struct, frozen=True, kw_only=True):
     """The part of ``delayed`` that settles no sooner without faults."""
     extra: Sum = Sum()
     """The part of ``on_time`` and ``late`` that settles only with the faults."""
+    is_unsold: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set in the line of the payers that has unsold securities, for which no party was to pay."""
 
     def part(self, name: Part) -> Sum:
         return cast(Sum, getattr(self, name))
+
+    def caused(self, name: Literal[Breach, "delayed"]) -> Sum:
+        """A part, less what the run without faults is known to have too."""
+        rest = self.part(name) - self.part(cast(Part, f"{name}_anyway"))
+        # A row may be shared only in part, which leaves a value without a count.
+        return Sum(rest.count or int(rest.value > 0), rest.value, rest.unknown)
 
 
 class Usage(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -175,6 +184,11 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     def impact(self, asset: str) -> Impact:
         """What the faults cost in one asset; nothing if ``impacts`` lacks it."""
         return next((it for it in self.impacts if it.asset == asset), Impact(asset=asset))
+
+    @property
+    def is_only_unsold(self) -> bool:
+        """Whether securities stayed unsold, and nothing else failed or was late."""
+        return self.details.count("unsold") == self.details.count(*BREACHES) > 0
 
     @property
     def has_harm_by_faults(self) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
-from typing import Final
+from typing import Final, Literal
 
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.changes.values import Cause, Changes
@@ -13,6 +13,7 @@ from chainsim.results.money.summary.row_wording import subject
 from chainsim.results.money.summary.values import (
     COLUMNS,
     IMPACT_FIGURES,
+    Breach,
     Column,
     Impact,
     Line,
@@ -22,7 +23,9 @@ from chainsim.results.money.summary.values import (
     Usage,
 )
 from chainsim.text.amounts import amount
+from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration, plural
+from chainsim.text.scales import Scale, scale_of, spoken
 
 HEADINGS: Final[dict[Column, str]] = {column: column.replace("_", " ") for column in COLUMNS}
 
@@ -42,23 +45,42 @@ def money(summary: Settlements, minor: int, asset: str) -> str:
     return amount(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
 
 
-def value(summary: Settlements, part: Sum, asset: str) -> str:
+def rounded(summary: Settlements, minor: int, asset: str) -> str:
+    """Like ``money``, but rounded for a sentence."""
+    return spoken(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
+
+
+def scale(summary: Settlements, amounts: Iterable[int], asset: str) -> Scale:
+    """The scale for a table of these amounts."""
+    return scale_of(amounts, asset, summary.units.get(asset, ""), summary.details.decimals)
+
+
+def scaled(part: Sum, unit: Scale) -> str:
+    """Format the value of some rows for a table that states its scale."""
+    if part.unknown == part.count:
+        return "unknown" if part else "none"
+    return "at least " * bool(part.unknown) + unit.number(part.value)
+
+
+def value(summary: Settlements, part: Sum, asset: str, *, is_exact: bool = True) -> str:
     """Format the value of some rows, which may be partly unknown."""
     if part and part.unknown == part.count:
         return f"an unknown amount of {asset}"
-    return ("at least " if part.unknown else "") + money(summary, part.value, asset)
+    text = (money if is_exact else rounded)(summary, part.value, asset)
+    return "at least " * bool(part.unknown) + text
 
 
 def values(summary: Settlements, part: Part, limit: int | None = None) -> str:
     """The value of one part in each asset, or in the first ``limit`` ones; empty without rows."""
-    return _listed(summary, {it.asset: it.part(part) for it in summary.totals}, limit)
+    return in_assets(summary, {it.asset: it.part(part) for it in summary.totals}, limit)
 
 
-def _listed(summary: Settlements, sums: Mapping[str, Sum], limit: int | None) -> str:
-    words = [value(summary, part, asset) for asset, part in sums.items() if part]
+def in_assets(summary: Settlements, sums: Mapping[str, Sum], limit: int | None = MAX_ASSETS) -> str:
+    """List rounded values by asset; those after the first ``limit`` are only counted."""
+    words = [value(summary, part, asset, is_exact=False) for asset, part in sums.items() if part]
     if limit is not None and words[limit:]:
         words[limit:] = [plural(len(words) - limit, "other asset")]
-    return " and ".join(filter(None, (", ".join(words[:-1]), *words[-1:])))
+    return listed(words)
 
 
 def outcomes(summary: Settlements, line: Line) -> Iterator[tuple[Column, str]]:
@@ -70,16 +92,22 @@ def outcomes(summary: Settlements, line: Line) -> Iterator[tuple[Column, str]]:
 
 def failed(summary: Settlements) -> str:
     """A phrase on all that is unpaid, failed or unsold; empty if there is none."""
-    return _harm(summary, "failed", "failed to settle", "failed_anyway", FAILURES)
+    unsold = summary.details.count("unsold")
+    if unsold and unsold == summary.count("failed"):
+        series = first_few(it.series for it in summary.details.totals if it.outcome == "unsold")
+        words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)} stayed unsold"
+        return _attributed(summary, words, "failed")
+    verb = "failed to settle" + " or stayed unsold" * bool(unsold)
+    return _harm(summary, "failed", verb, FAILURES)
 
 
 def late(summary: Settlements) -> str:
     """A phrase on all that settled after it was due; empty if there is none."""
     verb = "missed the close and settled late" if summary.missed_close else "settled late"
-    return _harm(summary, "late", verb, "late_anyway", ("late",))
+    return _harm(summary, "late", verb, ("late",))
 
 
-def _harm(summary: Settlements, part: Part, verb: str, anyway: Part, counted: Iterable[str]) -> str:
+def _harm(summary: Settlements, part: Breach, verb: str, counted: Iterable[str]) -> str:
     if not (count := summary.count(part)):
         return ""
     totals = [it for it in summary.details.totals if it.outcome in counted]
@@ -89,21 +117,16 @@ def _harm(summary: Settlements, part: Part, verb: str, anyway: Part, counted: It
         if is_one
         else f"{count:,} of {plural(summary.count('due'), 'settlement')}"
     )
-    words = f"{values(summary, part, MAX_ASSETS)} {verb} ({what})"
-    return _attributed(summary, words, part, anyway)
+    return _attributed(summary, f"{values(summary, part, MAX_ASSETS)} {verb} ({what})", part)
 
 
-def _attributed(summary: Settlements, words: str, part: Part, anyway: Part) -> str:
+def _attributed(summary: Settlements, words: str, part: Literal[Breach, "delayed"]) -> str:
     """Complete a phrase on ``part`` with the faults' share in it, unless they caused all."""
-    if all(it.part(anyway) == it.part(part) for it in summary.totals):
+    caused = {line.asset: line.caused(part) for line in summary.totals}
+    if not any(caused.values()):
         return f"{words}, also without the faults"
-    if summary.count(anyway):
-        rests = ((it.asset, it.part(part) - it.part(anyway)) for it in summary.totals)
-        # A row may be shared only in part, which leaves a value without a count.
-        caused = {
-            asset: Sum(it.count or bool(it.value), it.value, it.unknown) for asset, it in rests
-        }
-        return f"{words}, only {_listed(summary, caused, MAX_ASSETS)} of it because of the faults"
+    if any(caused[line.asset] != line.part(part) for line in summary.totals):
+        return f"{words}, only {in_assets(summary, caused)} of it because of the faults"
     return words
 
 
@@ -122,7 +145,7 @@ def delayed(summary: Settlements) -> str:
     delay = f"up to {longest}" if count > 1 else longest
     sums = values(summary, "delayed", MAX_ASSETS)
     words = f"{sums} settled on time, but {delay} later than planned"
-    return _attributed(summary, words, "delayed", "delayed_anyway")
+    return _attributed(summary, words, "delayed")
 
 
 def extra(summary: Settlements) -> str:
@@ -152,7 +175,7 @@ def changed(changes: Changes, *, with_party: bool = True) -> str:
     gainers = {it.party for it in costs if it.difference > 0}
     costs.sort(key=lambda it: (it.party in gainers, it.asset in changes.units, it.difference > 0))
     words = [
-        changes_wording.money(changes, abs(it.difference), it.asset)
+        changes_wording.rounded(changes, abs(it.difference), it.asset)
         + (" more" if it.difference > 0 else " less")
         for it in costs
         if it.party == costs[0].party

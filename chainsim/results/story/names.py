@@ -8,23 +8,23 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.report.plain_words import ROLES, listed
 from chainsim.results.changes import wording
 from chainsim.results.changes.values import Cause
 from chainsim.results.money.summary.market_values import Auction
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.text.parties import labelled
+from chainsim.text.prose import first_few, listed
 from scenarios.faults import traits_of
+from scenarios.genesis import merged
+from scenarios.schema import Scenario
 
-MAX_NAMED: Final = 3
-"""Number of institutions, faults or failures that are named; the rest are counted."""
-
-
-def first_few(words: Iterable[str]) -> list[str]:
-    """Keeps the first few distinct phrases, and appends the number of the omitted ones."""
-    found = list(dict.fromkeys(words))
-    more = len(found) - MAX_NAMED
-    return [*found[:MAX_NAMED], f"{more} more"] if more > 1 else found
+ROLES: Final = {
+    "ministry": "the finance ministry",
+    "central-bank": "the central bank",
+    "licensor": "the licensing authority",
+    "registrar": "the securities registrar",
+}
+"""Phrases for roles that only one institution has; the others are called by name."""
 
 
 def party_of(node: str) -> str:
@@ -42,6 +42,13 @@ def unique_roles(roles: Mapping[str, str | None]) -> dict[str, str]:
     """Given the role of each institution, returns a phrase for those that their role identifies."""
     counts = Counter(roles.values())
     return {id_: ROLES[role] for id_, role in roles.items() if role in ROLES and counts[role] == 1}
+
+
+def party_names(summary: RunSummary, scenario: Scenario) -> dict[str, str]:
+    """The names of the parties that have a full name or a unique role, by id."""
+    parties = merged(scenario).parties
+    roles = {it.id: it.role for it in summary.nodes} | {it.id: it.role for it in parties}
+    return unique_roles(roles) | {it.id: it.name for it in parties if it.name}
 
 
 class Names:
@@ -69,11 +76,15 @@ class Names:
         """Lists the institutions of these nodes."""
         return listed(first_few(self.party(party_of(node)) for node in nodes)) or "a participant"
 
-    def cause(self, found: Cause) -> str:
+    def in_cause(self, cause: Cause) -> Cause:
+        """A cause with names in place of its ids."""
+        censor = cause.censor and self.party(cause.censor)
+        party, *others = map(self.party, cause.parties)
+        return replace(cause, party=party, others=tuple(others), censor=censor)
+
+    def cause(self, cause: Cause) -> str:
         """Describes why a result differs from the run without faults."""
-        censor = found.censor and self.party(found.censor)
-        party, *others = map(self.party, found.parties)
-        return wording.cause(replace(found, party=party, others=tuple(others), censor=censor))
+        return wording.cause(self.in_cause(cause))
 
     def causes(self, found: Iterable[Cause]) -> list[str]:
         """Describes several causes; those that read alike are given once."""

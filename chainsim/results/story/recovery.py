@@ -1,0 +1,124 @@
+"""Judges a run by the two recovery objectives of Principle 17 of the PFMI (CPSS-IOSCO, 2012).
+
+Key consideration 6 asks that operations can resume within two hours of a disruption, and that
+settlement can be completed by the end of its day. One run can miss them, but can't show compliance.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+import msgspec
+
+from chainsim.results.outcome import LONG_OUTAGE_US, Outcome
+from chainsim.results.service.periods import Outage, State
+from chainsim.results.summary import RunSummary
+from chainsim.results.verdict import while_closed
+from chainsim.text.quantities import long_duration
+
+RESUMPTION_US: Final = 2 * 3_600_000_000
+
+
+class Objective(NamedTuple):
+    """A recovery objective for display. ``is_met`` is None if the run doesn't show it."""
+
+    name: str
+    is_met: bool | None
+    remark: str
+
+
+class Recovery(msgspec.Struct, frozen=True, kw_only=True):
+    """The outages of a run, and the state in which they left its settlements."""
+
+    outages: int = 0
+    longest_us: int = 0
+    state: State = "serving"
+    """The state that best explains the longest outage."""
+    is_over: bool = True
+    """False if the run ends in an outage."""
+    is_out_of_hours: bool = False
+    """Whether all outages began and ended while the market was closed."""
+    is_observed: bool = True
+    """False if the state of the service is unknown for a part of the run."""
+    has_real_days: bool = False
+    resumed_in_time: bool | None = None
+    """Whether every outage ended within two hours; None if that is unknown."""
+    completed: bool | None = None
+    """Whether all that was due settled by its deadline; None if that is unknown."""
+    has_other_breaches: bool = False
+    """Whether ``completed`` leaves out settlements that fail or are late without the faults too."""
+    is_only_unsold: bool = False
+    """Whether unsold securities are all that failed or was late."""
+    is_extended: bool = False
+
+    @property
+    def objectives(self) -> tuple[Objective, Objective]:
+        margin = scope = "" if self.has_real_days else "the run has no real business days"
+        if self.resumed_in_time is False:
+            excess = long_duration(self.longest_us - RESUMPTION_US)
+            margin = f"{'' if self.is_over else 'at least '}{excess} too late"
+        elif self.resumed_in_time and not self.outages:
+            margin = "they never stopped"
+        if self.completed and self.has_other_breaches:
+            scope = "apart from what also fails or is late without the faults"
+        elif self.completed and self.is_extended:
+            scope = "after the regular close"
+        elif self.completed is False and self.is_only_unsold:
+            scope = "a planned issue fell short; nothing else failed or was late"
+        return (
+            Objective("Operations resumed within two hours", self.resumed_in_time, margin),
+            Objective("The day's settlement was completed", self.completed, scope),
+        )
+
+
+def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
+    """The recovery of a run. Only real days are judged, since compressed ones don't shorten the
+    network's time-outs. A run that is cut short or breaks a safety rule meets no objective."""
+    service, money, outages = summary.service, summary.money, interruptions(summary)
+    longest = max(outages, key=lambda outage: outage.length_us, default=None)
+    longest_us = longest.length_us if longest else 0
+    is_over = all(outage.is_over for outage in outages)
+    is_observed = bool(service.periods) and not service.unknown_us
+    is_sound = summary.ended in ("settled", "duration") and "safety" not in outcome.violated
+    is_waiting = "open" in outcome.concerns or any(it.still_open for it in money.impacts)
+    is_counted = bool(money.totals) and money.source == "plan"
+
+    def judged(*, is_missed: bool, is_known: bool) -> bool | None:
+        is_decided = summary.clock.is_real and (is_missed or (is_known and is_sound))
+        return not is_missed if is_decided else None
+
+    return Recovery(
+        outages=len(outages),
+        longest_us=longest_us,
+        state=longest.origin.state if longest else "serving",
+        is_over=is_over,
+        is_out_of_hours=all(while_closed(service, outage) for outage in outages),
+        is_observed=is_observed,
+        has_real_days=summary.clock.is_real,
+        resumed_in_time=judged(
+            is_missed=longest_us > RESUMPTION_US, is_known=is_observed and is_over
+        ),
+        completed=judged(
+            is_missed=money.has_harm_by_faults, is_known=is_counted and not is_waiting
+        ),
+        has_other_breaches=any(it.failed_anyway or it.late_anyway for it in money.totals),
+        is_only_unsold=money.is_only_unsold,
+        is_extended="extended" in outcome.concerns,
+    )
+
+
+def interruptions(summary: RunSummary) -> list[Outage]:
+    """The run's outages, except the ordinary election of its first leader."""
+    return [it for it in summary.service.outages() if not is_start_up(summary, it)]
+
+
+def is_start_up(summary: RunSummary, outage: Outage) -> bool:
+    """Whether an outage is a brief first election that no fault can have prolonged."""
+    reasons = [period.reason for period in outage.periods]
+    is_troubled = any(reason.elections or reason.outlasted_us for reason in reasons)
+    is_disturbed = any(it.began and it.from_us < outage.until_us for it in summary.effective_faults)
+    return (
+        outage.length_us < LONG_OUTAGE_US
+        and all(reason.kind == "first-election" for reason in reasons)
+        and not (is_troubled and is_disturbed)
+    )

@@ -1,0 +1,32 @@
+"""Joins words into lists, and clauses into sentences."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+MAX_NAMED: Final = 3
+"""Number of institutions, faults or failures that are named; the rest are counted."""
+
+
+def first_few(words: Iterable[str]) -> list[str]:
+    """Keeps the first few distinct phrases, and appends the number of the omitted ones."""
+    distinct = list(dict.fromkeys(words))
+    more = len(distinct) - MAX_NAMED
+    return [*distinct[:MAX_NAMED], f"{more} more"] if more > 1 else distinct
+
+
+def listed(words: list[str]) -> str:
+    """Joins words as ``a, b and c``."""
+    return " and ".join(filter(None, (", ".join(words[:-1]), *words[-1:])))
+
+
+def sentences(clauses: Iterable[str]) -> str:
+    """Turns clauses into sentences, and skips empty ones."""
+    return " ".join(f"{text[0].upper()}{text[1:]}." for text in clauses if text)
+
+
+def spelled(count: int) -> str:
+    """A count in words up to ten, and in digits above."""
+    words = ("none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten")
+    return words[count] if count < len(words) else f"{count:,}"
