@@ -51,9 +51,8 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
         if (batch := payments.get((row.client, row.ticket))) and (
             outcome := cut_off_outcome(batch)
         ):
-            close_us, settled_us = clock.cut_off(row.due_us), batch.settled_us
-            if clock.hours and batch.due.overtime:
-                close_us = clock.hours.extended(close_us, clock.extension_us)
+            close_us = batch.due.at_us if batch.due.overtime else clock.cut_off(row.due_us)
+            settled_us = batch.settled_us
         yield (
             *(row.client, party, ticket, row.number or None, row.type),
             *(

@@ -261,8 +261,8 @@ def _extension(scenario: Scenario) -> Iterator[ScenarioError]:
     if not extension_us:
         return
     if hours is None:
-        remedy = 'set calendar.hours, such as "07:00-18:00"'
-        yield ScenarioError("calendar.extension", f"there is no close to extend; {remedy}")
+        remedy = 'expected opening hours such as "07:00-18:00"'
+        yield ScenarioError("calendar.hours", f"calendar.extension needs a close; {remedy}")
     elif extension_us > (left_us := CLOCK_DAY_US - parse_hours(hours)[1]):
         remedy = f"expected at most {show_duration(left_us)} after the hours {hours}"
         yield ScenarioError("calendar.extension", f"a day can't cross midnight; {remedy}")

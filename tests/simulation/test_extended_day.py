@@ -129,6 +129,17 @@ def test_needed_extension_is_unknown_if_the_run_ends_in_the_outage(nodes) -> Non
     assert (extension.kind, extension.needed_us) == ("unknown", None)
 
 
+def test_run_that_ends_during_the_extension_does_not_hide_an_unpaid_payment() -> None:
+    money = run([log(day=30)], [crash("30T11:00", "")], 3 * HOUR, end="30T17:00").money
+    assert (money.count("failed"), money.count("open")) == (1, 0)
+    assert (money.extension.kind, money.extension.used_us) == ("unknown", 2 * HOUR)
+
+
+def test_payment_under_way_at_the_end_keeps_its_value_date_within_the_extension() -> None:
+    result = run([log(day=30)], [crash("30T11:00", "30T17:00")], 5 * HOUR, end="30T17:00")
+    assert (result.value_date.on_time, result.value_date.late) == (3, 0)
+
+
 def test_longest_of_several_extended_days_is_reported() -> None:
     faults = [crash(), crash("30T11:00", "30T19:00")]
     extension = run([log(), log(day=30)], faults, 9 * HOUR).money.extension
@@ -140,7 +151,7 @@ def test_longest_of_several_extended_days_is_reported() -> None:
     ("setting", "message"),
     [
         ("calendar.extension=541m", "can't cross midnight; expected at most 540m"),
-        ('calendar={ start = 2027-03-26, extension = "1h" }', "set calendar.hours"),
+        ('calendar={ start = 2027-03-26, extension = "1h" }', "needs a close"),
     ],
 )
 def test_extension_needs_a_close_and_ends_by_midnight(setting, message) -> None:

@@ -81,9 +81,10 @@ class Deadlines(NamedTuple):
             limits_us.append(clock.cut_off(requested_us))
         at_us = _earliest(due.at_us, day_end_us := _earliest(*limits_us))
         overtime = self._overtime(row, at_us) if at_us and at_us == day_end_us else None
-        if overtime and clock.hours:
+        if overtime and clock.hours and row.settled_us is not None:
             extended_us = clock.hours.extended(overtime.close_us, clock.extension_us)
-            at_us = min(extended_us, overtime.limit_us)
+            if row.settled_us <= (limit_us := min(extended_us, overtime.limit_us)):
+                at_us = limit_us
         return replace(due, date=day, at_us=at_us, overtime=overtime)
 
     def _overtime(self, row: Movement, due_us: int) -> Overtime | None:

@@ -204,7 +204,8 @@ class SettlementLog:
                 continue
             step = requests.later.get((step.client, step.ticket), step)
             if (now := step.digest and known.get(step.digest)) and now.ending:
-                due = row.due if row.is_owed else replace(row.due, at_us=None)
+                limit_us = row.due.overtime.limit_us if row.due.overtime else row.due.at_us
+                due = replace(row.due, at_us=limit_us if row.is_owed else None)
                 yield deadlines.judge(replace(row, ending=replace(now.ending, day=None), due=due))
             else:
                 yield deadlines.judge(replace(row, ending=refusal_of(step)))

@@ -132,9 +132,7 @@ def _has_missed_close(table: SettlementTable) -> bool:
     if hours is None or not late:
         return False
     return all(
-        row.due.overtime
-        or hours.close_after(max(0, (row.due.at_us or 0) - 1)) <= (row.ended_us or 0)
-        for row in late
+        hours.close_after(max(0, (row.due.at_us or 0) - 1)) <= (row.ended_us or 0) for row in late
     )
 
 
