@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from chainsim.exhaust.schedule import Schedule
     from chainsim.exhaust.search import Coverage
 
-LINE_NS: Final = 5_000_000_000
-"""Interval between progress lines when there is no terminal."""
 UNITS: Final = {"MB": 10**6, "GB": 10**9}
 
 
@@ -122,7 +120,7 @@ def memory_bytes(text: str) -> int:
 @contextmanager
 def _watching() -> Iterator[Callable[[Coverage], None]]:
     """Yields a progress callback: a status line on a terminal, otherwise periodic plain lines."""
-    from chainsim.cli.progress import plain_lines
+    from chainsim.cli.progress import LINE_NS, plain_lines
 
     if output.animated():
         with output.console(stderr=True).status("exploring") as status:

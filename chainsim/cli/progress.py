@@ -1,6 +1,6 @@
 """Shows a run's progress on standard error, and turns Ctrl-C into a graceful stop.
 
-A terminal gets a progress bar; other streams get a plain line every few seconds. Progress reporting
+A terminal gets a progress bar; other streams get a plain line every 30 seconds. Progress reporting
 never affects the run.
 """
 
@@ -24,7 +24,8 @@ from consensus.protocol import known
 from scenarios.schema import Scenario
 
 REDRAW_NS: Final = 100_000_000
-LINE_NS: Final = 2_000_000_000
+LINE_NS: Final = 30_000_000_000
+"""Interval between progress lines when there is no terminal."""
 ECHO_NS: Final = 20_000_000
 """Signals this close are one Ctrl-C: ``timeout`` signals the process, and then its group."""
 STOPPING: Final = "Interrupted: keeping what was found. Ctrl-C again stops at once."

@@ -205,8 +205,7 @@ class Runner:
 
     def load(self, source: str) -> Scenario:
         """Loads a scenario. Raises ``Refused`` if it is invalid or conflicts with the options."""
-        files = output.note if self.as_json else output.line
-        loaded = load(source, self.overrides, self.seed, to_run=not self.real, files=files)
+        loaded = load(source, self.overrides, self.seed, to_run=not self.real)
         self._further(loaded)
         if not self.real:
             return loaded

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from datetime import date
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -33,6 +34,7 @@ def load(
     ``overrides`` must come from the command line, since they may start an external protocol.
     ``to_run`` refuses an external protocol that the command line doesn't name. ``files`` prints the
     summary of each data file, and with ``preview`` also its first rows and totals in sentences.
+    Without it, only the warnings that concern the run are printed.
     """
     from chainsim.api import loading
 
@@ -48,7 +50,18 @@ def load(
             _warn_once(f"warning: {argument}: {item}")
         elif files is not None:
             files("\n".join((str(item), *previews.get(index, ()))))
+        else:
+            for warning in item.warnings_between(*_dates(scenario)):
+                _warn_once(f"warning: {warning}")
     return _noted(scenario)
+
+
+def _dates(scenario: Scenario) -> tuple[date, date]:
+    """The first and the last date of a run."""
+    from scenarios.timetable import timetable_of
+
+    timetable = timetable_of(scenario, drawn=False)
+    return timetable.first, timetable.date_at(scenario.duration)
 
 
 def _previews(scenario: Scenario, read: list[FileSummary | str]) -> dict[int, Iterable[str]]:

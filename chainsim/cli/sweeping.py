@@ -5,19 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
-from typing import Final
 
 from chainsim import wall_clock
 from chainsim.api.findings import Observer
 from chainsim.cli import output
-from chainsim.cli.progress import display
+from chainsim.cli.progress import LINE_NS, display
 from chainsim.explore.shrink.shrinker import Step
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.text.quantities import plural
-
-LINE_NS: Final = 5_000_000_000
-"""Interval between progress lines when there is no terminal."""
 
 _display = partial(display, line_ns=LINE_NS, estimate=True)
 

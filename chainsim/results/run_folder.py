@@ -98,7 +98,8 @@ def keep_inputs(folder: Path, files: Iterable[Path]) -> None:
 
 
 def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path:
-    """Finds a run's folder by path, unique name prefix or ``@last``, preferring runs not ``taken``.
+    """Finds a run's folder by path, name prefix or ``@last``, preferring runs not ``taken``.
+    Of several runs with one scenario name, seed and digest, a prefix selects the newest.
 
     Raises ``RunNotFound``, also for an unreadable folder or an unknown format.
     """
@@ -156,13 +157,19 @@ def _found(argument: str, runs: Path, taken: Collection[Path]) -> Path:
         return runs / argument
     matching = [name for name in names if argument and name.startswith(argument)]
     matching = [name for name in matching if runs / name not in taken] or matching
-    if len(matching) == 1:
-        return runs / matching[0]
+    if len({_unnumbered(name) for name in matching}) == 1:
+        return max((runs / name for name in matching), key=_finished_at)
     if matching:
         raise RunNotFound(_several(argument, matching))
     near = get_close_matches(argument, names, n=1)
     hint = f'; did you mean "{near[0]}"?' if near else f"; {runs}/ holds {len(names)} runs"
     raise RunNotFound(f'run "{argument}" was not found{hint}')
+
+
+def _unnumbered(name: str) -> str:
+    """A folder's name without the number that ``finish`` adds after a repeated run's digest."""
+    stem, _, number = name.rpartition(".")
+    return stem if number.isdigit() and len(stem.rpartition("-")[2]) == DIGEST_DIGITS else name
 
 
 def _several(argument: str, matching: list[str]) -> str:

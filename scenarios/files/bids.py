@@ -235,7 +235,7 @@ def _check_size(rows: list[Raw], found: Table, series: Raw, options: Reading) ->
     currency = options.currencies.get(step.asset, step.asset)
     refused += f"of the denomination, {Units(decimals=tokens).text(step.minor, currency)}"
     if odd:
-        options.summary.note(f"warning: {refused}: line {listed(odd)}")
+        options.summary.caution(f"{refused}: line {listed(odd)}")
     is_mostly_odd = 2 * len(odd) > len(rows)
     if states_unit(found, "amount") or not (is_mostly_odd or 1000 * sum(amounts) < target.minor):
         return

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import warnings
 from collections import Counter
-from datetime import date
+from datetime import date, timedelta
 from itertools import chain
 from typing import Any, Final
 
@@ -31,6 +31,8 @@ YEARS_AHEAD: Final = 30
 """The years after the first business day that a calendar covers: the life of a long bond."""
 
 _SAMPLE_YEARS: Final = range(2023, 2026)
+_ESTIMATE_ERRORS: Final = range(-2, 3)
+"""The days by which an estimated holiday may move, and so fall into a run."""
 
 
 def named_holidays(
@@ -60,22 +62,25 @@ def named_holidays(
     summary.note(extent(days))
     if estimated:
         day, title = estimated[0]
-        summary.note(
-            f"warning: {len(estimated)} dates are estimated, the first being {day}, "
-            f"{title}; check them against the official list"
+        summary.caution(
+            f"{len(estimated)} dates are estimated, the first being {day}, "
+            f"{title}; check them against the official list",
+            (day + timedelta(error) for day, _ in estimated for error in _ESTIMATE_ERRORS),
         )
     if weekends:
         closures = weekly_closures(calendar.is_weekend, first_year, days[-1].year)
         weekends.add(closures, summary, lambda: _or_market(calendar) if is_country else "")
     for warning in caught:
         if warning.category is UserWarning:
-            summary.note(f"warning: {warning.message}")
+            summary.caution(str(warning.message))
     if not meanings.bank_holidays and (example := _example(further, first_year)):
         text = f"banks also close on days that stay open here, such as {example}"
-        summary.note(f"warning: {text}; to close on them, set schema = 3{_or_market(calendar)}")
+        summary.caution(f"{text}; to close on them, set schema = 3{_or_market(calendar)}", further)
     if example := _example(possible, first_year):
         text = f"banks may also close on optional or government holidays, such as {example}"
-        summary.note(f"warning: {text}; to close on them, add their dates{_or_market(calendar)}")
+        summary.caution(
+            f"{text}; to close on them, add their dates{_or_market(calendar)}", possible
+        )
     if is_country and not calendar.subdiv:
         _warn_of_regions(calendar, {*calendar, *days}, range(first_year, first_year + 2), summary)
     return days
@@ -112,7 +117,7 @@ def _warn_of_regions(national: Any, closed: set[date], years: range, summary: Fi
     if is_everywhere:
         summary.warn(text)
     else:
-        summary.note(f"warning: {text}")
+        summary.caution(text, (day for day, _ in chain(*further.values())))
 
 
 def _markets_of(national: Any) -> list[str]:

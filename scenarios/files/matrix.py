@@ -142,8 +142,8 @@ def _warn_of_diagonal(pairs: list[Raw], options: Reading) -> None:
     far = [city for city, ms in own.items() if city in others and ms > median(others[city])]
     if far:
         cities = listed(f"{it} ({own[it]:,.1f} ms)" for it in sorted(far, key=lambda c: -own[c]))
-        text = f"warning: further from itself than from most other cities: {cities}; this applies "
-        options.summary.note(f"{text}within the city, so correct or empty a wrong cell")
+        text = f"further from itself than from most other cities: {cities}; this applies "
+        options.summary.caution(f"{text}within the city, so correct or empty a wrong cell")
 
 
 def _refuse_bare(sheets: list[Sheet]) -> None:

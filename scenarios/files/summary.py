@@ -1,8 +1,9 @@
-"""The record of what was read from a data file, which commands print before they run."""
+"""The record of what was read from a data file, which ``validate`` and ``show`` print."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from datetime import date
 from decimal import Decimal
 from typing import Final
 
@@ -36,6 +37,8 @@ class FileSummary(msgspec.Struct, kw_only=True):
     """Token -> its decimal places."""
     warnings: list[str] = []
     """Assumptions that may make the result wrong; the closing line of a run repeats them."""
+    cautions: dict[str, tuple[date, ...]] = {}
+    """Lesser warnings, each with the dates that it concerns; without dates it concerns any run."""
 
     def warn(self, text: str) -> None:
         """Add a warning, unless it is there already."""
@@ -46,6 +49,20 @@ class FileSummary(msgspec.Struct, kw_only=True):
         """Add a note, unless it is there already."""
         if text not in self.notes:
             self.notes.append(text)
+
+    def caution(self, text: str, days: Iterable[date] = ()) -> None:
+        """Add a note that is also printed before a run, unless its ``days`` are outside the run."""
+        self.note(f"warning: {text}")
+        self.cautions[text] = tuple(days)
+
+    def warnings_between(self, first: date, last: date) -> list[str]:
+        """The warnings and cautions for a run between two dates, each with the file's name."""
+        cautions = (
+            text
+            for text, days in self.cautions.items()
+            if not days or any(first <= day <= last for day in days)
+        )
+        return [printable(f"{self.file}: {text}") for text in (*cautions, *self.warnings)]
 
     @property
     def extent(self) -> str:

@@ -46,11 +46,12 @@ class Weekends:
         text = f"its weekend is {show_days(closures.weekend)}{_changes(closures)}"
         if not self._follows_calendar:
             remedy = "to follow the calendar, set schema = 3 or genesis.weekend"
-            text = f"warning: {text}, but the ledger's is {show_days(USUAL_WEEKEND)}; {remedy}"
+            summary.caution(f"{text}, but the ledger's is {show_days(USUAL_WEEKEND)}; {remedy}")
         elif len(closures.weekend) == 1 and not closures.holidays:
             remedy = f"set genesis.weekend{or_market()}"
-            text = f"warning: {text} only; if the market closes on a second day, {remedy}"
-        summary.note(text)
+            summary.caution(f"{text} only; if the market closes on a second day, {remedy}")
+        else:
+            summary.note(text)
 
     def apply(self) -> str:
         """Extend the genesis, whose calendar is a list of dates by now. Return a warning if the

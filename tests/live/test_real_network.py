@@ -49,6 +49,7 @@ ENDLESS = SCENARIO.replace('stop = "1s"', 'stop = "60s"').replace("count = 20", 
 ENDLESS += '[[faults]]\nkind = "pause"\nnode = "v3"\nat = "100ms"\n'
 PAIR = ENDLESS.replace("validators = 4", "validators = 2").replace('"v3"', '"v1"')
 """A minimal network for shutdown tests: one validator runs, and one is paused."""
+FREQUENT_PROGRESS = "from chainsim.cli import main, progress; progress.LINE_NS = 2 * 10**9; main()"
 FAULTS = """
 faults = [
   { kind = "byzantine", node = "v3", behaviour = "conflicting-votes" },
@@ -82,7 +83,7 @@ def begin(tmp_path: Path):
             "TMPDIR": str(tmp_path / "tmp"),
         }
         process = subprocess.Popen(
-            [sys.executable, "-m", "chainsim", *arguments],
+            [sys.executable, "-c", FREQUENT_PROGRESS, *arguments],
             cwd=tmp_path,
             env=environment,
             stdout=subprocess.PIPE,

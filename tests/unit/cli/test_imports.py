@@ -85,7 +85,7 @@ def test_auction_settles_for_a_new_dealer_and_a_non_competitive_bid(
     assert ["client-of-bank-b-bid-2/main", BOND, "free", "1000000000"] in rows
 
 
-@pytest.mark.parametrize("command", ["validate", "show", "run"])
+@pytest.mark.parametrize("command", ["validate", "show"])
 def test_command_prints_rows_totals_and_ignored_columns(chainsim: Chainsim, command: str) -> None:
     Path("b.csv").write_text("Account,Balance,[Notes]\nbank-a/cash,5,x\nbank-b/cash,6.5,y\n")
     Path("s.toml").write_text(ONE_DAY.replace("[genesis]", '[genesis]\nbalances = "b.csv"'))
@@ -93,6 +93,22 @@ def test_command_prints_rows_totals_and_ignored_columns(chainsim: Chainsim, comm
         "read b.csv (genesis.balances): 2 rows; total 11.50 PKR",
         '  ignored columns: "[Notes]"',
     ]
+
+
+@pytest.mark.parametrize(("start", "warns"), [("2026-01-05", True), ("2026-02-02", False)])
+def test_run_warns_only_of_holidays_within_it_and_prints_no_notes(
+    chainsim: Chainsim, start: str, warns: bool
+) -> None:
+    """Some German regions close on 6 January."""
+    Path("s.toml").write_text(
+        'schema = 3\nname = "s"\nvalidators = 4\nduration = "90s"\n'
+        f'calendar.start = {start}\ngenesis = {{ include = "cash", calendar = "country:DE" }}\n'
+    )
+    done = chainsim("run", "s.toml")
+    assert done.returncode == 0
+    assert "closed days" not in done.stdout + done.stderr
+    assert ("warning: country:DE: some regions" in done.stderr) == warns
+    assert "warning: some regions" in chainsim("validate", "s.toml").stdout
 
 
 def test_amount_that_an_earlier_release_read_differently_gets_a_warning_on_stderr(

@@ -8,7 +8,7 @@ import signal
 import pytest
 
 from chainsim import wall_clock
-from chainsim.cli import output, sweeping
+from chainsim.cli import output
 from chainsim.cli.progress import LINE_NS, watching
 from chainsim.cli.sweeping import watching_sweep
 from chainsim.exit_codes import Interrupted
@@ -30,14 +30,15 @@ def test_progress_without_a_terminal_prints_one_line_per_interval(
     clock: list[int], capsys: pytest.CaptureFixture[str]
 ) -> None:
     with watching(loader.load("quick")) as show:
+        clock[0] += 29 * 10**9
         show(HERE)
         assert capsys.readouterr() == ("", "")
-        clock[0] += LINE_NS
+        clock[0] += 10**9
         show(HERE)
         show(HERE)
     assert capsys.readouterr() == (
         "",
-        "12.3 s simulated, height 45, view 1, 38,120 messages, 19,060/s\n",
+        "12.3 s simulated, height 45, view 1, 38,120 messages, 1,270/s\n",
     )
 
 
@@ -48,7 +49,7 @@ def test_progress_message_rate_restarts_when_the_fault_free_baseline_run_begins(
         for progress in (HERE, Progress(1_000_000, 3, 0, 500)):
             clock[0] += LINE_NS
             show(progress)
-    assert capsys.readouterr().err.endswith(" 500 messages, 250/s\n")
+    assert capsys.readouterr().err.endswith(" 500 messages, 16/s\n")
 
 
 def test_progress_uses_qbft_terms_for_a_qbft_run(
@@ -76,7 +77,7 @@ def test_sweep_progress_shows_a_decimal_for_low_rates(
     found = Sweep()
     found.runs, found.wall_ns = 12, seconds * 10**9
     with watching_sweep("quick", 12) as report:
-        clock[0] += sweeping.LINE_NS
+        clock[0] += LINE_NS
         report(found)
     assert capsys.readouterr().err == f"quick: 12 of 12 seeds, {speed}\n"
 

@@ -135,7 +135,7 @@ def test_repeated_run_gets_a_numbered_folder_and_becomes_the_last_run(
     done = chainsim("replay", "@last", "--verify")
     assert (done.returncode, done.stderr) == (0, "")
     assert done.stdout.startswith(f"{second}: equal")
-    assert chainsim("replay", "small", "--verify").returncode == 2  # ambiguous prefix
+    assert chainsim("replay", "small", "--verify").stdout.startswith(f"{second}: equal")
     assert chainsim("replay", f"{tmp_path}/{first}", "--verify").returncode == 0
 
 

@@ -128,3 +128,14 @@ def test_ambiguous_run_prefix_skips_runs_already_selected(tmp_path) -> None:
     assert run_folder.find("quick-1-b", tmp_path, taken=[real]) == real
     with pytest.raises(run_folder.RunNotFound, match="matches 2 runs"):
         run_folder.find("quick", tmp_path)
+
+
+def test_prefix_of_repeated_runs_selects_the_newest_unless_another_scenario_matches(tmp_path):
+    first = make_run(tmp_path, "day-1-0a1b2c3d", written=1)
+    make_run(tmp_path, "day-1-0a1b2c3d.9", written=2)
+    newest = make_run(tmp_path, "day-1-0a1b2c3d.10", written=3)
+    assert run_folder.find("day", tmp_path) == newest
+    assert run_folder.find(first.name, tmp_path) == first
+    make_run(tmp_path, "day-extended-1-0a1b2c3d", written=4)
+    with pytest.raises(run_folder.RunNotFound, match="matches 4 runs"):
+        run_folder.find("day", tmp_path)
