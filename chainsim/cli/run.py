@@ -85,7 +85,7 @@ LEVELS = ("off", "milestones", "messages")
     help="Number of consecutive seeds for each scenario or value.  [default: 1]",
 )
 @click.option("--csv", "as_csv", is_flag=True, help="With --vary: print one CSV row per run.")
-@options.file("--chart", "With --vary: also draw the table or a heat map, as .svg, .png or .pdf.")
+@options.file("--chart", "With --vary: also draw a .svg, .png or .pdf, or a stress test's .html.")
 @click.option("--strict", is_flag=True, help="With --vary: fail if any run fails.")
 @click.option(
     "--jobs",

@@ -39,6 +39,7 @@ def as_json(
     rows: Sequence[Row], answer: Capacity | None, further: Further = ()
 ) -> dict[str, object]:
     """The results of ``run --vary`` for JSON: every run, and any capacity that was found."""
+    rows = [replace(row, money=replace(row.money, story=msgspec.UNSET)) for row in rows]
     runs = [{**msgspec.structs.asdict(row), "rising": sorted(row.rising)} for row in rows]
     for run, cells in zip(runs, further, strict=False):
         run.update(cells)

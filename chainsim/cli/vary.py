@@ -45,6 +45,7 @@ from chainsim.terminal import layout
 from scenarios.schema import Scenario
 
 RANGE: Final = ".."
+PAGE: Final = ".html"
 
 
 class Request(msgspec.Struct, frozen=True, kw_only=True):
@@ -69,9 +70,10 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
 def command(request: Request, suites: list[junit.Suite]) -> ExitCode:
     """Runs a scenario with each ``--vary`` value and prints the results, which it also adds
     to ``suites``. Raises ``Refused``."""
-    if request.chart is not None:
-        _check_chart(request.chart)
     varied = [_split(text) for text in request.vary]
+    if request.chart is not None:
+        has_range = any(is_range(path, it) for path, values in varied for it in _values(values))
+        _check_chart(request.chart, is_ranked=has_range or request.rank is not None)
     for path, count in Counter(path for path, _ in varied).items():
         if count > 1:
             raise Refused(f'--vary: "{path}" is varied twice')
@@ -117,7 +119,11 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
         _print_in_order(request, rows, None, is_interrupted=is_interrupted)
     else:
         ranking = Ranking(
-            variants.figure, rows, variants.fixed_faults, is_complete=not is_interrupted
+            variants.figure,
+            rows,
+            variants.fixed_faults,
+            is_complete=not is_interrupted,
+            validators=[it.name or it.id for it in variants.scenarios[rows[0].point].validators],
         )
         _print_ranked(request, variants, ranking, is_interrupted)
     codes = [ExitCode(row.exit_code) for row in rows]
@@ -160,15 +166,27 @@ def _print_ranked(
         for part in ranking_view(ranking, repeat, console.width):
             console.print(part, soft_wrap=isinstance(part, Text) and bool(part.no_wrap))
     if request.chart is not None:
-        from chainsim.report.heat_map import draw
+        if request.chart.suffix.lower() == PAGE:
+            from chainsim.report.stress_page import stress_page
 
-        draw(ranking, request.chart)
+            page = stress_page(ranking, variants.scenarios, repeat)
+            with output.writing(request.chart):
+                request.chart.write_text(page, encoding="utf-8")
+        else:
+            from chainsim.report.heat_map import draw
+
+            draw(ranking, request.chart)
         output.note(f"{request.chart}")
 
 
-def _check_chart(target: Path) -> None:
-    if target.suffix.lower() not in (".svg", ".png", ".pdf"):
-        raise Refused(f"--chart {target}: expected a name that ends in .svg, .png or .pdf")
+def _check_chart(target: Path, *, is_ranked: bool) -> None:
+    if target.suffix.lower() == PAGE and is_ranked:
+        needs_extra("HTML")
+    elif target.suffix.lower() not in (".svg", ".png", ".pdf"):
+        raise Refused(
+            f"--chart {target}: expected a name that ends in .svg, .png or .pdf, "
+            f"or in {PAGE} for a stress test or with --rank"
+        )
     needs_extra("a chart", "Matplotlib")
     options.refuse_unwritable(target)
 

@@ -13,6 +13,8 @@ from chainsim.results.money.summary.obligations import Obligations
 from chainsim.results.money.summary.values import Column, Impact, Line, Settlements, Sum
 from chainsim.results.outcome import Concern, outcome_of
 from chainsim.results.run_result import RunResult
+from chainsim.results.story.facts import Story, story_of
+from chainsim.runs.recorded import summarise
 from chainsim.text.scales import Scale, scale_of, spoken
 from scenarios.units import places_of
 
@@ -60,6 +62,8 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """The decimal places of the chain's tokens."""
     impacts: tuple[Impact, ...] = ()
     """What the faults cost; empty without ``expect.beside``."""
+    story: Story | msgspec.UnsetType = msgspec.UNSET
+    """The story of a full run with faults, for a stress test's page; JSON leaves it out."""
 
     @property
     def settlements(self) -> Settlements:
@@ -99,6 +103,9 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
 def money_of(result: RunResult) -> Money:
     """The totals of a finished run."""
     found, concerns = result.money, outcome_of(result).concerns
+    story: Story | msgspec.UnsetType = msgspec.UNSET
+    if (scenario := result.scenario) and scenario.faults:
+        story = story_of(summarise(scenario, result, 0), scenario)
     return Money(
         harms=tuple(dict.fromkeys(_HARMS[it] for it in concerns if it in _HARMS)),
         text="; ".join(verdict.money(result)),
@@ -106,4 +113,5 @@ def money_of(result: RunResult) -> Money:
         units=found.units,
         decimals=found.details.decimals,
         impacts=found.impacts,
+        story=story,
     )

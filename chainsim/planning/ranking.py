@@ -30,13 +30,21 @@ class Ranking:
     """
 
     def __init__(
-        self, figure: str, rows: Sequence[Row], fixed_faults: int = 0, *, is_complete: bool = True
+        self,
+        figure: str,
+        rows: Sequence[Row],
+        fixed_faults: int = 0,
+        *,
+        is_complete: bool = True,
+        validators: Sequence[str] = (),
     ) -> None:
         self.figure: Final = figure
         self.rows: Final = rows
         """The runs in the order of the user's values."""
         self.is_complete: Final = is_complete
         """False after an interruption, when the worst run may be missing."""
+        self.validators: Final = validators
+        """The validators' names in the scenario's order, for the labels of their settings."""
         self.is_screened: Final = any(it.is_screened or it.estimate is not None for it in rows)
         self.fixed_faults: Final = fixed_faults
         """The number of faults that all runs have besides the varied ones."""

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from chainsim.planning import setting_labels
 from chainsim.planning.ranges import START_PATH, TARGET_PATH
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row
+from chainsim.results.story.names import city_name
 from chainsim.text.names import shown_node
 from scenarios.syntax.overrides import parse_value
 from scenarios.units import parse_duration, parse_moment
@@ -20,10 +21,9 @@ DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
 
 def labels(points: Sequence[Point]) -> list[tuple[str, ...]]:
     """The labels of each combination's settings, with targets and starts as people write them."""
-    return [
-        tuple(map(_label, point, usual))
-        for point, usual in zip(points, setting_labels.labels(points), strict=True)
-    ]
+    usual = setting_labels.labels(points)
+    plain = [tuple(map(_label, *pair)) for pair in zip(points, usual, strict=True)]
+    return plain if len(set(plain)) == len(set(usual)) else usual
 
 
 def _label(setting: str, usual: str) -> str:
@@ -31,11 +31,18 @@ def _label(setting: str, usual: str) -> str:
     value = parse_value(text)
     if TARGET_PATH.fullmatch(path):
         return " + ".join(
-            shown_node(str(it)) for it in (value if isinstance(value, list) else [value])
+            _target(str(it)) for it in (value if isinstance(value, list) else [value])
         )
+    if path.endswith(".city"):
+        return city_name(str(value))
     if START_PATH.fullmatch(path) and (moment := parse_moment(value)):
         return moment.isoformat(" ").removesuffix(":00")
     return usual
+
+
+def _target(selector: str) -> str:
+    city = selector.removeprefix("city:")
+    return shown_node(selector) if city == selector else city_name(city)
 
 
 def start_index(point: Point) -> int | None:
@@ -51,42 +58,48 @@ def is_outage(setting: str) -> bool:
     return bool(TARGET_PATH.fullmatch(path) or START_PATH.fullmatch(path))
 
 
-def named_labels(points: Sequence[Point]) -> list[tuple[str, ...]]:
-    """Like ``labels``, but other settings than targets and starts have a name: ``city=dubai``."""
-    heads = zip(points[0], setting_labels.headings(points[0]), strict=True)
-    names = ["" if is_outage(setting) else f"{head}=" for setting, head in heads]
-    return [tuple(map(str.__add__, names, own)) for own in labels(points)]
+class Case(NamedTuple):
+    """The labels of one combination of settings; each is empty if no such setting varies."""
+
+    target: str
+    start: str
+    alternative: str
+    """All other settings: ``bank-b in Dubai`` or ``calendar.extension = 3h``."""
+
+    @property
+    def name(self) -> str:
+        """The label of everything but the start."""
+        return " with ".join(filter(None, (self.target, self.alternative)))
 
 
-def alternatives(ranking: Ranking, asset: str) -> dict[str, list[Row]]:
-    """The runs, the worst first, for each value of the settings that vary besides a fault's target
-    and start. Empty unless both kinds vary."""
+def cases(ranking: Ranking) -> dict[Point, Case]:
+    """The labels of each combination, in the order of the user's values."""
     points = [row.point for row in ranking.rows]
-    names = {
-        point: ", ".join(
-            it for setting, it in zip(point, own, strict=True) if not is_outage(setting)
-        )
-        for point, own in zip(points, named_labels(points), strict=True)
-    }
-    groups: dict[str, list[Row]] = {name: [] for name in names.values()}
-    for row in ranking.worst_seeds(asset):
-        groups[names[row.point]].append(row)
-    return groups if len(groups) > 1 and any(map(is_outage, points[0])) else {}
+    index, paths = start_index(points[0]), [it.partition("=")[0] for it in points[0]]
+    names = () if "validators" in paths else ranking.validators
+    prefixes = {f"validators[{n}].city": f"{name} in " for n, name in enumerate(names)}
+
+    def case(values: Sequence[str]) -> Case:
+        rest = [pair for n, pair in enumerate(zip(paths, values, strict=True)) if n != index]
+        others = (prefixes.get(path, f"{path} = ") + it for path, it in rest if not is_outage(path))
+        target = " + ".join(it for path, it in rest if is_outage(path))
+        return Case(target, "" if index is None else values[index], " and ".join(others))
+
+    return dict(zip(points, map(case, labels(points)), strict=True))
 
 
 class Axes:
     """Runs by target and start. All varied settings other than the start count as the target."""
 
-    def __init__(self, rows: Sequence[Row]) -> None:
-        """``rows`` has one run for each combination of settings, the worst first."""
+    def __init__(self, ranking: Ranking, asset: str) -> None:
         self.targets: Final[dict[str, dict[str, Row]]] = {}
-        """The runs of each target by start; both are in the order of ``rows``."""
-        index, times = start_index(rows[0].point), dict[str, tuple[str, int]]()
-        for row, own in zip(rows, named_labels([it.point for it in rows]), strict=True):
-            start = "" if index is None else own[index]
-            target = ", ".join(it for place, it in enumerate(own) if place != index)
-            self.targets.setdefault(target, {}).setdefault(start, row)
-            times[start] = _time(row.point[index].partition("=")[2] if index is not None else "")
+        """The worst seed of each target by start; both are in the order of the ranking."""
+        index, times = start_index(ranking.rows[0].point), dict[str, tuple[str, int]]()
+        labelled = cases(ranking)
+        for row in ranking.worst_seeds(asset):
+            case = labelled[row.point]
+            self.targets.setdefault(case.name, {}).setdefault(case.start, row)
+            times[case.start] = _time("" if index is None else row.point[index].partition("=")[2])
         self.starts: Final = sorted(times, key=times.__getitem__)
         """All starts, in order of time."""
 

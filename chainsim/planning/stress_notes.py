@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from chainsim.planning.money import AMOUNTS, Money
 from chainsim.planning.ranking import Ranking
-from chainsim.planning.stress_labels import named_labels
+from chainsim.planning.stress_labels import cases
 from chainsim.planning.stress_tables import MAX_ASSETS, NAMES_WIDTH
 from chainsim.planning.variation import Row
 from chainsim.results.money.summary import wording
@@ -76,9 +76,13 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
         )
     if any(order[0].is_screened for order in ranking.orders.values()):
         yield Note("warning", "The worst case is an estimate: no full run has confirmed it.")
+    names = {
+        point: " at ".join(filter(None, (it.name, it.start)))
+        for point, it in cases(ranking).items()
+    }
     confirmed = [
-        (", ".join(label), "; ".join(_errors(row.estimate, row.money)))
-        for row, label in zip(rows, named_labels([it.point for it in rows]), strict=True)
+        (names[row.point], "; ".join(_errors(row.estimate, row.money)))
+        for row in rows
         if row.estimate is not None
     ]
     runs = plural(len(confirmed), "full run")

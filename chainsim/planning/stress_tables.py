@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.planning.money import AMOUNTS, HARM
 from chainsim.planning.ranking import BY_MONEY, Ranking
 from chainsim.planning.setting_labels import headings
-from chainsim.planning.stress_labels import Axes, alternatives, is_outage, labels
+from chainsim.planning.stress_labels import Axes, cases, is_outage, labels
 from chainsim.planning.variation import Row
 from chainsim.results.measured import lower_is_worse
 from chainsim.text.names import fit_names
@@ -69,7 +69,7 @@ class StressTables:
 
     def targets(self) -> Grid | None:
         """The worst start for each target, if the runs differ in both and any does harm."""
-        axes = Axes(self._rows)
+        axes = Axes(self._ranking, self._asset)
         harmful = [
             it for it, runs in axes.targets.items() if any(map(self._may_harm, runs.values()))
         ]
@@ -77,7 +77,7 @@ class StressTables:
             return None
         groups = [axes.targets[it] for it in harmful[:SHOWN]]
         others = {
-            "Less harm": harmful[SHOWN:],
+            "Further targets with harm": harmful[SHOWN:],
             "Zero at every start": [it for it in axes.targets if it not in harmful],
         }
         return self._worst_of_each(
@@ -89,33 +89,44 @@ class StressTables:
 
     def alternatives(self) -> Grid | None:
         """The worst outage for each value of the settings that vary besides target and start."""
-        if not (groups := alternatives(self._ranking, self._asset)):
+        labelled = cases(self._ranking)
+        groups: dict[str, list[Row]] = {case.alternative: [] for case in labelled.values()}
+        for row in self._rows:
+            groups[labelled[row.point].alternative].append(row)
+        targets, starts, names = zip(
+            *(labelled[it[0].point] for it in groups.values()), strict=True
+        )
+        outages = [it for it in (("target", *targets), ("start", *starts)) if any(it[1:])]
+        if len(groups) < 2 or not outages:
             return None
-        rows = [runs[0] for runs in groups.values()]
-        point = rows[0].point
-        paths = " and ".join(it.partition("=")[0] for it in point if not is_outage(it))
-        columns = sorted(
-            zip(point, self._settings(rows), strict=True), key=lambda it: is_outage(it[0])
-        )
-        return self._worst_of_each(
-            f"The worst case for each value of {paths}",
-            list(groups.values()),
-            [column for _, column in columns],
-            list(self._best(dict(zip(groups, rows, strict=True)))),
-        )
+        title, columns = "The worst case with each setting", [("setting", *names), *outages]
+        return self._worst_of_each(title, list(groups.values()), columns, list(self._best(groups)))
 
-    def _best(self, worst: dict[str, Row]) -> Iterator[str]:
-        """Yield a sentence on the values with the mildest worst case, unless that is uncertain."""
+    def _best(self, groups: dict[str, list[Row]]) -> Iterator[str]:
+        """Yield sentences on the settings with the mildest worst case, unless that is uncertain."""
         ranking = self._ranking
-        if not ranking.is_complete or not all(map(self._is_exact, self._rows)):
+        if not ranking.is_complete or not all(map(self._is_exact, ranking.rows)):
             return
         sign = -1 if not ranking.is_money and lower_is_worse(ranking.figure) else 1
-        values = {label: sign * (self._value(row) or 0) for label, row in worst.items()}
-        best = [label for label, value in values.items() if value == min(values.values())]
-        answer = (
-            f"mildest with {' or '.join(best)}" if best != [*worst] else "the same for each value"
-        )
-        yield f"By {FIGURES.get(ranking.figure, ranking.figure)}, the worst case is {answer}."
+
+        def answer(value: Callable[[Row], int | None]) -> str:
+            worst = {name: max(sign * (value(it) or 0) for it in groups[name]) for name in groups}
+            best = [name for name in worst if worst[name] == min(worst.values())]
+            if len(best) == len(worst):
+                return "the same with each setting"
+            return f"mildest with {' or '.join(best)}"
+
+        def failed(row: Row) -> int | None:
+            return row.money.amount(self._asset, "value_failed")
+
+        overall = answer(self._value)
+        yield f"By {FIGURES.get(ranking.figure, ranking.figure)}, the worst case is {overall}."
+        if (
+            ranking.figure == BY_MONEY
+            and any(map(failed, self._rows))
+            and answer(failed) != overall
+        ):
+            yield f"By the largest failed value alone, it is {answer(failed)}."
 
     def _worst_of_each(
         self, title: str, groups: Sequence[list[Row]], names: list[Column], notes: list[str]

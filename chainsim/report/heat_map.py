@@ -72,7 +72,7 @@ class HeatMap:
         self._ranking: Final = ranking
         self._asset: Final = asset
         self._name: Final = name
-        self._axes: Final = Axes(ranking.worst_seeds(asset))
+        self._axes: Final = Axes(ranking, asset)
         self._is_inverse: Final = not ranking.is_money and lower_is_worse(name)
         targets = list(self._axes.targets.items())
         if ranking.is_money and targets[FEW_TARGETS:]:
@@ -81,7 +81,7 @@ class HeatMap:
                 it for it in targets if not all(map(self._is_zero, it[1].values()))
             ] or targets
         self.targets: Final = dict(targets[:MAX_TARGETS])
-        self.title: Final = TITLES.get(name, name)
+        self.title: Final = TITLES.get(name, name) + f", in {asset}" * bool(ranking.assets[1:])
 
     def draw(self, panel: Any) -> None:
         starts = self._axes.starts
@@ -96,10 +96,10 @@ class HeatMap:
             _label_starts(panel, starts)
         else:
             panel.set_xticks([])
-        title = self.title
+        title = literal(self.title)
         if others := self._ranking.fixed_faults:
             title += f",\ntogether with the scenario's {plural(others, 'other fault')}"
-        lines = wrap("; ".join(legend), 100)
+        lines = wrap("; ".join(legend), 115)
         panel.set_title(title, loc="left", fontsize=11, pad=8 + 11 * len(lines))
         above = {"xycoords": "axes fraction", "textcoords": "offset points", "va": "bottom"}
         panel.annotate("\n".join(lines), (0, 1), (0, 3), fontsize=8.5, color="0.3", **above)

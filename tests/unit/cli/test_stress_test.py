@@ -165,6 +165,14 @@ def test_money_that_is_held_up_at_the_end_is_never_called_zero(chainsim, tmp_pat
     assert "14:00 >=0 >=0 6,500.00 >=0 of 2" in " ".join(shown.split())
 
 
+def test_the_chart_is_a_page_whose_story_stays_out_of_json(chainsim, tmp_path):
+    done = chainsim(*RUN, *STARTS, "--json", "--chart", "page.html")
+    money = json.loads(done.stdout)["runs"][0]["money"]
+    assert "story" not in money
+    assert (money["impacts"][0]["value_failed"], money["impacts"][0]["value_late"]) == (0, 6500_00)
+    assert "6,500.00 EUR missed the close" in (tmp_path / "page.html").read_text("utf-8")
+
+
 def test_the_csv_names_the_amounts_that_are_lower_bounds(chainsim):
     lengths = ("--vary", "faults[0].for=2h,30h", "--rank", "extra_liquidity")
     rows = csv.DictReader(chainsim(*RUN, *lengths, "--csv").stdout.splitlines())
@@ -236,6 +244,7 @@ def test_ctrl_c_in_python_carries_the_finished_rows():
         (("--vary", "faults[0].at=11h..12h"), "a stress test needs a step"),
         (("--set", "faults=[]", *PARTIES), """add --set 'faults=[{kind="crash",for="2h"}]'"""),
         ((*PARTIES, "--rank", "value_on_other"), 'did you mean "value_on_others"?'),
+        (("--vary", "cpu.sign=1ms,2ms", "--chart", "a.html"), ".html for a stress test"),
         (("--rank", "time_down"), "--rank requires --vary"),
         (("--set", "faults[0].node=owner:Alder Grup"), 'did you mean "Alder Group"?'),
     ],

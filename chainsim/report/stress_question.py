@@ -1,0 +1,85 @@
+"""Puts the question of a stress test and its assumptions into words, from its scenarios."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Final
+
+from chainsim.planning.ranking import Ranking
+from chainsim.planning.stress_labels import Axes, cases
+from chainsim.planning.variation import Point
+from chainsim.report.narrative import ASSUMED
+from chainsim.text.moments import clock_of
+from chainsim.text.prose import first_few, listed, sentences
+from chainsim.text.quantities import long_duration, plural
+from scenarios.schema import Scenario, seats
+
+QUESTIONS: Final = {
+    "value_failed_or_late": "Which outage makes the most value fail or settle late?",
+    "value_on_others": "Which outage does the most harm to the settlements of others?",
+    "extra_liquidity": "Which outage needs the most extra liquidity?",
+    "longest_wait": "Which outage makes a user wait longest?",
+}
+
+
+def question(ranking: Ranking) -> str:
+    """The question that the ranking answers."""
+    return QUESTIONS.get(ranking.figure, f"Which outage is the worst by {ranking.figure}?")
+
+
+def trial(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:
+    """Describe the settings and faults of the finished runs."""
+    labelled = cases(ranking)
+    targets = {case.target for case in labelled.values()}
+    starts = Axes(ranking, ranking.assets[0]).starts
+    words = plural(len(ranking.rows), "simulated run")
+    if any(targets):
+        words += f" on {plural(len(targets), 'target')}"
+    if starts[1:]:
+        words += f", at {len(starts):,} starts from {starts[0]} to {starts[-1]}"
+    if settings := _either(case.alternative for case in labelled.values()):
+        words += f", with {settings}"
+    faults = _either(listed(list(_varied_faults(scenarios[it], it))) for it in labelled)
+    return sentences([words, faults and f"in each, {faults}"])
+
+
+def _varied_faults(scenario: Scenario, point: Point) -> Iterator[str]:
+    tables = {setting.partition(".")[0] for setting in point}
+    for index, fault in enumerate(scenario.faults):
+        if f"faults[{index}]" in tables:
+            words = fault.PHRASE.format(who="the target", was="was", kind=fault.kind)
+            yield f"{words} for {long_duration(fault.for_)}" if fault.for_ else words
+
+
+def _either(words: Iterable[str]) -> str:
+    return " or ".join(first_few(words))
+
+
+def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterator[str]:
+    """Yield a paragraph for each assumption that the scenarios make."""
+    used = [scenarios[row.point] for row in ranking.rows]
+    sizes = _either(str(len(seats(it))) for it in used)
+    protocols = _either(it.consensus.protocol for it in used)
+    yield f"The network has {sizes} validators, which run {protocols}. {ASSUMED['simulated']}"
+    if ranking.is_money:
+        yield sentences([f"money is late after its deadline, or else {_either(map(_close, used))}"])
+        yield (
+            "Each run is compared with the same run without faults, and only the difference "
+            "counts. Amounts are the gross value of settlements, which is not a financial loss."
+        )
+    seeds = listed(first_few(str(row.seed) for row in ranking.rows))
+    yield (
+        f"The business is that of the scenario, with the random draws of seed {seeds}. "
+        "An outage at another time, of another length or of more targets may cost more."
+    )
+
+
+def _close(scenario: Scenario) -> str:
+    calendar = scenario.calendar
+    if not clock_of(scenario).is_real:
+        return "after the end of its day, which this scenario compresses"
+    if not calendar.hours:
+        return "after midnight"
+    extension = calendar.extension and long_duration(calendar.extension)
+    longer = f"extended by up to {extension}" if extension else "never extended"
+    return f"after the opening hours ({calendar.hours}, {longer})"

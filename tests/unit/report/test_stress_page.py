@@ -1,0 +1,111 @@
+"""The page of a stress test, and the tables, notes and maps that it shares with other outputs."""
+
+import re
+from html import unescape
+
+import pytest
+from msgspec import UNSET
+from msgspec.structs import replace
+
+import chainsim as api
+from chainsim.planning.ranking import BY_MONEY, Ranking
+from chainsim.planning.stress_notes import notes
+from chainsim.planning.stress_tables import StressTables
+from chainsim.report.heat_map import figure_of, maps_of
+from chainsim.report.stress_page import stress_page
+from chainsim.results.money.summary.values import Impact
+from scenarios.loader import load_text
+from tests.unit.cli.stress_market import MARKET, RATE
+
+LENGTH = "faults[0].for=3h"
+VARIED = {"faults[0].node": ["city:north", "birch"], "validators[1].city": ["north", "west"]}
+
+
+@pytest.fixture(scope="module")
+def rows():
+    """Four runs, the worst first. North halts the network only while it hosts two validators."""
+    return api.vary(MARKET, VARIED, [RATE, LENGTH], rank=BY_MONEY).rows
+
+
+def costing(row, failed=0, late=0, **fields):
+    amounts = {"value_failed": failed, "value_late": late, BY_MONEY: failed + late}
+    impact = Impact(asset="EUR", **amounts, **fields)
+    return replace(row, money=replace(row.money, impacts=(impact,)))
+
+
+def screened(row):
+    return replace(row, verdict="screened", metrics={}, money=replace(row.money, story=UNSET))
+
+
+def ranked(rows, **options):
+    return Ranking(BY_MONEY, rows, validators=["alder", "<b>v1"], **options)
+
+
+def text_of(ranking):
+    scenarios = {it.point: load_text(MARKET, "market", [LENGTH, *it.point]) for it in ranking.rows}
+    body = stress_page(ranking, scenarios, lambda row: row.title).partition("<body>")[2]
+    return " ".join(unescape(re.sub("<[^>]*>", " ", body)).split())
+
+
+def test_page_has_the_question_the_remedy_the_worst_outage_and_the_assumptions(rows):
+    text = text_of(ranked(rows))
+    for part in (
+        "4 simulated runs on 2 targets, with <b>v1 in North or <b>v1 in West",
+        "the target was down for 3 h",
+        "in North North 0 13,700.00 2 of 2 <b>v1 in West North 0 6,500.00 2 of 2",
+        "the worst case is mildest with <b>v1 in West",
+        "birch none 8,000.00",
+        "Principle 17",
+        "within two hours: yes in 3, no in 1.",
+        "1 USD = 0.9 EUR",
+        "10:00-16:00",
+    ):
+        assert part in text
+    assert "screened" not in text
+
+
+def test_failed_and_late_value_have_a_column_and_a_map_each_and_failure_ranks_first(rows):
+    ranking = ranked([costing(rows[0], late=4 * 10**14), costing(rows[1], failed=4 * 10**14)])
+    grid = StressTables(ranking, "EUR").worst()
+    assert grid.title.endswith("in trillion EUR")
+    assert grid.figures[:2] == [("failed", "4.00", "0"), ("late", "0", "4.00")]
+    failed, late, *_ = figure_of(maps_of(ranking, "EUR")).axes
+    assert failed.collections[1].get_array().tolist() == [[4e14], [None]]
+    assert late.collections[1].get_array().tolist() == [[None], [4e14]]
+
+
+def test_a_setting_is_called_mildest_only_if_all_runs_are_known(rows):
+    def verdict(second, **options):
+        ranking = ranked([costing(rows[0], late=9), second], **options)
+        return " ".join(StressTables(ranking, "EUR").alternatives().notes)
+
+    assert verdict(costing(rows[1], late=9)).endswith("the same with each setting.")
+    assert re.search("West.*failed value alone.*North", verdict(costing(rows[1], failed=5)))
+    assert not verdict(costing(rows[1], still_open=99, at_least=True))
+    assert not verdict(costing(rows[1]), is_complete=False)
+
+
+def test_screened_rows_are_marked_and_an_error_below_the_rounding_is_shown(rows):
+    full = costing(rows[0], late=10**14)
+    estimate = costing(rows[0], late=10**14 - 1).money
+    ranking = ranked([replace(full, estimate=estimate), screened(rows[1])])
+    assert StressTables(ranking, "EUR").worst().figures[-1] == ("run", "full", "screened")
+    assert [it.get_xy() for it in figure_of(maps_of(ranking, "EUR")).axes[0].patches] == [(0, 0)]
+    head, _, assumptions = text_of(ranking).partition("Assumptions")
+    assert "0.01 EUR too low (late)" in head
+    assert "Only screened: 1 of 2 runs" in assumptions
+    assert {it.tone for it in notes(ranked([replace(full, estimate=full.money)]))} == {"good"}
+
+
+def test_page_of_an_interrupted_screening_claims_no_recovery(rows):
+    text = text_of(ranked(list(map(screened, rows)), is_complete=False))
+    assert "was interrupted" in text
+    assert "no full run has confirmed it" in text
+    assert "two hours" not in text
+
+
+def test_map_of_many_targets_keeps_a_small_failure_among_large_delays(rows):
+    many = [replace(rows[0], point=(f"faults[0].node=b{n}",)) for n in range(35)]
+    ranking = ranked([costing(many[0], failed=1), *(costing(it, late=9) for it in many[1:])])
+    failed, late = maps_of(ranking, "EUR")
+    assert (list(failed.targets), len(late.targets)) == (["b0"], 30)
