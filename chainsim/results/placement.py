@@ -6,11 +6,13 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Final, Literal
 
+import msgspec
+
 from chainsim.results.coalitions import closest, to_fork, to_halt
 from chainsim.results.downtime.model import HOUR_US, YEAR_HOURS
 from chainsim.results.downtime.wording import cause, length
 from chainsim.results.downtime.yearly import Downtime
-from chainsim.results.summary import ExpectationLine
+from chainsim.results.summary import ExpectationLine, Shown
 from chainsim.text.quantities import plural
 from consensus.types import Committee
 from scenarios.expect_spec import Group
@@ -69,10 +71,13 @@ def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
         f"{counts[kind]} {kind if counts[kind] == 1 else it}" for kind, it in OVERRIDES.items()
     )
     when = "; only opening hours count" if downtime.counted_hours_per_year < YEAR_HOURS else ""
+    wanted, excess = f"at most {show_duration(bound_us)}", hours - bound_us / HOUR_US
+    is_missed = is_known and excess > 0
     return ExpectationLine(
         name="max_downtime_per_year",
         ok=is_known and (hours + error) * HOUR_US <= bound_us,
         covered=f"failures of {', '.join(units)}{when}",
-        wanted=f"at most {show_duration(bound_us)}",
+        wanted=wanted,
         got=got,
+        readable=Shown(wanted, f"{got}; {length(excess)} too much") if is_missed else msgspec.UNSET,
     )

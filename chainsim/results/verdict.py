@@ -17,8 +17,8 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import OUTAGE_STATES, Outage, Service
 from chainsim.results.summary import IGNORED, CheckLine, FaultLine, NodeLine, RunSummary
 from chainsim.simulation.meter import ResourceUse
-from chainsim.text.amounts import amount
 from chainsim.text.quantities import long_duration, plural
+from chainsim.text.scales import spoken
 
 VERDICTS: Final[dict[int, str]] = {
     0: "everything holds",
@@ -65,9 +65,9 @@ def verdict(summary: RunSummary) -> str:
     return "; ".join(_with_notes(summary)[0])
 
 
-def outcome(summary: RunSummary) -> str:
-    """The beginning of the closing line: the money, other concerns, and the result."""
-    return "; ".join(headline(summary))
+def result_line(summary: RunSummary) -> str:
+    """The closing line below a run's story: only the result, with the counts of checks."""
+    return f"{conclusion(outcome_of(summary), summary.exit_code)}: {_counts(summary)}"
 
 
 def headline(summary: RunSummary) -> tuple[str, ...]:
@@ -101,7 +101,7 @@ def _fits(phrases: Iterable[str]) -> bool:
     return len(wrap("ok " + "; ".join(phrases), LINE_WIDTH, break_on_hyphens=False)) <= MAX_LINES
 
 
-def omitted(summary: RunSummary) -> list[Phrase]:
+def _omitted(summary: RunSummary) -> list[Phrase]:
     """The serious phrases whose long form the closing line has no room for."""
     shown = headline(summary)
     return [phrase for phrase in _serious(summary) if phrase.long not in shown]
@@ -115,7 +115,7 @@ def notes(summary: RunSummary) -> list[str]:
 def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     """The phrases of the closing line, and the notes that it has no room for."""
     found = (
-        *(phrase.long for phrase in omitted(summary)),
+        *(phrase.long for phrase in _omitted(summary)),
         wording.late(summary.money),
         still_due(summary.obligations),
         wording.delayed(summary.money),
@@ -254,7 +254,7 @@ def losses(summary: RunSummary) -> Iterator[str]:
     for auction in summary.settlement.auctions:
         yield from auction.remarks()
         if auction.unsold:
-            unsold = amount(auction.unsold, auction.currency, decimals=summary.obligations.decimals)
+            unsold = spoken(auction.unsold, auction.currency, decimals=summary.obligations.decimals)
             yield (
                 f"the auction of {auction.series} left {unsold} "
                 "of accepted bids unsold, because pro-rata shares are rounded (pro_rata_step)"
@@ -266,7 +266,7 @@ def losses(summary: RunSummary) -> Iterator[str]:
 def recorded_losses(summary: RunSummary) -> Iterator[str]:
     """What a run up to release 0.5.0 recorded beside its obligations; it may overlap with them."""
     if (missed := summary.settlement.value_date.missed_close) and missed.count:
-        sums = [amount(n, code, decimals=missed.decimals) for code, n in missed.amounts.items()]
+        sums = [spoken(n, code, decimals=missed.decimals) for code, n in missed.amounts.items()]
         cash = f" ({' and '.join(sums)})" if sums else ""
         yield f"{missed.count:,} of {plural(missed.requested, 'payment')}{cash} missed the close"
     if expired := summary.settlement.dvp.get("expired"):

@@ -1,4 +1,4 @@
-"""The body of the short summary: what happened, outages, money and warnings, in a few rows."""
+"""The body of the short summary: a few rows on money, outages and warnings, below the story."""
 
 from __future__ import annotations
 
@@ -13,10 +13,9 @@ from chainsim.results.money.summary import wording as settlements
 from chainsim.results.money.summary.market_values import Auction
 from chainsim.results.money.summary.obligations import BREACHES, Obligations, Total
 from chainsim.results.money.summary.values import Settlements
-from chainsim.results.outcome import LONG_OUTAGE_US
 from chainsim.results.service.periods import Service
 from chainsim.results.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
-from chainsim.results.verdict import headline, lag, losses, omitted, saturation, without_effect
+from chainsim.results.verdict import concerns, lag, losses, saturation, without_effect
 from chainsim.terminal.baseline import change_lines
 from chainsim.terminal.layout import figure_rows, grid
 from chainsim.terminal.log_delays import delay_lines
@@ -30,6 +29,8 @@ MAX_LINES: Final = 3
 """Entries shown under one label; the others are counted."""
 LABEL_WIDTH: Final = 16
 """Cells left of the entries, margins included."""
+SERVICE_ROWS: Final = ("service", "opening hours")
+"""The rows that say nothing about a run with full service."""
 
 
 def overview(summary: RunSummary, dot: str, width: int) -> Table:
@@ -38,23 +39,25 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
     settlement, money = summary.settlement, summary.money
     faults = [_fault(fault, summary.clock, room) for fault in summary.effective_faults]
     figures = figure_rows(summary, gap)
+    if all(period.state == "serving" for period in summary.service.periods):
+        figures = {row: it for row, it in figures.items() if row not in SERVICE_ROWS}
+    delayed = settlements.delayed(money) if money.has_harm_by_faults else ""
     rows: dict[str, Sequence[str | Text]] = {
+        "money": list(_money(summary, gap)) if summary.has_assets else [],
+        **_overdue(money.details),
+        "delayed": [Text(delayed, "yellow")] if delayed else [],
+        "log delays": delay_lines(settlement.log, MAX_LINES - 1) if settlement.log else [],
+        "auctions": _capped(_auctions(settlement.auctions)),
+        "liquidity": list(_liquidity(money)),
+        "changed": _changes(summary),
+        "faults": _capped(faults, 4),
+        "outages": list(_outages(summary.service, summary.clock)),
+        "transactions": list(_transactions(summary, gap)),
+        **{row: [words] for row, words in figures.items()},
         "validators": [_validators(summary, gap, room)],
         "observers": [gap.join(_states(summary, summary.observers, room))]
         if summary.observers
         else [],
-        "faults": _capped(faults, 4),
-        "transactions": list(_transactions(summary, gap)),
-        **{row: [words] for row, words in figures.items()},
-        "outages": list(_outages(summary.service, summary.clock)),
-        "auctions": _capped(_auctions(settlement.auctions)),
-        "money": list(_money(summary, gap)) if summary.has_assets else [],
-        "log delays": delay_lines(settlement.log, MAX_LINES - 1) if settlement.log else [],
-        **_overdue(money.details),
-        "delayed": [Text(it, "yellow") for it in [settlements.delayed(money)] if it],
-        "faults cost": _capped(list(settlements.impact(money))),
-        "liquidity": list(_liquidity(money)),
-        "changed": _changes(summary),
         "warnings": [
             Text(it, "yellow") for it in _capped(list(dict.fromkeys(_warnings(summary, room))), 5)
         ],
@@ -111,14 +114,16 @@ def _transactions(summary: RunSummary, gap: str) -> Iterator[str]:
     others["without a result"] = sum(work.without_result.values())
     counts = (f"{count:,} {name}" for name, count in others.items() if count)
     yield gap.join((f"{work.submitted:,} submitted", f"{work.final:,} final", *counts))
-    if summary.beside is not None:
+    if summary.beside and summary.beside.disturbed != summary.beside.undisturbed:
         other, rate = summary.beside.undisturbed, summary.throughput_ratio
         before = f"finality p99 {other.finality('p99')} without faults"
         yield f"{before}{gap}throughput against that run: {rate}"
 
 
 def _changes(summary: RunSummary) -> list[str]:
-    return change_lines(summary.changes, MAX_LINES + 1) if summary.changes else []
+    changes = summary.changes
+    is_changed = changes and (changes.costs or changes.balance_count or changes.receipt_count)
+    return change_lines(changes, MAX_LINES + 1) if changes and is_changed else []
 
 
 def _outages(service: Service, clock: Clock) -> Iterator[str]:
@@ -150,20 +155,24 @@ def _auction(auction: Auction) -> str:
 def _money(summary: RunSummary, gap: str) -> Iterator[str]:
     checks = [check for check in summary.checks if check.kind == "money" and check.judged]
     failed = sum(not check.ok for check in checks)
-    words = f"{failed or len(checks)} of {len(checks)} checks {'FAIL' if failed else 'hold'}"
-    yield words if checks else "not judged"
+    if failed or not checks:
+        yield f"{failed} of {len(checks)} checks FAIL" if failed else "not judged"
     money = summary.money
     yield from _capped(
-        [gap.join(it for _, it in settlements.outcomes(money, line)) for line in money.totals]
+        [
+            gap.join(it for _, it in settlements.outcomes(money, line, is_exact=False))
+            for line in money.totals
+        ]
     )
     if money.totals and (limit := settlements.SOURCES[money.source]):
         yield limit
 
 
 def _liquidity(money: Settlements) -> Iterator[str]:
+    """The largest net debit, unless the story gives a rise."""
     for it in money.liquidity[:1]:
-        label = "largest rise in net debit" if it.extra else "largest net debit"
-        yield f"{label}: {settlements.liquidity(money, it)}"
+        if not it.extra:
+            yield f"largest net debit: {settlements.liquidity(money, it)}"
 
 
 def _overdue(owed: Obligations) -> dict[str, list[Text]]:
@@ -183,17 +192,16 @@ def _overdue(owed: Obligations) -> dict[str, list[Text]]:
 
 
 def _total(owed: Obligations, total: Total) -> str:
-    words = [f"{wording.subject(total)}: {', '.join(wording.amounts(owed, total))}"]
+    words = [f"{wording.subject(total)}: {', '.join(wording.amounts(owed, total, is_exact=False))}"]
     words += [f"due {total.due}"] if total.due_date else []
     words += [wording.result(total)] if total.late_minutes else []
     return ", ".join(words)
 
 
 def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
-    service = summary.service
-    has_row = service.worst_outage(LONG_OUTAGE_US) == service.longest_outage()
-    yield from (it.long for it in omitted(summary) if not (it.topic == "outage" and has_row))
-    yield from (note for note in summary.notes if note not in headline(summary))
+    yield from filter(None, [settlements.extra(summary.money)])
+    yield from (it.long for it in concerns(summary) if it.topic == "liveness-not-judged")
+    yield from summary.notes
     yield from losses(summary)
     yield from (fault.note for fault in summary.faults if fault.note)
     yield from lag(summary.nodes, summary.faults, summary.observers)
@@ -208,6 +216,4 @@ def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
     for line in summary.expectations:
         if line.applicable and not line.asked and line.subject in OF_WORKLOAD:
             yield f"refused: {line.name}: {line.got}"
-    yield from (
-        it.long for it in without_effect(summary.faults) if it.long not in headline(summary)
-    )
+    yield from (it.long for it in without_effect(summary.faults))

@@ -13,6 +13,8 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.results.outcome import outcome_of
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import (
     OF_WORKLOAD,
     CheckLine,
@@ -22,7 +24,7 @@ from chainsim.results.summary import (
     RunSummary,
     WatcherLine,
 )
-from chainsim.results.verdict import RESOURCES, counted, notes, outcome, verdict
+from chainsim.results.verdict import RESOURCES, counted, notes, result_line, verdict
 from chainsim.terminal.auction import auction_sections
 from chainsim.terminal.baseline import baseline_table, change_lists
 from chainsim.terminal.brief import overview
@@ -56,6 +58,7 @@ def print_summary(
     ``brief`` selects the short form, of about one screen.
     """
     sections = _brief_sections if brief else _sections
+    console.print(Group(*_opening(summary, console.options)))
     console.print(Group(*sections(with_labels(summary, summary.party_names), console.options)))
     offers = [("run folder", summary.run_dir)] if summary.run_dir else []
     offers += commands
@@ -68,7 +71,6 @@ def print_summary(
 
 def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[RenderableType]:
     marks = ASCII if options.ascii_only else UNICODE
-    yield from _heading(summary, marks)
     for title, nodes in (("Validators", summary.nodes), ("Observers", summary.observers)):
         if nodes or title == "Validators":
             yield section(title, _nodes(summary, nodes, marks, wide=options.max_width >= 120))
@@ -104,10 +106,9 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
 
 def _brief_sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[RenderableType]:
     marks = ASCII if options.ascii_only else UNICODE
-    yield from _heading(summary, marks)
-    yield Padding(overview(summary, marks.dot, options.max_width), (0, 0, 0, 2))
+    yield Padding(overview(summary, marks.dot, options.max_width), (1, 0, 0, 2))
     yield from _failures(summary, marks, options.max_width)
-    yield _verdict(summary, marks, outcome(summary))
+    yield _verdict(summary, marks, result_line(summary))
     yield Text("  --verbose prints every check and table", style="dim")
 
 
@@ -135,22 +136,27 @@ def _failures(summary: RunSummary, marks: Marks, width: int) -> Iterable[Rendera
         yield Padding(table, (1, 0, 0, 2))
 
 
-def _heading(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:
-    yield Rule(Text(summary.scenario, style="bold"), characters="-" if marks is ASCII else "─")
+def _opening(summary: RunSummary, options: ConsoleOptions) -> Iterable[RenderableType]:
+    """The run's name and title, and its story."""
+    yield Rule(Text(summary.scenario, style="bold"), characters="-" if options.ascii_only else "─")
     if summary.title:
         yield Text(summary.title, style="italic", justify="center")
+    if summary.clock.is_real:
+        yield Text(summary.clock.span(0, summary.virtual_time_us), style="dim", justify="center")
+    yield from map(Text, sentences_of(story_of(summary)))
+
+
+def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:
     facts = (
         f"seed {summary.seed}",
         f"height {summary.height}",
         f"{seconds(summary.virtual_time_us)} {_how(summary)}",
         f"digest {summary.digest[:16]}",
     )
-    yield Text(f" {marks.dot} ".join(facts), style="dim", justify="center")
-    if summary.clock.is_real:
-        yield Text(summary.clock.span(0, summary.virtual_time_us), style="dim", justify="center")
+    yield Text("  " + f" {marks.dot} ".join(facts), style="dim")
     if summary.settling_us:
         words = f"went on for {seconds(summary.settling_us)} after its end to settle what was open"
-        yield Text(words, style="dim", justify="center")
+        yield Text(f"  {words}", style="dim")
 
 
 def _how(summary: RunSummary) -> str:
@@ -353,6 +359,7 @@ def _verdict(summary: RunSummary, marks: Marks, words: str) -> RenderableType:
     tone = outcome_of(summary).tone
     lines: list[RenderableType] = [
         Text(""),
+        *_provenance(summary, marks),
         Text(f"{marks.of(tone)} {words}", f"bold {COLOURS[tone]}"),
     ]
     violation = summary.first_violation

@@ -70,11 +70,6 @@ def money(changes: Changes, minor: int, asset: str) -> str:
     return amount(minor, asset, changes.units.get(asset, ""), changes.decimals)
 
 
-def rounded(changes: Changes, minor: int, asset: str) -> str:
-    """Like ``money``, but rounded for a sentence."""
-    return spoken(minor, asset, changes.units.get(asset, ""), changes.decimals)
-
-
 def headline(changes: Changes) -> str:
     """The numbers of balances and receipts that differ, with the kinds of their causes."""
     if not changes.balance_count and not changes.receipt_count:
@@ -92,15 +87,21 @@ def results(receipt: ChangedReceipt) -> tuple[str, str]:
     return receipt.disturbed or "not executed", receipt.undisturbed or "not executed"
 
 
+def difference(changes: Changes, effect: Cost) -> str:
+    """A difference in final holdings: ``5.00 EUR more`` or ``5.00 EUR less of B31``."""
+    unit, direction = changes.units.get(effect.asset), "more" if effect.difference > 0 else "less"
+    size = spoken(abs(effect.difference), unit or effect.asset, decimals=changes.decimals)
+    return f"{size} {direction} of {effect.asset}" if unit else f"{size} {direction}"
+
+
 def cost(changes: Changes, found: Cost) -> str:
     """Describe the faults' effect on a party, without its name: ``ends with 5.00 EUR less``."""
     parts = []
     if found.difference:
-        direction = "more" if found.difference > 0 else "less"
-        parts.append(
-            f"ends with {rounded(changes, abs(found.difference), found.asset)} {direction}"
-        )
+        parts.append(f"ends with {difference(changes, found)}")
     if found.delayed:
+        unit = changes.units.get(found.asset, "")
+        received = spoken(found.delayed, found.asset, unit, changes.decimals)
         delay = long_duration(found.longest_delay_us)
-        parts.append(f"received {rounded(changes, found.delayed, found.asset)} up to {delay} later")
+        parts.append(f"received {received} up to {delay} later")
     return ", and ".join(parts)

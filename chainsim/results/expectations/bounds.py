@@ -3,22 +3,31 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from chainsim.results.expectations.coverage import of_figure
 from chainsim.results.expectations.facts import Facts, line
-from chainsim.results.measured import FORMATS
+from chainsim.results.measured import FORMATS, Measured
 from chainsim.results.summary import ExpectationLine, Shown
 from scenarios.expect_spec import ExpectMetric
-from scenarios.metrics import METRICS, NUMBER, comparable, shown
+from scenarios.metrics import METRICS, NUMBER, Unit, comparable, shown
 from scenarios.schema import Scenario
 from scenarios.units import show_duration
+
+_MISSES: Final[dict[Unit, tuple[str, str]]] = {
+    "count": ("few", "many"),
+    "duration": ("short", "long"),
+    "rate": ("low", "high"),
+    "share": ("low", "high"),
+}
+"""The words for a value below its bound, and for one above it."""
 
 
 def min_height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Bounds the height of the agreed chain from below."""
     if (bound := scenario.expect.min_height) is not None:
         height, covered = facts.count("height"), of_figure("height", scenario, facts)
-        readable = Shown(f"at least {bound:,}", f"{height:,}")
+        readable = Shown(f"at least {bound:,}", _readable(facts.figures["height"], ">=", bound))
         yield line("min_height", height >= bound, f"at least {bound}", height, covered, readable)
 
 
@@ -26,15 +35,21 @@ def max_view_changes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLi
     """Bounds the number of views that were entered after the first."""
     if (bound := scenario.expect.max_view_changes) is not None:
         changes, covered = facts.count("view_changes"), of_figure("view_changes", scenario, facts)
-        yield line("max_view_changes", changes <= bound, f"at most {bound}", changes, covered)
+        readable = Shown(f"at most {bound}", _readable(facts.figures["view_changes"], "<=", bound))
+        yield line(
+            "max_view_changes", changes <= bound, readable.wanted, changes, covered, readable
+        )
 
 
 def finality_p99(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Bounds the 99th percentile of finality, with the waits that are still open."""
     if (bound := scenario.expect.finality_p99) is not None:
-        ok, got = _compared(facts, "finality_p99", "<=", bound, missing="nothing became final")
+        ok, got, words = _compared(
+            facts, "finality_p99", "<=", bound, missing="nothing became final"
+        )
         covered = of_figure("finality_p99", scenario, facts)
-        yield line("finality_p99", ok, f"at most {show_duration(bound)}", got, covered)
+        wanted = f"at most {show_duration(bound)}"
+        yield line("finality_p99", ok, wanted, got, covered, Shown(wanted, words))
 
 
 def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -42,10 +57,8 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     for metric in scenario.expect.metric:
         bound = comparable(metric.name, metric.value)
         assert bound is not None, "the loader has validated the bound"
-        ok, got = _compared(facts, metric.name, metric.op, bound)
-        readable = Shown(
-            metric_wanted(metric), _compared(facts, metric.name, metric.op, bound, separator=",")[1]
-        )
+        ok, got, words = _compared(facts, metric.name, metric.op, bound)
+        readable = Shown(metric_wanted(metric), words)
         wanted, covered = f"{metric.op} {metric.value}", of_figure(metric.name, scenario, facts)
         yield line(f"metric {metric.name}", ok, wanted, got, covered, readable)
 
@@ -56,30 +69,41 @@ def metric_wanted(metric: ExpectMetric) -> str:
 
 
 def _compared(
-    facts: Facts,
-    name: str,
-    sign: str,
-    bound: int,
-    missing: str = "nothing measured",
-    separator: str = "",
-) -> tuple[bool, str]:
-    """Whether a metric certainly satisfies a bound, and its formatted value."""
+    facts: Facts, name: str, sign: str, bound: int, missing: str = "nothing measured"
+) -> tuple[bool, str, str]:
+    """Whether a metric certainly satisfies a bound, and its value for programs and for people."""
     figure = facts.figures.get(name)
     if figure is None:
-        return False, missing
-    got = _measured(name, figure.value, bound, separator)
+        return False, missing, missing
+    got = _measured(name, figure.value, bound)
     if figure.at_most is not None and figure.meets(sign, bound):
-        got += f" to {_measured(name, figure.at_most, bound, separator)}"
+        got += f" to {_measured(name, figure.at_most, bound)}"
     elif figure.at_least:
         got = f"at least {got}"
-    return figure.meets(sign, bound), got
+    return figure.meets(sign, bound), got, _readable(figure, sign, bound)
 
 
-def _measured(name: str, value: int, bound: int, separator: str) -> str:
+def _readable(figure: Measured, sign: str, bound: int) -> str:
+    """A rounded figure, with the margin by which it misses a bound if that is known."""
+    unit, excess = figure.metric.unit, figure.value - bound
+    rounded = FORMATS[unit]
+    if figure.metric.value == NUMBER:  # like its bound, a share is then in millionths
+        rounded = FORMATS["count"]
+    prefix, value = "at least " * figure.at_least, rounded(figure.value)
+    if figure.meets(sign, bound):
+        return prefix + value if figure.at_most is None else f"{value} to {rounded(figure.at_most)}"
+    if not (excess and bound) or (figure.at_least and excess < 0):
+        return prefix + value
+    return (
+        f"{prefix}{value}, which is {prefix}{rounded(abs(excess))} too {_MISSES[unit][excess > 0]}"
+    )
+
+
+def _measured(name: str, value: int, bound: int) -> str:
     """Format a metric's value, unrounded if rounding would make it look equal to ``bound``."""
     rounded = FORMATS[METRICS[name].unit]
     if METRICS[name].value == NUMBER:
-        return f"{value:{separator}}"
+        return str(value)
     if value != bound and rounded(value) == rounded(bound):
         return shown(name, value)
     return rounded(value)

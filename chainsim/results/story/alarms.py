@@ -14,6 +14,7 @@ from chainsim.results.summary import CheckLine, RunSummary, Subject
 from chainsim.results.verdict import concerns, recorded_losses
 from chainsim.text.prose import MAX_NAMED, first_few
 from chainsim.text.quantities import plural
+from scenarios.metrics import METRICS
 
 BROKEN: Final = {it.name: it.phrase for it in sorted(RANKS, key=RANKS.__getitem__) if it.phrase}
 """Phrase for each violated property, most severe first."""
@@ -61,6 +62,7 @@ MISSED: Final[dict[Subject | None, str]] = {
     "balance": "an account does not hold what it must",
 }
 """The phrase for an unmet expectation, by subject; the key None is the default."""
+_LABELS: Final = {f"metric {name}": it.label for name, it in METRICS.items() if it.label}
 
 
 def alarms(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
@@ -147,7 +149,7 @@ def _expected(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
         )
     words = first_few(
         MISSED.get(it.subject, MISSED[None]).format(
-            name=it.name, got=it.shown.got, wanted=it.shown.wanted
+            name=_LABELS.get(it.name, it.name), got=it.shown.got, wanted=it.shown.wanted
         )
         for it in summary.expectations
         if not it.ok and it.subject not in outcome.violated

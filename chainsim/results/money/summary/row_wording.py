@@ -19,6 +19,7 @@ from chainsim.results.money.summary.obligations import (
 from chainsim.text.amounts import OUNCES, amount
 from chainsim.text.moments import Clock
 from chainsim.text.quantities import long_duration, plural, seconds
+from chainsim.text.scales import spoken
 
 MAX_NAMED: Final = 3
 """The number of totals that a sentence names for each outcome; the rest are counted."""
@@ -45,19 +46,26 @@ LIMITS: Final[dict[Limit, str]] = {
 }
 
 
-def money(owed: Obligations, item: Obligation | Total, part: Delayed | None = None) -> str:
+def money(
+    owed: Obligations,
+    item: Obligation | Total,
+    part: Delayed | None = None,
+    *,
+    is_exact: bool = True,
+) -> str:
     """Format an obligation's amount, or that of ``part``, with its currency: ``1,000.00 PKR``."""
-    minor = (part or item).amount
+    minor, shown = (part or item).amount, amount if is_exact else spoken
     if not item.currency:  # securities or metal, free of payment
-        return item.series if part else amount(item.quantity, "", item.unit, owed.decimals)
+        return item.series if part else shown(item.quantity, "", item.unit, owed.decimals)
     if minor is None:
         return f"unknown {item.currency}"
-    return amount(minor, item.currency, decimals=owed.decimals)
+    return shown(minor, item.currency, decimals=owed.decimals)
 
 
-def amounts(owed: Obligations, item: Obligation | Total) -> list[str]:
+def amounts(owed: Obligations, item: Obligation | Total, *, is_exact: bool = True) -> list[str]:
     """Format an obligation's gross amount, any tax and net amount, and what it pays for."""
-    words, shown = [money(owed, item)], partial(amount, decimals=owed.decimals)
+    words = [money(owed, item, is_exact=is_exact)]
+    shown = partial(amount if is_exact else spoken, decimals=owed.decimals)
     if item.tax and item.net is not None:
         words += [f"tax {shown(item.tax, item.currency)}", f"net {shown(item.net, item.currency)}"]
     if item.unit == OUNCES and item.currency:
@@ -94,9 +102,9 @@ def subject(item: Obligation | Total) -> str:
 
 
 def hours(minutes: int) -> str:
-    """A delay in business time: ``45 min``, ``27.1 h``."""
-    whole, tenths = divmod((minutes + 3) // 6, 10)
-    return f"{whole:,}.{tenths}".removesuffix(".0") + " h" if minutes >= 60 else f"{minutes} min"
+    """A delay in business time: ``45 min``, ``27 h 6 min``."""
+    whole, rest = divmod(minutes, 60)
+    return f"{whole:,} h {rest} min".removesuffix(" 0 min") if whole else f"{rest} min"
 
 
 def result(item: Obligation | Total, day_us: int = 0) -> str:
@@ -171,7 +179,7 @@ def payable(owed: Obligations) -> list[Total]:
 
 
 def _named(owed: Obligations, total: Total) -> str:
-    facts = amounts(owed, total)
+    facts = amounts(owed, total, is_exact=False)
     if total.due_date:
         facts.append(f"due {total.due}")
     return f"{subject(total)} ({', '.join(facts)})"

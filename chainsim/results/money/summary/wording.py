@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
-from typing import Final, Literal
+from typing import Final, Literal, get_args
+
+from msgspec import UNSET
 
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.changes.values import Cause, Changes
@@ -83,11 +85,14 @@ def in_assets(summary: Settlements, sums: Mapping[str, Sum], limit: int | None =
     return listed(words)
 
 
-def outcomes(summary: Settlements, line: Line) -> Iterator[tuple[Column, str]]:
+def outcomes(
+    summary: Settlements, line: Line, *, is_exact: bool = True
+) -> Iterator[tuple[Column, str]]:
     """Yield a phrase for each outcome of a line that has rows: ``2 late (5.00 EUR)``."""
     for column in COLUMNS[1:]:
         if part := line.part(column):
-            yield column, f"{part.count:,} {HEADINGS[column]} ({value(summary, part, line.asset)})"
+            worth = value(summary, part, line.asset, is_exact=is_exact)
+            yield column, f"{part.count:,} {HEADINGS[column]} ({worth})"
 
 
 def failed(summary: Settlements) -> str:
@@ -174,12 +179,7 @@ def changed(changes: Changes, *, with_party: bool = True) -> str:
         return count
     gainers = {it.party for it in costs if it.difference > 0}
     costs.sort(key=lambda it: (it.party in gainers, it.asset in changes.units, it.difference > 0))
-    words = [
-        changes_wording.rounded(changes, abs(it.difference), it.asset)
-        + (" more" if it.difference > 0 else " less")
-        for it in costs
-        if it.party == costs[0].party
-    ]
+    words = [changes_wording.difference(changes, it) for it in costs if it.party == costs[0].party]
     words[MAX_ASSETS:] = ["other differences"] * bool(words[MAX_ASSETS:])
     return f"{costs[0].party} ends with {' and '.join(words)} ({count})"
 
@@ -199,7 +199,13 @@ def impact(summary: Settlements) -> Iterator[str]:
     """A phrase for each asset in which the faults made settlements fail, be late or stay open."""
     for it in (it for it in summary.impacts if it.count or it.at_least):
         value, others, liquidity = (impact_figure(summary, it, name) for name in IMPACT_FIGURES)
-        words = [f"{value} failed or late", f"{others} of it on others"]
+        harm = f"{value} failed or late"
+        if it.value_failed is not UNSET:
+            parts = (
+                (impact_figure(summary, it, f"value_{part}"), part) for part in get_args(Breach)
+            )
+            harm = " and ".join(map(" ".join, parts))
+        words = [harm, f"{others} of it on others"]
         words += [f"{money(summary, it.still_open, it.asset)} still open"] * bool(it.still_open)
         words += [f"{liquidity} of extra liquidity"] * bool(it.extra_liquidity)
         yield "; ".join(filter(None, (*words, conversion(it.per_usd_e4))))
@@ -213,9 +219,9 @@ def conversion(per_usd_e4: Mapping[str, int]) -> str:
 
 def liquidity(summary: Settlements, it: Usage) -> str:
     """Describe a party's largest net debit of a day: ``east 950.00 EGP on 2027-02-02``."""
-    words = f"{it.party} {money(summary, it.used, it.currency)}" + (
+    words = f"{it.party} {rounded(summary, it.used, it.currency)}" + (
         f" on {it.date}" if it.date else ""
     )
     if it.baseline_used is None or it.baseline_used == it.used:
         return words
-    return f"{words} ({money(summary, it.baseline_used, it.currency)} without the faults)"
+    return f"{words} ({rounded(summary, it.baseline_used, it.currency)} without the faults)"
