@@ -57,9 +57,9 @@ def money_table(summary: RunSummary, names: Names) -> MoneyTable:
         return {column: _cell(line, column, exact) for column in columns}
 
     def rounded(line: Line) -> Row:
-        # The scale suits the harm, which may be a tiny part of what was due.
-        harms = [part.value for part in (line.failed, line.late) if part.value]
-        scale = wording.scale(found, harms or [line.due.value], line.asset)
+        # Harm is often a small part of what was due, and then gets the next smaller scale.
+        harm = max(line.failed.value, line.late.value) or line.due.value
+        scale = wording.scale(found, [harm, line.due.value // 1000], line.asset)
         number = partial(wording.scaled, unit=scale)
         return Row(f"in {scale.label}", {it: _cell(line, it, number) for it in columns})
 

@@ -29,8 +29,6 @@ MAX_LINES: Final = 3
 """Entries shown under one label; the others are counted."""
 LABEL_WIDTH: Final = 16
 """Cells left of the entries, margins included."""
-SERVICE_ROWS: Final = ("service", "opening hours")
-"""The rows that say nothing about a run with full service."""
 
 
 def overview(summary: RunSummary, dot: str, width: int) -> Table:
@@ -39,9 +37,7 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
     settlement, money = summary.settlement, summary.money
     faults = [_fault(fault, summary.clock, room) for fault in summary.effective_faults]
     figures = figure_rows(summary, gap)
-    if all(period.state == "serving" for period in summary.service.periods):
-        figures = {row: it for row, it in figures.items() if row not in SERVICE_ROWS}
-    delayed = settlements.delayed(money) if money.has_harm_by_faults else ""
+    delayed = settlements.delayed(money)
     rows: dict[str, Sequence[str | Text]] = {
         "money": list(_money(summary, gap)) if summary.has_assets else [],
         **_overdue(money.details),
@@ -65,10 +61,26 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
     table = grid("", "", header=False)
     table.columns[0].style, table.columns[0].no_wrap = "dim", True
     table.columns[1].overflow = "fold"
+    needless = set(_needless_rows(summary))
     for label, lines in rows.items():
-        for number, line in enumerate(lines):
+        for number, line in enumerate(() if label in needless else lines):
             table.add_row("" if number else label, Text(line) if isinstance(line, str) else line)
     return table
+
+
+def _needless_rows(summary: RunSummary) -> Iterator[str]:
+    """The labels of the rows that say nothing in this run, or only what its story says."""
+    states = {period.state for period in summary.service.periods}
+    if states == {"serving"}:
+        yield from ("service", "opening hours")
+    if summary.clock.is_real and "saturated" not in states:
+        yield from ("load", "main load")
+    if [fault.kind for fault in summary.effective_faults] == ["crash"]:
+        yield "faults"
+    if summary.money.is_only_unsold:
+        yield "unsold"
+    if not summary.money.has_harm_by_faults:
+        yield "delayed"
 
 
 def _capped(lines: list[str], limit: int = MAX_LINES) -> list[str]:
@@ -121,9 +133,10 @@ def _transactions(summary: RunSummary, gap: str) -> Iterator[str]:
 
 
 def _changes(summary: RunSummary) -> list[str]:
-    changes = summary.changes
-    is_changed = changes and (changes.costs or changes.balance_count or changes.receipt_count)
-    return change_lines(changes, MAX_LINES + 1) if changes and is_changed else []
+    if not (changes := summary.changes):
+        return []
+    counts, *parties = change_lines(changes, MAX_LINES)
+    return parties or [counts] * bool(changes.balance_count or changes.receipt_count)
 
 
 def _outages(service: Service, clock: Clock) -> Iterator[str]:

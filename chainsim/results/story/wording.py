@@ -59,7 +59,7 @@ def _cost(story: Story) -> Iterator[str]:
     yield from harms.values()
     if money.totals and not (caused or any(harms.values()) or story.holdings):
         counted = "obligation" if money.source == "obligations" else "settlement"
-        yield f"no {counted} failed or was late"
+        yield f"no {counted} failed or missed its deadline"
     if "open" in story.outcome.concerns:
         yield wording.still_open(money)
     if not caused:
@@ -89,7 +89,8 @@ def _bearers(story: Story) -> Iterator[str]:
         yield f"against the run without faults, {story.changed}{_why(story)}"
     if need := story.need:
         extra = wording.rounded(story.money, need.extra, need.currency)
-        yield f"the need for liquidity rose most for {need.party}, by {extra}"
+        bound = "at least " * any(impact.is_unsettled for impact in story.money.impacts)
+        yield f"the need for liquidity rose most for {need.party}, by {bound}{extra}"
 
 
 def _payees(story: Story, part: Breach) -> str:

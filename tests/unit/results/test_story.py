@@ -1,0 +1,167 @@
+"""The story of a run: its sentences, its table of parties and the recovery objectives."""
+
+import pickle
+
+import pytest
+from msgspec.structs import replace
+
+import chainsim
+from chainsim.report.money import money_table
+from chainsim.results.money.summary.totals import MAX_PARTIES
+from chainsim.results.money.summary.values import Line, Settlements, Sum, Usage
+from chainsim.results.service.periods import Period
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.names import Names
+from chainsim.results.story.wording import sentences_of
+from chainsim.runs.baseline import BESIDE
+from tests.unit.cli.stress_market import MARKET
+from tests.unit.cli.test_brief_summary import brief
+from tests.unit.report.test_narrative import FORKED, QUIET, banner
+
+HOUR_US = 3_600_000_000
+AUCTION = """
+schema = 3
+name = "unsold"
+duration = 2027-05-04T12:00:00
+validators = 4
+faults = [{ kind = "crash", nodes = ["b", "c"], at = 2027-05-03T09:30:00, for = "2h" }]
+calendar = { start = 2027-05-03, day = "24h", hours = "06:30-17:00" }
+
+[genesis]
+include = "none"
+currencies = ["IDR"]
+parties = [
+  { id = "treasury", role = "ministry" }, { id = "cb", role = "central-bank" },
+  { id = "a", role = "bank" }, { id = "b", role = "bank" }, { id = "c", role = "bank" },
+]
+accounts = [
+  { id = "treasury/cash", owner = "treasury" },
+  { id = "a/cash", owner = "a", balance = ["9000000000000.00 IDR"] },
+  { id = "b/cash", owner = "b", balance = ["9000000000000.00 IDR"] },
+  { id = "c/cash", owner = "c", balance = ["9000000000000.00 IDR"] },
+  { id = "a/bonds", owner = "a" }, { id = "b/bonds", owner = "b" }, { id = "c/bonds", owner = "c" },
+]
+
+[[genesis.series]]
+id = "FR"
+instrument = "bond"
+issue_date = 2027-05-04
+maturity_date = 2037-05-04
+denomination = "1000000.00 IDR"
+issuer_account = "treasury/cash"
+coupon = 6.5
+
+[[workload]]
+kind = "days"
+start = "0s"
+[[workload]]
+kind = "auction"
+id = "lelang"
+series = "FR"
+target = "8000000000000.00 IDR"
+opens = 2027-05-03T09:00:00
+first_bid = 2027-05-03T10:00:00
+bid_interval = "5m"
+closes = 2027-05-03T11:00:00
+allots = 2027-05-03T14:00:00
+settles = 2027-05-04T10:00:00
+bids = [
+  { dealer = "a", amount = "4000000000000.00 IDR", price = 99.8 },
+  { dealer = "b", amount = "4000000000000.00 IDR", price = 99.7 },
+  { dealer = "c", amount = "4000000000000.00 IDR", price = 99.6 },
+]
+"""
+
+
+def run(*settings, text=MARKET):
+    return chainsim.run(text, [BESIDE, *settings]).summary
+
+
+def cells(summary):
+    tables = story_of(summary).parties
+    return {(row.name, it.scale.label): it.cells(row) for it in tables for row in it.rows}
+
+
+@pytest.fixture(scope="module")
+def delayed():
+    return run("faults[0].at=2027-03-11T10:00:00")
+
+
+def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
+    summary = run(text=AUCTION)
+    assert sentences_of(pickle.loads(pickle.dumps(story_of(summary)))) == (
+        "For 2 h from 2027-05-03 09:30, b and c were down.",
+        "4.00 trillion IDR of FR stayed unsold because b and c missed the auction.",
+        "The shortfall fell on treasury.",
+        "The network kept serving, but the day's settlement was not completed as planned.",
+    )
+    assert cells(summary) == {("treasury", "trillion IDR"): ("4.00", "none", "none")}
+    assert [row.name for row in money_table(summary, Names(summary)).payers] == ["unsold", "a"]
+    text = " ".join(brief(summary).split())
+    assert text.index(banner(summary)) < text.index("digest") < text.index("checks hold")
+    assert [word for word in ("000,000", "on others", "up 100") if word in text] == []
+
+
+def test_late_receipts_are_given_for_each_party_and_currency():
+    summary = run("faults[0].node=city:north", "faults[0].for=150m")
+    assert sentences_of(story_of(summary))[2:] == (
+        "The late payments went to cedar (3,500.00 EUR) and birch (8,000.00 USD and 3,000.00 EUR).",
+        "Service resumed after 2 h 30 min, but the day's settlement was not completed as planned; "
+        "an extension of 31 min would have been needed.",
+    )
+    assert cells(summary)["birch", "USD"] == ("none", "8,000.00", "none")
+
+
+def test_a_delay_within_the_day_costs_liquidity_and_meets_both_objectives(delayed):
+    assert cells(delayed) == {("cedar", "EUR"): ("none", "none", "200.00")}
+    assert [it.is_met for it in story_of(delayed).recovery.objectives] == [True, True]
+
+
+@pytest.mark.parametrize(
+    ("state", "length_us", "is_over", "is_met"),
+    [
+        ("no-quorum", 2 * HOUR_US, True, True),
+        ("no-quorum", 2 * HOUR_US + 1, True, False),
+        ("no-quorum", HOUR_US, False, None),
+        ("no-quorum", 3 * HOUR_US, False, False),
+        ("unknown", HOUR_US, True, None),
+    ],
+)
+def test_operations_resume_in_time_only_if_every_outage_is_seen_to_end_within_two_hours(
+    delayed, state, length_us, is_over, is_met
+):
+    periods = (Period(state, 0, length_us), *[Period("serving", length_us, 9 * HOUR_US)] * is_over)
+    service = replace(delayed.service, periods=periods, resumed_us=None)
+    assert story_of(replace(delayed, service=service)).recovery.resumed_in_time is is_met
+
+
+@pytest.mark.parametrize(
+    "change", [{"ended": "interrupted"}, {"checks": FORKED.checks}, {"clock": QUIET.clock}]
+)
+def test_no_objective_is_met_after_an_interruption_or_a_fork_or_without_real_days(delayed, change):
+    objectives = story_of(replace(delayed, **change)).recovery.objectives
+    assert [it.is_met for it in objectives] == [None, None]
+
+
+def test_the_completion_of_a_day_is_unknown_while_payments_are_held_up():
+    assert story_of(run("duration=2027-03-11T15:45:00")).recovery.completed is None
+
+
+def test_a_party_bears_only_what_the_faults_added_and_unrecorded_liquidity_is_unknown():
+    line = Line(asset="EUR", party="a", failed=Sum(2, 900), failed_anyway=Sum(1, 200))
+    need = Usage(date=None, party="b", currency="EUR", used=300, baseline_used=0)
+    needs = (need, *[replace(need, used=100)] * (MAX_PARTIES - 1))
+    money = Settlements(is_compared=True, totals=(line,), payees=(line,), liquidity=needs)
+    assert cells(replace(QUIET, settlements=money)) == {
+        ("a", "EUR"): ("7.00", "none", "unknown"),
+        ("b", "EUR"): ("none", "none", "3.00"),
+    }
+
+
+def test_a_failed_bound_gives_the_margin_that_rounding_hides():
+    bound = 'expect.metric=[{name="longest_recovery", op="<=", value="7199900ms"}]'
+    summary = run("faults[0].node=city:north", bound, "expect.min_height=10")
+    assert [it.shown.got for it in summary.expectations if not it.ok] == [
+        "6, which is 4 too few",
+        "2 h, which is 100 ms too long",
+    ]
