@@ -9,6 +9,7 @@ from typing import Final, Literal, NamedTuple
 
 from chainsim.exit_codes import ExitCode
 from chainsim.results.changes.wording import outage_of
+from chainsim.results.money.extension import describe
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, idle_faults, outcome_of
@@ -191,6 +192,8 @@ def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
     if causes:
         yield Phrase("money", wording.main_cause(causes), outage_of(causes[0]))
     yield from (Phrase("money", words) for words in after if words)
+    if totals.extension:
+        yield Phrase("money", describe(totals.extension))
 
 
 def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:

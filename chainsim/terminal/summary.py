@@ -143,7 +143,7 @@ def _opening(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderabl
         yield Text(summary.title, style="italic", justify="center")
     if summary.clock.is_real:
         yield Text(summary.clock.span(0, summary.virtual_time_us), style="dim", justify="center")
-    yield from map(Text, sentences_of(story_of(summary)))
+    yield Text(" ".join(sentences_of(story_of(summary))))
 
 
 def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:

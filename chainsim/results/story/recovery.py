@@ -78,7 +78,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     longest = max(outages, key=lambda outage: outage.length_us, default=None)
     longest_us = longest.length_us if longest else 0
     is_over = all(outage.is_over for outage in outages)
-    is_observed = bool(service.periods) and not service.unknown_us
+    is_observed = bool(service.periods) and all(it.state != "unknown" for it in service.periods)
     is_sound = summary.ended in ("settled", "duration") and "safety" not in outcome.violated
     is_waiting = "open" in outcome.concerns or any(it.still_open for it in money.impacts)
     is_counted = bool(money.totals) and money.source == "plan"

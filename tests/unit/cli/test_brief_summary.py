@@ -80,4 +80,4 @@ def test_short_summary_shows_an_unpaid_coupon_although_all_checks_hold() -> None
     assert "coupon 4 of B-5Y: 1,234.56 PKR, unpaid for 2 h" in text
     assert "3 more settlements" in text
     assert "4 on time (2,000.00 PKR)" in text
-    assert "at least 1,234.56 PKR failed to settle" in text
+    assert "At least 1,234.56 PKR failed to settle" in " ".join(text.split())

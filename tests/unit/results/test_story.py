@@ -106,8 +106,10 @@ def test_late_receipts_are_given_for_each_party_and_currency():
     summary = run("faults[0].node=city:north", "faults[0].for=150m")
     assert sentences_of(story_of(summary))[2:] == (
         "The late payments went to cedar (3,500.00 EUR) and birch (8,000.00 USD and 3,000.00 EUR).",
-        "Service resumed after 2 h 30 min, but the day's settlement was not completed as planned; "
-        "an extension of 31 min would have been needed.",
+        (
+            "Service resumed after 2 h 30 min, but the day's settlement was not completed as "
+            "planned; an extension of 31 min would have been needed."
+        ),
     )
     assert cells(summary)["birch", "USD"] == ("none", "8,000.00", "none")
 
