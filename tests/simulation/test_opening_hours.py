@@ -159,7 +159,7 @@ def test_expired_payments_miss_the_close_but_other_refusals_do_not_and_each_is_l
     )
     # The four payments that failed, and coupons of 12,500.00 KES that no workload pays.
     assert verdict(summary).startswith(
-        "7,012,507.00 KES failed to settle (6 of 8 settlements); 6.00 KES missed the close"
+        "7.01 million KES failed to settle (6 of 8 settlements); 6.00 KES missed the close"
     )
     assert summary.figures["payments_missed_close"] == 3
     assert summary.settlement.value_date.refused == 4

@@ -52,7 +52,7 @@ def test_two_validators_in_one_city_fail_the_placement_expectations_and_junit_na
         "expect fork_alone_never city": "wanted fewer than 2 validators, got 2 in karachi",
         # Karachi is down for 8,760 h * 8 / 8,768, and the other two cities are up for 99.8 % of it.
         "expect max_downtime_per_year": "wanted at most 60m, got 8 h, of which 7.98 h from city "
-        "karachi",
+        "karachi; 7 h too much",
     }
 
 
