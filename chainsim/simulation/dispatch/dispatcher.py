@@ -271,7 +271,9 @@ class Dispatcher:
                 if self._resending.was_deferred(step):  # its client may never get the reply
                     self._effects.append(Alarm(now_us + self._settings.answer_us, "reply", step))
         if self._is_disturbed:
-            for account, position in self._funds.timeline.enter(block, positions):
+            timeline = self._funds.timeline
+            timeline.enter(block, positions)
+            for account, position in timeline.credits() if self._resending.awaits_credit else ():
                 for parked in self._resending.on_credit(account, position):
                     self._hold_unfunded(now_us, parked)
                 self._release_displaced(now_us, account)

@@ -61,6 +61,11 @@ class Resending:
         self._displaced: Final = _Index()
         """The parked steps whose funds have come, but were spent by steps that overtook them."""
 
+    @property
+    def awaits_credit(self) -> bool:
+        """Whether any refused step waits for money."""
+        return bool(self._uncredited.keys or self._displaced.keys)
+
     def was_deferred(self, step: Step) -> bool:
         """Whether an unfinished step is or was deferred, so that refused steps may wait for it."""
         return step in self._open.keys

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
-from typing import Final
+from typing import Final, NamedTuple
 
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
@@ -18,6 +18,16 @@ _SETTLED: Final = {"PAYMENT_SETTLE": "payment", "DVP_SETTLE": "dvp"}
 
 Change = tuple[Holding, int]
 """A holding, and the minor units by which its free balance changes."""
+
+
+class _Entered(NamedTuple):
+    """The changes of one block, each list with its first possible position in the plan."""
+
+    booked: list[tuple[int, list[Change]]]
+    settled: list[tuple[int, list[Change]]]
+    """The queued payments and trades that the block settled."""
+    free: Mapping[Holding, int]
+    """The balances of their holdings after the block."""
 
 
 class _History:
@@ -72,14 +82,16 @@ class Timeline:
         self._histories: Final[dict[Holding, _History]] = defaultdict(_History)
         self._queued: Final[dict[tuple[str, str], int]] = {}
         self._latest = 0
+        self._unsorted: Final[list[_Entered]] = []
+        """The latest blocks. They are sorted in only when a step lacks funds, which is rare."""
 
     def balance_before(self, holding: Holding, position: int) -> int:
         """A free balance without the postings at this position and later ones."""
+        self._sort_in()
         return self._free[holding] - self._histories[holding].total_from(position)
 
-    def enter(self, block: Block, positions: Mapping[int, int]) -> list[tuple[str, int]]:
-        """Book a block, given the positions of its steps by the index of their requests. Return
-        the account and the position of each credit."""
+    def enter(self, block: Block, positions: Mapping[int, int]) -> None:
+        """Book a block, given the positions of its steps by the index of their requests."""
         self._latest = max([self._latest, *positions.values()])
         booked, settled = [], []
         for number, receipt in enumerate((*block.receipts, *block.system_receipts)):
@@ -91,9 +103,13 @@ class Timeline:
                 settled.append((self._queued.pop((field, data[field]), 0), _changes(receipt)))
             elif receipt.type != "NETTING":  # whose payments follow one by one
                 booked.append((position, _changes(receipt)))
-        for position, changes in booked + settled:
-            self._add(position, changes)
-        self._postpone(settled)
+        free = {holding: self._free[holding] for _, changes in settled for holding, _ in changes}
+        self._unsorted.append(_Entered(booked, settled, free))
+
+    def credits(self) -> list[tuple[str, int]]:
+        """The account and the position of each credit in the block that was just entered."""
+        booked, settled, _ = self._unsorted[-1]
+        self._sort_in()
         return [
             (account, position)
             for position, changes in booked + settled
@@ -101,11 +117,20 @@ class Timeline:
             if delta > 0
         ]
 
+    def _sort_in(self) -> None:
+        for booked, settled, free in self._unsorted:
+            for position, changes in booked + settled:
+                self._add(position, changes)
+            self._postpone(settled, free)
+        self._unsorted.clear()
+
     def _add(self, position: int, changes: Iterable[Change], sign: int = 1) -> None:
         for holding, delta in changes:
             self._histories[holding].add(position, sign * delta)
 
-    def _postpone(self, settled: list[tuple[int, list[Change]]]) -> None:
+    def _postpone(
+        self, settled: list[tuple[int, list[Change]]], free: Mapping[Holding, int]
+    ) -> None:
         """Move the items of a settlement cycle, last first, until they overdraw no payer."""
         settled.sort()
         debits: dict[Holding, list[int]] = defaultdict(list)
@@ -118,7 +143,7 @@ class Timeline:
             payer, _ = unchecked.popitem()
             for number in reversed(debits[payer]):
                 position, changes = settled[number]
-                funded = self._histories[payer].solvent_from(self._free[payer])
+                funded = self._histories[payer].solvent_from(free[payer])
                 if position < funded:
                     self._add(position, changes, -1)
                     self._add(funded, changes)
