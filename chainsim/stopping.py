@@ -107,6 +107,17 @@ def abandonable(on_tick: Callable[[FrameType | None], None] = lambda _: None) ->
 
 
 @contextmanager
+def sigint_blocked() -> Iterator[None]:
+    """Postpone Ctrl-C in this thread; processes that start meanwhile block it for good. A terminal
+    sends it to all processes, but only the first one decides what it means."""
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+
+
+@contextmanager
 def _set(variable: ContextVar[T], value: T) -> Iterator[None]:
     token = variable.set(value)
     try:

@@ -32,11 +32,12 @@ from chainsim.api.arguments import (
 from chainsim.api.findings import Observer
 from chainsim.api.loading import Source
 from chainsim.api.results import Run, Sweep, Variation, VariationInterrupted
+from chainsim.api.screening import ScreenedRuns
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
 from chainsim.api.values import Settings, as_text, overrides
 from chainsim.api.variants import Variants
 from chainsim.api.varying import MAX_SEED, Runs
-from chainsim.api.workers import require_importable, workers
+from chainsim.api.workers import require_importable
 from chainsim.exit_codes import Refused
 from chainsim.external import commands
 from chainsim.planning.ranges import is_range
@@ -134,13 +135,15 @@ def vary(
     jobs: int = 1,
     command: str | None = None,
     rank: str | None = None,
+    screen: bool = False,
 ) -> Variation:
     """Runs each combination of ``values``, such as ``{"network.loss": [0, 0.05]}``, like
     ``run --vary``: with ``seeds`` consecutive seeds, in ``jobs`` processes, and saving nothing.
 
     Ranges such as ``{"faults[0].node": "every:party", "faults[0].at": "every:2h"}`` make a stress
     test. Its runs are ranked, by the figure ``rank`` if that is given. After Ctrl-C, the attribute
-    ``so_far`` of the ``KeyboardInterrupt`` has the finished runs, if there are any.
+    ``so_far`` of the ``KeyboardInterrupt`` has the finished runs, if there are any. ``screen`` runs
+    the market without consensus, and only the worst outages in full, like ``--screen``.
     """
     seeds, jobs = (
         whole_number("seeds", seeds, MAX_VARIED_SEEDS),
@@ -166,13 +169,16 @@ def vary(
         return Variation(runs.rows, given, ranking, repeat if name else lambda _row: None)
 
     with commands.temporary_permissions():
-        variants = Variants(load, [(path, list(it)) for path, it in varied.items()], rank)
+        variants = Variants(
+            load, [(path, list(it)) for path, it in varied.items()], rank, reloads=not screen
+        )
+        if not screen and (warning := variants.long_run_warning(seeds, jobs)):
+            read.append(warning)
         warn_of(read)
         require_importable(variants.scenarios.values(), jobs)
-        runs = Runs(variants, seeds)
+        runs = (ScreenedRuns if screen else Runs)(variants, seeds)
         try:
-            with workers(jobs) as (executor, _):
-                runs.run(executor)
+            runs.run(jobs)
         except KeyboardInterrupt:
             if runs.rows:
                 raise VariationInterrupted(result()) from None

@@ -97,18 +97,24 @@ def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
     return Case(name, "passed" if line.asked and not is_vacuous else "skipped", message)
 
 
-def of_rows(name: str, rows: Sequence[Row], planned: int = 0) -> Suite:
+def of_rows(
+    name: str, rows: Sequence[Row], planned: int = 0, *, is_interrupted: bool = False
+) -> Suite:
     """A JUnit suite with a case for each run of ``run --vary``, and an error if an interruption
-    left fewer runs than were ``planned``."""
+    left fewer runs than were ``planned``, or screened ones unconfirmed."""
     cases = [_row(row) for row in rows]
     if len(rows) < planned:
         message = f"interrupted: only {len(rows):,} of {planned:,} runs are included"
         cases.append(Case("run", "error", message))
+    elif is_interrupted:
+        cases.append(Case("run", "error", "interrupted: the worst runs are not confirmed"))
     harms = (f"{row.title}: {row.money.text}" for row in rows if row.money.text)
     return Suite(name, cases, output="\n".join(harms))
 
 
 def _row(row: Row) -> Case:
+    if row.is_screened:
+        return Case(row.title, "skipped", "screened: only the market ran, and nothing was checked")
     if row.exit_code:
         return Case(row.title, "failure", "\n".join(row.failures) or row.verdict)
     if row.verdict in ("STALLS", "UNSAFE"):

@@ -237,10 +237,13 @@ class Variation(Outcome):
         medians = [settings(point) | _medians(runs) for point, runs in by_point(rows).items()]
         self.medians: Final = Table.of(tuple(medians[0]), (tuple(it.values()) for it in medians))
         """One row per combination of settings: the medians that ``run --vary`` prints and plots."""
-        self.exit_code = decisive(ExitCode(row.exit_code) for row in rows)
-        self.verdict = f"{sum(row.exit_code != 0 for row in rows)} of {len(rows)} runs fail"
+        codes = [ExitCode(row.exit_code) for row in rows if row.exit_code is not None]
+        self.exit_code = decisive(codes) if codes else ExitCode.INTERRUPTED
+        self.verdict = f"{sum(map(bool, codes))} of {len(codes)} runs fail"
         harms = Counter(harm for row in rows for harm in row.money.harms)
         self.verdict += "".join(f"; {PHRASES[it]} in {count}" for it, count in harms.items())
+        if screened := len(rows) - len(codes):
+            self.verdict += f"; {screened} more are only screened"
         if ranking:
             self.verdict += f"; the worst by {ranking.figure} is {rows[0].title}"
         self.failures = tuple(f"{row.title}: {line}" for row in rows for line in row.failures)

@@ -11,16 +11,25 @@ from chainsim.exit_codes import Refused
 from chainsim.external.commands import flag
 from chainsim.planning.ranges import expanded, is_range
 from chainsim.planning.ranking import BY_MONEY, BY_WAIT
+from chainsim.planning.screening.refusals import obstacle_in
 from chainsim.planning.variation import Point, Row, grid, require_small_grid
 from chainsim.results.money.summary.values import IMPACT_FIGURES
 from chainsim.runs.baseline import BESIDE, is_comparison
+from chainsim.text.quantities import long_duration, plural
 from scenarios.errors import did_you_mean
 from scenarios.genesis import has_assets
 from scenarios.metrics import METRICS
+from scenarios.moved_outages import with_moved_outages
+from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
 
 Varied = Sequence[tuple[str, Sequence[str]]]
 """The path and the values of each varied setting."""
+
+MINUTE_US: Final = 60_000_000
+LONG_MINUTES: Final = 5
+TRANSACTION_US: Final = 600
+"""The CPU time of a transaction for each validator, on the machine of the manual's benchmarks."""
 
 WITHOUT_FAULTS: Final = ("faults=[]", "expect={}")
 """The overrides under which ranges are read, since the fault may still lack a target or start."""
@@ -35,9 +44,15 @@ class Variants:
     """The validated scenario of each combination of settings."""
 
     def __init__(
-        self, load: Callable[[Point], Scenario], varied: Varied, rank: str | None = None
+        self,
+        load: Callable[[Point], Scenario],
+        varied: Varied,
+        rank: str | None = None,
+        *,
+        reloads: bool = True,
     ) -> None:
-        """``load`` applies overrides to the user's scenario. Raises ``Refused``."""
+        """``load`` applies overrides to the user's scenario. Unless it ``reloads``, it is not
+        called for a variant that only moves an outage. Raises ``Refused``."""
         self.is_stress_test: Final = any(_has_range(*it) for it in varied)
         points = list(_points(load, varied)) if self.is_stress_test else grid(varied)
         first = self._first(load, points[0])
@@ -50,8 +65,14 @@ class Variants:
         self._implied: Final = (BESIDE,) if compares and not first.expect.beside else ()
         if self._implied:
             first = load((*points[0], *self._implied))
-        others = ((it, load((*it, *self._implied))) for it in points[1:])
-        self.scenarios: Final = {points[0]: first, **dict(others)}
+        self.scenarios: Final = {points[0]: first}
+        loaded = {} if reloads else {market_settings(points[0]): first}
+        for point in points[1:]:
+            like = loaded.get(settings := market_settings(point))
+            moved = like and with_moved_outages(like, [it for it in point if it not in settings])
+            self.scenarios[point] = moved or load((*point, *self._implied))
+            if not reloads:
+                loaded.setdefault(settings, self.scenarios[point])
         self.points: Final = points
         """The combinations in the user's order, in which one may occur twice."""
 
@@ -69,12 +90,32 @@ class Variants:
         varied = sum(f"faults[{index}]" in paths for index in range(count))
         return count - varied if varied else 0
 
+    def long_run_warning(self, seeds: int, jobs: int) -> str:
+        """A warning if the transactions of a stress test take long to run in full; else empty."""
+        first, runs = self.scenarios[self.points[0]], len(self.points) * seeds
+        count = len(plan_of(first)) if self.is_stress_test else 0
+        minutes = runs * count * len(first.validators) * TRANSACTION_US // jobs // MINUTE_US
+        if minutes < LONG_MINUTES:
+            return ""
+        text = (
+            f"{plural(runs, 'full run')} of {count:,} transactions may take "
+            f"{long_duration(minutes * MINUTE_US)} or more"
+        )
+        if self.figure not in IMPACT_FIGURES or obstacle_in(first):
+            return text
+        return f"{text}; --screen (screen=True in Python) runs only the worst in full"
+
     def command(self, start: str, fixed: Sequence[str], row: Row, *, seeded: bool) -> str:
         """The command line that repeats one run. ``start`` ends with the scenario's name, and
         ``fixed`` are the overrides of all runs."""
         settings = (f"--set {shlex.quote(it)}" for it in (*fixed, *row.point, *self._implied))
         words = " ".join((start, *settings, *[f"--seed {row.seed}"] * seeded))
         return words + flag(self.scenarios[row.point].consensus.protocol)
+
+
+def market_settings(point: Point) -> Point:
+    """The overrides of a combination that also change the run without faults."""
+    return tuple(setting for setting in point if not setting.startswith(("faults", "expect")))
 
 
 def require_figure(option: str, name: str, scenario: Scenario) -> None:

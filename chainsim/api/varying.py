@@ -9,9 +9,9 @@ from typing import Final
 
 import msgspec
 
-from chainsim.api.variants import Variants
+from chainsim.api.variants import Variants, market_settings
+from chainsim.api.workers import workers
 from chainsim.exit_codes import Refused
-from chainsim.explore.sweep.pools import Here
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row, measure, require_small_grid
 from chainsim.results.money.summary.values import COLUMNS, IMPACT_FIGURES
@@ -56,8 +56,13 @@ class Runs:
         """The finished runs, in the order of their settings and seeds."""
         return [self._finished[index] for index in sorted(self._finished)]
 
+    @property
+    def is_complete(self) -> bool:
+        """Whether no run is missing."""
+        return len(self._finished) == self.total
+
     def run(
-        self, executor: Executor, progress: Callable[[int, int], None] = lambda _done, _total: None
+        self, jobs: int, progress: Callable[[int, int], None] = lambda _done, _total: None
     ) -> None:
         """``progress`` gets (done, total). Raises ``Abandoned`` after the deadline."""
 
@@ -66,16 +71,18 @@ class Runs:
             progress(len(self._finished), self.total)
 
         try:
-            if isinstance(executor, Here):  # it can't be polled, so each run reports
-                for index in self._by_baseline():
+            if jobs == 1:  # this process can't be polled, so each run reports
+                for index in chain(*self._by_baseline()):
                     self._finished[index] = measure(*self._tasks[index], progress=report)
             else:
-                self._run_in_workers(executor, report)
+                with workers(jobs) as (executor, _):
+                    self._run_in_workers(executor, report)
         finally:
             SHARED.forget()
 
     def _run_in_workers(self, executor: Executor, report: Callable[[], None]) -> None:
-        futures = {it: executor.submit(measure, *self._tasks[it]) for it in self._by_baseline()}
+        indexes = chain(*self._by_baseline())
+        futures = {index: executor.submit(measure, *self._tasks[index]) for index in indexes}
         try:
             for index, future in futures.items():
                 while wait([future], POLL_S).not_done:
@@ -87,14 +94,12 @@ class Runs:
             self._finished.update((index, it.result()) for index, it in done if not it.exception())
             raise
 
-    def _by_baseline(self) -> list[int]:
-        """The indexes of the tasks, with those that differ only in their faults next to each other,
-        so that they share the run without faults."""
+    def _by_baseline(self) -> list[list[int]]:
+        """The indexes of the tasks, in groups that share the run without faults."""
         groups: dict[tuple[int, Point], list[int]] = {}
         for index, (scenario, point) in enumerate(self._tasks):
-            settings = tuple(it for it in point if not it.startswith(("faults", "expect")))
-            groups.setdefault((scenario.seed, settings), []).append(index)
-        return list(chain.from_iterable(groups.values()))
+            groups.setdefault((scenario.seed, market_settings(point)), []).append(index)
+        return list(groups.values())
 
 
 def csv_lines(rows: Sequence[Row]) -> list[dict[str, object]]:
@@ -120,6 +125,11 @@ def rank_cells(
         }
         for it in places
     ]
+    if any(place.row.is_screened or place.row.estimate for place in places):
+        for cells_of_row, (_, asset, row) in zip(further, places, strict=True):
+            cells_of_row["screening"] = "screened" if row.is_screened else "confirmed"
+            estimate = (row.estimate or row.money).impact(asset)
+            cells_of_row["screened_value"] = estimate.figure(ranking.figure)
     return [it.row for it in places], further
 
 
@@ -144,7 +154,7 @@ def _lower_bounds(row: Row) -> Iterator[str]:
 
 
 def _money_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
-    yield "money_harms", " ".join(row.money.harms)
+    yield "money_harms", None if row.is_screened else " ".join(row.money.harms)
     for asset in assets:
         for column in COLUMNS:
             part = row.money.part(column, asset)

@@ -61,6 +61,11 @@ LEVELS = ("off", "milestones", "messages")
     "validator, city, owner) and faults[0].at=every:2h (or FROM..TO/2h).",
 )
 @click.option(
+    "--screen",
+    is_flag=True,
+    help="In a stress test: run the market without consensus, and only the worst outages in full.",
+)
+@click.option(
     "--rank",
     metavar="FIGURE",
     help="With --vary: list the runs in which this figure is worst.  [default: in a stress test, "
@@ -117,6 +122,7 @@ def command(
     jobs: int | None = None,
     time: str | None = None,
     rank: str | None = None,
+    screen: bool = False,
 ) -> int:
     """Run a scenario and print a summary.
 
@@ -148,6 +154,7 @@ def command(
                 vary=vary,
                 limit=limit,
                 rank=rank,
+                screen=screen,
                 seed=seed,
                 seeds=seeds,
                 as_csv=as_csv,
@@ -161,8 +168,8 @@ def command(
             return varying.command(request, suites)
         if limit is not None or as_csv or chart is not None:
             raise Refused("--limit, --csv and --chart require --vary")
-        if rank is not None:
-            raise Refused("--rank requires --vary")
+        if rank is not None or screen:
+            raise Refused(f"{'--screen' if screen else '--rank'} requires --vary")
         if jobs is not None and jobs > 1:
             output.note("warning: --jobs has no effect without --vary")
         runner = Runner(overrides, seed, out, level, spec, real, skip_faults, live, speed, as_json)

@@ -32,12 +32,12 @@ MAX_LABEL_SHARE: Final = 2
 """The settings' labels take at most 1 / ``MAX_LABEL_SHARE`` of the table's width."""
 
 
-def _per_block(total: Callable[[Row], int]) -> Callable[[Row], int | None]:
+def _per_block(total: Callable[[Row], int | None]) -> Callable[[Row], int | None]:
     """Turns a run's total into a per-block figure, in integer tenths."""
 
     def figure(row: Row) -> int | None:
-        blocks = row.metrics["height"]
-        return (10 * total(row) + blocks // 2) // blocks if blocks else None
+        blocks, count = row.metrics["height"], total(row)
+        return (10 * count + blocks // 2) // blocks if blocks and count is not None else None
 
     return figure
 
@@ -47,9 +47,9 @@ def _tenths(count: int) -> str:
 
 
 COSTS: Final[dict[str, Callable[[Row], int | None]]] = {
-    "MB": lambda row: row.bytes_sent // 100_000,
+    "MB": lambda row: row.bytes_sent and row.bytes_sent // 100_000,
     "msgs": _per_block(lambda row: row.agreement_messages),
-    "kB": _per_block(lambda row: row.agreement_bytes // 1000),
+    "kB": _per_block(lambda row: row.agreement_bytes and row.agreement_bytes // 1000),
     "signed": _per_block(lambda row: row.signatures),
     "checked": _per_block(lambda row: row.verifications),
 }

@@ -16,6 +16,7 @@ from rich.text import Text
 
 from chainsim.api import junit
 from chainsim.api.capacity import Capacity, SearchInterrupted, search
+from chainsim.api.screening import ScreenedRuns
 from chainsim.api.variants import Variants, Varied
 from chainsim.api.varying import Runs, rank_cells
 from chainsim.cli import options, output, variation_export
@@ -34,7 +35,6 @@ from chainsim.cli.variation_table import (
     verdict_of,
 )
 from chainsim.exit_codes import ExitCode, Refused, decisive
-from chainsim.explore.sweep.pools import executor_for
 from chainsim.planning.medians import by_point
 from chainsim.planning.money import PHRASES
 from chainsim.planning.ranges import START_PATH, is_range
@@ -65,6 +65,7 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
     jobs: int | None = None
     limit_s: float | None = None
     rank: str | None = None
+    screen: bool = False
 
 
 def command(request: Request, suites: list[junit.Suite]) -> ExitCode:
@@ -94,6 +95,8 @@ def command(request: Request, suites: list[junit.Suite]) -> ExitCode:
         )
     if request.rank is not None:
         raise Refused("--limit searches for one value: leave out --rank")
+    if request.screen:
+        raise Refused("--limit searches for one value: leave out --screen")
     answer = _search(request, jobs, *ranges[0])
     _print_in_order(request, answer.rows, answer)
     return answer.exit_code
@@ -107,14 +110,18 @@ def _is_searched(path: str, values: str) -> bool:
 def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Suite]) -> ExitCode:
     """Runs each combination of values with every seed, after validating them all. After Ctrl-C,
     it prints the runs that are finished."""
-    variants = Variants(partial(_load, request, None), varied, request.rank)
-    runs = Runs(variants, request.seeds)
-    with interruptible(), suppress(Abandoned), executor_for(jobs) as pool, watching("runs") as show:
-        runs.run(pool, show)
+    variants = Variants(
+        partial(_load, request, None), varied, request.rank, reloads=not request.screen
+    )
+    runs = (ScreenedRuns if request.screen else Runs)(variants, request.seeds)
+    if not request.screen and (warning := variants.long_run_warning(request.seeds, jobs)):
+        output.note(f"warning: {warning}")
+    with interruptible(), suppress(Abandoned), watching("runs") as show:
+        runs.run(jobs, show)
     if not (rows := runs.rows):
         raise KeyboardInterrupt
-    is_interrupted = len(rows) < runs.total
-    suites.append(junit.of_rows(request.scenario, rows, runs.total))
+    is_interrupted = not runs.is_complete
+    suites.append(junit.of_rows(request.scenario, rows, runs.total, is_interrupted=is_interrupted))
     if variants.figure is None:
         _print_in_order(request, rows, None, is_interrupted=is_interrupted)
     else:
@@ -126,10 +133,12 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
             validators=[it.name or it.id for it in variants.scenarios[rows[0].point].validators],
         )
         _print_ranked(request, variants, ranking, is_interrupted)
-    codes = [ExitCode(row.exit_code) for row in rows]
+    codes = [ExitCode(row.exit_code) for row in rows if row.exit_code]
     codes = [it for it in codes if request.strict or it == ExitCode.SAFETY]
-    if is_interrupted:
+    if len(rows) < runs.total:
         output.note(f"Interrupted: only {len(rows):,} of {runs.total:,} runs are included.")
+    elif is_interrupted:
+        output.note("Interrupted: full runs have not confirmed the worst rows.")
     return decisive((*codes, ExitCode.INTERRUPTED if is_interrupted else ExitCode.OK))
 
 

@@ -128,7 +128,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
         longer = {i: replace(w, stop=max(w.stop, stop_us)) for i, w in self.workloads.items()}
         scenario = replace(
             scenario,
-            calendar=replace(scenario.calendar, hours=None),
+            calendar=replace(scenario.calendar, hours=None, extension=None),
             duration=scenario.duration + stop_us - self.stop_us,
             workload=tuple(longer.get(i, w) for i, w in enumerate(scenario.workload)),
             expect=replace(scenario.expect, receipts=(), balance=(), metric=()),

@@ -50,7 +50,7 @@ class Trades:
         )
         self.scenario: Final = replace(
             scenario,
-            calendar=replace(scenario.calendar, hours=None),
+            calendar=replace(scenario.calendar, hours=None, extension=None),
             workload=(workload,),
             faults=(),
             expect=Expect(),

@@ -49,11 +49,11 @@ Verdict = Literal["holds", "not judged", "screened", "unmet", "STALLS", "UNSAFE"
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
-    """The measurements of one run with one setting and seed."""
+    """The measurements of one run with one setting and seed. A screened run has only money."""
 
     point: Point
     seed: int
-    exit_code: int
+    exit_code: int | None = None
     """The run's exit code; 0 also for a failure that the scenario expects."""
     verdict: Verdict
     metrics: dict[str, int]
@@ -65,15 +65,15 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     offered_per_hour: int | None
     sent_per_hour: int | None
     final_per_hour: int | None
-    bytes_sent: int
+    bytes_sent: int | None = None
     """Total traffic, including clients and observers."""
-    agreement_messages: int
+    agreement_messages: int | None = None
     """Messages between ledger nodes: proposals, votes, checkpoints, status and responses."""
-    agreement_bytes: int
+    agreement_bytes: int | None = None
     """Total size of the messages between ledger nodes."""
-    signatures: int
+    signatures: int | None = None
     """Signatures made by ledger nodes."""
-    verifications: int
+    verifications: int | None = None
     """Signatures verified by ledger nodes."""
     load_us: int | None = None
     """The length of the steady load; None, like ``backlog``, if no workload has a rate."""
@@ -213,6 +213,22 @@ def measure(
     )
     simulation.discard()
     return row
+
+
+def screened_row(point: Point, seed: int, money: Money) -> Row:
+    """The row of a run of the market alone."""
+    return Row(
+        point=point,
+        seed=seed,
+        verdict="screened",
+        metrics={},
+        rising=frozenset(),
+        idle=(),
+        offered_per_hour=None,
+        sent_per_hour=None,
+        final_per_hour=None,
+        money=money,
+    )
 
 
 def _verdict(outcome: Outcome) -> Verdict:

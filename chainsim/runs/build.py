@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final
 
@@ -40,6 +40,7 @@ from scenarios.faults.byzantine import ALTER
 from scenarios.genesis import has_assets
 from scenarios.plan.attackers import hostile_parties
 from scenarios.schema import Scenario, seats
+from scenarios.workload.base import Submission
 
 SETTLING_MESSAGES: Final = 500_000
 SETTLING_ROUNDS: Final = 200
@@ -66,11 +67,12 @@ class Simulation(Setup):
         genesis: Genesis | None = None,
         legacy: Legacy = CURRENT,
         verify_own: bool = False,
+        plan: Sequence[Submission] = (),
     ) -> None:
         """``hostile`` names the Byzantine validators (None: derive them). ``further`` and
         ``verify_own`` are as in ``build``. If ``world`` runs real processes, use only
         ``measurement``."""
-        super().__init__(scenario, recorder, world, genesis, legacy)
+        super().__init__(scenario, recorder, world, genesis, legacy, plan)
         scheme, is_simulated = self.keys.scheme, self.world.KIND == "simulated"
         if isinstance(scheme, Ed25519Scheme) and is_simulated and not verify_own:
             scheme.vouch_to(self.verifier)
@@ -89,12 +91,11 @@ class Simulation(Setup):
         audited = genesis is not None or has_assets(scenario)  # a deployment may inherit assets
         usual = checks_of(self.context.protocol, has_assets=audited)
         self.suite: Final = CheckSuite(self.context, (*usual, *further))
-        plan = self.plan if self.FOLLOWS_PLAN else None
         self.measurement: Final = Measurement(
             scenario,
             self.world,
             self.suite,
-            plan,
+            self.plan if self.FOLLOWS_PLAN else None,
             self.nodes.client_of,
             partial(_bounded_downtime, scenario),
         )
@@ -108,32 +109,40 @@ class Simulation(Setup):
         self._counted_from_us: int | None = None
         """When the count towards the message limit began; None once the limit was extended."""
 
+    def new_steps(self) -> Iterator[Step]:
+        """Yield a step for each planned transaction, in their order."""
+        hosts, client_of = self.world.network.hosts, self.nodes.client_of
+        for index, (item, place) in enumerate(zip(self.plan, self.places, strict=True)):
+            yield Step(hosts[client_of(item.party)].id, item, index, place)
+
+    def new_dispatcher(self) -> Dispatcher:
+        """A dispatcher that keeps the order of ``new_steps``."""
+        context = self.context
+        parties = {it.party for it, place in zip(self.plan, self.places, strict=True) if place}
+        return Dispatcher(
+            self.world.settings,
+            self.genesis,
+            map(self.nodes.client_of, sorted(parties)),
+            context.clients,
+            context.delay_us,
+            context.link_recovery_us,
+        )
+
     def _schedule_plan(self) -> None:
         """Hand the planned transactions to the world's dispatcher."""
-        world, client_of = self.world, self.nodes.client_of
-        for index, (item, place) in enumerate(zip(self.plan, self.places, strict=True)):
-            host = world.network.hosts[client_of(item.party)]
-            world.dispatch.add(Step(host.id, item, index, place))
+        world = self.world
+        for step in self.new_steps():
+            world.dispatch.add(step)
         if any(item.fault is not None for item in self.plan):
             world.recorder.subscribe(Offered, self._on_offered)
 
     def _keep_order(self) -> None:
         """If any step may wait for another, let the dispatcher follow network and ledger."""
         world, context = self.world, self.context
-        parties = {it.party for it, place in zip(self.plan, self.places, strict=True) if place}
-        if parties and self.FOLLOWS_PLAN:
-            senders = map(self.nodes.client_of, sorted(parties))
-            dispatcher = Dispatcher(
-                world.settings,
-                self.genesis,
-                senders,
-                context.clients,
-                context.delay_us,
-                context.link_recovery_us,
-            )
+        if any(self.places) and self.FOLLOWS_PLAN:
             availability = context.availability(world.faults.fault)
             world.dispatch.keep_order(
-                dispatcher,
+                self.new_dispatcher(),
                 availability,
                 self.recorder,
                 context.block_limit,
@@ -245,16 +254,10 @@ class Simulation(Setup):
     def _baseline(self) -> RunResult | None:
         if self.scenario.expect.beside is None or self.baseline_use == "unread":
             return None
+        run = partial(run_undisturbed, progress=self._progress, memoise=self.memo is not None)
         if self.baseline_use == "shared":
-            return SHARED.result_of(undisturbed(self.scenario), self._run_baseline)
-        return self._run_baseline(undisturbed(self.scenario))
-
-    def _run_baseline(self, scenario: Scenario) -> RunResult:
-        memo = None if self.memo is None else ExecutionMemo()
-        other = Simulation(scenario, Recorder(), frozenset(), memo)
-        result = other.run(self._progress)
-        other.discard()
-        return result
+            return SHARED.result_of(undisturbed(self.scenario), run)
+        return run(undisturbed(self.scenario))
 
     def discard(self) -> None:
         """Frees the memory of a finished run; only its result stays usable."""
@@ -274,6 +277,16 @@ class Simulation(Setup):
         """The execution cache for a validator; read-only for a Byzantine one."""
         memo = self.memo
         return memo if memo is None or id_ in self.context.honest else memo.reader()
+
+
+def run_undisturbed(
+    scenario: Scenario, progress: Callable[[Progress], None] | None, *, memoise: bool = True
+) -> RunResult:
+    """Runs a scenario that has no faults, as the baseline of other runs."""
+    simulation = Simulation(scenario, Recorder(), frozenset(), ExecutionMemo() if memoise else None)
+    result = simulation.run(progress)
+    simulation.discard()
+    return result
 
 
 def _bounded_downtime(scenario: Scenario) -> Downtime | None:

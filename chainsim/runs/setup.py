@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import cached_property, partial
 from typing import Final
 
@@ -35,6 +35,7 @@ from scenarios.plan.attackers import purse_of
 from scenarios.plan.order import Place, places
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
+from scenarios.workload.base import Submission
 
 MakeWorld = Callable[[WorldSettings, Recorder, Declaration], World]
 
@@ -52,8 +53,10 @@ class Setup:
         world: MakeWorld = World,
         genesis: Genesis | None = None,
         legacy: Legacy = CURRENT,
+        plan: Sequence[Submission] = (),
     ) -> None:
-        """``genesis`` is given for a deployed network, whose keys don't derive from the seed."""
+        """``genesis`` is given for a deployed network, whose keys don't derive from the seed.
+        A ``plan`` replaces that of the workloads."""
         self.scenario: Final = scenario
         self.legacy: Final = legacy
         self.keys: Final = Keys(scenario.seed, scenario.consensus.signatures)
@@ -72,7 +75,7 @@ class Setup:
         self.spec: Final = spec
         self.parameters: Final = self.spec.parameters
         require_memory(scenario)
-        self.plan: Final = tuple(submissions(scenario, self.genesis, self.keys))
+        self.plan: Final = tuple(plan or submissions(scenario, self.genesis, self.keys))
         """Every submission of the workloads and faults, by planned time."""
         settings = world_settings(scenario)
         if legacy.skips_less:

@@ -55,17 +55,20 @@ class Ledger:
         protocol: Declaration | None = None,
         *,
         is_deployed: bool = False,
+        has_roots: bool = True,
     ) -> None:
         """Start at height 0. Raises ``ValueError`` if ``genesis.problems()`` isn't empty.
 
         ``memo`` shares block results among ledgers of one genesis. ``verifier`` checks the
         signatures in EVIDENCE, which is refused without one. ``protocol`` defines valid evidence
         and defaults to PBFT. If the ledger ``is_deployed``, other nodes may run a later release, so
-        a valid upgrade to unknown rules raises ``UnknownRules``; otherwise it is malformed.
+        a valid upgrade to unknown rules raises ``UnknownRules``; otherwise it is malformed. Unless
+        it ``has_roots``, it hashes nothing: that is faster, but allows no memo, proof or snapshot.
         """
         self.genesis: Final = genesis
         self.height = 0
         self._is_deployed: Final = is_deployed
+        self._has_roots: Final = has_roots
         self._memo = memo
         self._verifier: Final = verifier
         self._protocol: Final = protocol or declaration_of(DEFAULT)
@@ -108,8 +111,11 @@ class Ledger:
             raise UnknownRules(height, block.unknown_rules)
         system += _settle_queues(block, len(system))
         system += _change_committee(block, len(system))
-        tree = self._state.rehashed(block.changes)
         windows = replies.changes()
+        if not self._has_roots:
+            outcome = BlockOutcome(time_us, tuple(receipts), system, tuple(results), *[b""] * 4)
+            return Execution(outcome, block.changes, self._state.tree, windows, self._replies.tree)
+        tree = self._state.rehashed(block.changes)
         reply_tree = self._replies.rehashed(windows)
         outcome = BlockOutcome(
             time_us=time_us,

@@ -88,6 +88,11 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
     return [error for error in found if error.path not in invalid]
 
 
+def outage_problems(scenario: Scenario) -> list[ScenarioError]:
+    """The errors that a valid scenario can get from other targets and times of its outages."""
+    return [*_times(scenario), *_fault_nodes(scenario), *fault_problems(scenario)]
+
+
 def _with_stand_ins(scenario: Scenario) -> Scenario:
     """Replace an invalid name or duration with a placeholder, so that validation can continue."""
     changes: dict[str, Any] = {}

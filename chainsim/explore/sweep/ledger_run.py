@@ -1,8 +1,8 @@
 """Runs a scenario's transactions straight on a ledger, under the checks of money and execution.
 
 The run plays every client and a Byzantine leader: it also orders requests that no honest client
-sends. Signatures of requests are verified before ordering, so none are made. Random choices are
-seeded by their block's time, so they stay the same when shrinking removes other blocks.
+sends. Random choices are seeded by their block's time, so they stay the same when shrinking removes
+other blocks.
 """
 
 from __future__ import annotations
@@ -28,13 +28,11 @@ from chainsim.explore.sweep.outcome import DETAIL, Found, Outcome, broken, unexp
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.results.final_state import balances_of
 from chainsim.results.money.rows.register import Register
-from chainsim.trace.records import Executed
-from consensus.messages import Batch, Certificate, CoSignature, Request
+from chainsim.runs.bare_chain import BareChain
+from consensus.messages import Batch, CoSignature, Request
 from consensus.protocol import Parameters
-from nodes.block import block_of
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.kinds import PARTY
 from nodes.ledger.replies import MAX_NUMBER
 from nodes.ledger.succession import opening_balances
 from nodes.ledger.transactions import decode
@@ -107,7 +105,7 @@ def _judged(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) 
         return replace(outcome, found=(broken(error), *before))
     return replace(
         outcome,
-        digest=run.tip.hex(),
+        digest=run.chain.tip.hex(),
         found=found,
         height=run.ledger.height,
         transactions=run.transactions,
@@ -138,10 +136,9 @@ class _Run:
         abuse = stream.pick((0, PPM // 20, PPM // 5))
         self._restores: Final = 0 if without == SNAPSHOTS else restores
         self._clients: Final = _Clients(genesis, keys, 0 if without == IRREGULAR else abuse)
-        self._node: Final = genesis.committee.ids[0]
-        self.ledger = Ledger(genesis, None, verifier, protocol)
+        self.chain: Final = BareChain(Ledger(genesis, None, verifier, protocol), keys)
         self._lagging = Ledger(genesis, None, verifier, protocol)
-        self.tip, self._time_us, self.transactions = genesis.hash, 0, 0
+        self.transactions = 0
         context = CheckContext(
             committee=genesis.committee,
             chain=genesis.hash,
@@ -156,6 +153,10 @@ class _Run:
         self.suite: Final = CheckSuite(context, names)
         Register(self.suite)  # feeds the check ``obligations``
         self.coverage: Final = Transactions()
+
+    @property
+    def ledger(self) -> Ledger:
+        return self.chain.ledger
 
     def planned(self) -> Blocks:
         """The blocks of the scenario's workloads."""
@@ -197,38 +198,33 @@ class _Run:
         for submissions in blocks:
             at_us = submissions[0].at_us
             stream = Stream(self._scenario.seed, f"explore/block/{at_us}")
-            requests = tuple(self._clients.requests(submissions, self.ledger, stream))
+            requests = tuple(self._clients.requests(submissions, self.chain, stream))
             self._execute(Batch(at_us, requests))
             if stream.chance(self._restores):
                 problems += self._restore()
-        ledger, node = self.ledger, self._node
+        ledger, node = self.ledger, self.chain.node
         status = LedgerStatus(height=ledger.height, balances=balances_of(ledger))
         end = RunEnd(
-            at_us=self._time_us, nodes={}, ledgers={node: status}, entries={node: ledger.entries()}
+            at_us=self.chain.time_us,
+            nodes={},
+            ledgers={node: status},
+            entries={node: ledger.entries()},
         )
         problems += ledger.audit()
         wrong = (Found(STATE, "money", problem[:DETAIL]) for problem in problems[:1])
         return (*unexpected(self._scenario, self.suite.finish(end)), *wrong)
 
     def _execute(self, batch: Batch) -> None:
-        height, epoch = self.ledger.height + 1, self.ledger.configuration.epoch
-        outcome = self.ledger.execute_block(height, self._time_us, batch)
-        proof = Certificate(epoch, 0, height, batch.digest)
-        block = block_of(height, self.tip, batch, outcome, proof)
-        self.tip, self._time_us = block.header.hash, outcome.time_us
+        record, _ = self.chain.execute(batch, batch.time_us)
         self.transactions += len(batch.requests)
-        hashes = (self.tip, outcome.state_root, outcome.reply_root, batch.digest)
-        record = Executed(
-            batch.time_us, self._node, height, *hashes, len(batch.requests), False, block
-        )
         self.suite.chain.on_executed(record)
         self.coverage.on_executed(record)
 
     def _restore(self) -> Iterator[str]:
         """Switch to the spare ledger by installing a snapshot; describe any entry that changed."""
         old, new = self.ledger, self._lagging
-        new.install(old.height, self._time_us, *old.trees)
-        self.ledger, self._lagging = new, old
+        new.install(old.height, self.chain.time_us, *old.trees)
+        self.chain.ledger, self._lagging = new, old
         before, after = old.entries(), new.entries()
         if before != after:
             key = min(it for it in before | after if before.get(it) != after.get(it))
@@ -241,7 +237,6 @@ class _Clients:
 
     def __init__(self, genesis: Genesis, keys: Keys, abuse: int) -> None:
         """``abuse`` is the probability of an irregular request before each regular one."""
-        self._chain: Final = genesis.hash
         self._window: Final = genesis.policies.request_window
         self._keys: Final = keys
         self._abuse: Final = abuse
@@ -249,27 +244,18 @@ class _Clients:
         self._sent: Final[list[Request]] = []
 
     def requests(
-        self, submissions: Iterable[Submission], ledger: Ledger, stream: Stream
+        self, submissions: Iterable[Submission], chain: BareChain, stream: Stream
     ) -> Iterator[Request]:
         """Build one block's requests with the parties' current keys, adding some invalid ones."""
         for each in submissions:
             party, is_irregular = each.party, stream.chance(self._abuse)
             gap = stream.below(MAX_SKIP * self._window) if is_irregular else 0
             number = self._numbers[party] = self._numbers.get(party, 0) + 1 + gap
-            cosignatures = tuple(
-                CoSignature(id_, self._key(id_, ledger, is_new=id_ == party), b"")
-                for id_ in each.cosigners
-            )
-            key = self._key(party, ledger)
-            request = Request(self._chain, 0, party, number, each.operation, key, b"", cosignatures)
+            request = chain.request(party, number, each.operation, each.cosigners)
             self._sent.append(request)
             both = [request, self._irregular(request, stream)] if is_irregular else [request]
             stream.shuffle(both)
             yield from both
-
-    def _key(self, party: str, ledger: Ledger, *, is_new: bool = False) -> bytes:
-        known = None if is_new else ledger.get(PARTY, party)
-        return bytes(known.public_key if known else self._keys.successor(party).public_key)
 
     def _irregular(self, request: Request, stream: Stream) -> Request:
         """Return a replay of an earlier request, or ``request`` with one part made invalid."""

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import os
-import signal
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import Executor, Future, ProcessPoolExecutor
-from contextlib import contextmanager
 from multiprocessing import get_context, parent_process
 from typing import Any
 
 from chainsim.external.commands import allowed, call_allowing
-from chainsim.stopping import Abandoned
+from chainsim.stopping import Abandoned, sigint_blocked
 
 
 class Here(Executor):
@@ -37,7 +35,7 @@ class Workers(ProcessPoolExecutor):
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Submit a task; any worker process that it spawns ignores Ctrl-C."""
-        with _sigint_blocked():
+        with sigint_blocked():
             return super().submit(call_allowing, allowed(), fn, *args, **kwargs)
 
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
@@ -74,14 +72,3 @@ def executor_for(jobs: int) -> Executor:
     if jobs == 1:
         return Here()
     return Workers(jobs)
-
-
-@contextmanager
-def _sigint_blocked() -> Iterator[None]:
-    """Postpone Ctrl-C in this thread; processes that start meanwhile block it for good. A terminal
-    sends it to all processes, but only the first one decides what it means."""
-    before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
-    try:
-        yield
-    finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, before)

@@ -27,11 +27,14 @@ Row = tuple[Movement, str]
 class Join:
     """A run's table with its ``comparisons``, and the rows that settled only without faults."""
 
-    def __init__(self, table: SettlementTable, baseline: SettlementTable, causes: Causes) -> None:
+    def __init__(
+        self, table: SettlementTable, baseline: SettlementTable, causes: Causes | None
+    ) -> None:
+        """Without ``causes``, only the table is joined, and it explains nothing."""
         self._causes: Final = causes
         self._tolerance_us: Final = table.tolerance_us
         self._owner: Final = table.owner
-        self.holding_causes: Final = causes.of_holdings()
+        self.holding_causes: Final = causes.of_holdings() if causes else {}
         self.received_later: Final = Counter[Holding]()
         """The net amounts that parties received in both runs, but later in this one."""
         self.longest_delays_us: Final = Counter[Holding]()
@@ -66,7 +69,11 @@ class Join:
         if share:
             value = row.value(account) or other.value
             other = replace(other, harm=value and round(value * share))
-        cause = self._cause(row, account, effect, bool(share)) if effect or share else None
+        cause = (
+            self._cause(row, account, effect, bool(share))
+            if self._causes and (effect or share)
+            else None
+        )
         return replace(other, cause=cause)
 
     def _effect(self, row: Movement, account: str, twin: Movement | None) -> Effect | None:
@@ -76,7 +83,7 @@ class Join:
         if row.settled_us is None:
             return "lost"
         legs = list(row.legs(account)), list(twin.legs(account))
-        if (delay_us := row.settled_us - twin.settled_us) > self._tolerance_us:
+        if (delay_us := row.settled_us - twin.settled_us) > self._tolerance_us and self._causes:
             for holding, amount in (self._gains(legs[0]) & self._gains(legs[1])).items():
                 self.received_later[holding] += amount
                 self.longest_delays_us[holding] = max(self.longest_delays_us[holding], delay_us)
@@ -98,6 +105,7 @@ class Join:
         """The cause of a row's delay, if that is what the faults did to it. Otherwise the cause of
         a change to its steps, or else to one of its balances."""
         causes, (origin, step) = self._causes, (row.plan.origin, row.plan.step)
+        assert causes is not None
         delay = causes.of_delay(step, row.due.at_us if row.outcome == "late" else None)
         if effect in ("late", "delayed") or (is_harm and row.outcome == "late"):
             return delay or causes.of_change(step) or Cause("unknown")

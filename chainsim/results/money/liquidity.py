@@ -29,7 +29,11 @@ class LiquidityMeter:
         self._at_us = -1
         self._day: date | None = None
         self._debits: Final = defaultdict[tuple[str, str], int](int)
-        self.peaks: Final[Peaks] = {}
+        self.peaks: Peaks = {}
+
+    def positions(self) -> dict[tuple[date | None, str, str], int]:
+        """The present net debits other than zero, by (day, party, currency)."""
+        return {(self._day, *position): debit for position, debit in self._debits.items() if debit}
 
     def on_receipt(self, record: Executed, receipt: Receipt, _request: Request | None) -> None:
         """Book a receipt's postings. They take effect together, so only their net counts."""

@@ -111,14 +111,17 @@ class SettlementLog:
         self.register: Final = Register(suite, planned_us)
         self._requested: Final = Requested(books)
         day_at = (lambda _at_us: books.today) if plan is None else clock_of(scenario).business_date
-        self._liquidity: Final = LiquidityMeter(books, day_at)
-        suite.audit.followers.extend((self._requested.on_receipt, self._liquidity.on_receipt))
+        self.liquidity: Final = LiquidityMeter(books, day_at)
+        suite.audit.followers.extend((self._requested.on_receipt, self.liquidity.on_receipt))
         self.calendar: RealCalendar | None = None
         """Set for a deployment, whose payment days also end in real time."""
 
-    def read(self, requests: Requests, *, is_idle: bool) -> SettlementTable:
+    def read(
+        self, requests: Requests, *, is_idle: bool, wanted: Callable[[Movement], bool] | None = None
+    ) -> SettlementTable:
         """The table at the end of ``requests``, which must be the present time. The run
-        ``is_idle`` if nothing more would happen before its duration ends."""
+        ``is_idle`` if nothing more would happen before its duration ends.
+        ``wanted`` selects the rows."""
         deadlines = self._deadlines(requests, is_idle)
         books, steps, clock = self._books, requests.planned, deadlines.clock
         intentions = Intentions(requests, self._scenario)
@@ -142,7 +145,10 @@ class SettlementLog:
                 rows.append(linked(row, origin))
         trades, attempts = Trades(rows, steps, intentions), Attempts(steps, requests.rows)
         return SettlementTable(
-            rows=[deadlines.judge(attempts.planned(trades.followed(row))) for row in rows],
+            rows=[
+                deadlines.judge(attempts.planned(trades.followed(row)))
+                for row in filter(wanted, rows)
+            ],
             clock=clock,
             tolerance_us=self._tolerance_us,
             until_us=deadlines.until_us,
@@ -150,7 +156,7 @@ class SettlementLog:
             currencies=books.genesis.currencies,
             units={id_: unit_of(security.terms) for id_, security in books.securities.items()},
             decimals=dict(tokens_of(books.genesis)),
-            liquidity=dict(self._liquidity.peaks),
+            liquidity=dict(self.liquidity.peaks),
         )
 
     def _deadlines(self, requests: Requests, is_idle: bool) -> Deadlines:

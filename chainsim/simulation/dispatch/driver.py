@@ -24,6 +24,12 @@ from consensus.messages import Batch
 from consensus.types import NodeId
 
 
+def conditions_of(at_us: int, availability: Availability) -> Conditions:
+    """The present state of the network, as the dispatcher's event."""
+    can_serve = availability.quorum_works and not availability.blocks_all
+    return Conditions(at_us, can_serve, availability.impaired(), availability.offline)
+
+
 class DispatchDriver:
     """Runs a world's dispatcher on its scheduler, until the world is closed."""
 
@@ -95,8 +101,6 @@ class DispatchDriver:
         availability = self._availability
         assert availability is not None
         if availability.follow(record):
-            can_serve = availability.quorum_works and not availability.blocks_all
-            impaired, offline = availability.impaired(), availability.offline
-            self.handle(Conditions(record.at_us, can_serve, impaired, offline))
+            self.handle(conditions_of(record.at_us, availability))
         if isinstance(record, Executed):
             self.on_executed(record)

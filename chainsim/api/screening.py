@@ -1,0 +1,113 @@
+"""Runs a stress test with ``--screen``: all rows on the market alone, then the worst in full."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.api.variants import Variants, market_settings
+from chainsim.api.varying import Runs
+from chainsim.planning.ranking import Ranking
+from chainsim.planning.screening.estimates import Undisturbed
+from chainsim.planning.screening.forks import Forks
+from chainsim.planning.screening.market import Market
+from chainsim.planning.screening.probe import Probe
+from chainsim.planning.screening.refusals import light_pace, require_screenable
+from chainsim.planning.screening.schedule import Schedule
+from chainsim.planning.variation import Row, measure, screened_row
+from chainsim.runs.baseline import SHARED, undisturbed
+from chainsim.runs.build import build, run_undisturbed
+from chainsim.simulation.scheduler import gc_disabled
+from chainsim.stopping import checkpoint
+
+CONFIRMED: Final = 3
+"""The number of worst rows that must be full runs."""
+
+
+class ScreenedRuns(Runs):
+    """The runs of a stress test, of which only the worst include consensus."""
+
+    def __init__(self, variants: Variants, seeds: int) -> None:
+        """Raises ``Refused`` if the market alone can't rank the variants."""
+        require_screenable(variants.figure, variants.scenarios.values())
+        super().__init__(variants, seeds)
+        self._figure: Final = variants.figure or ""
+        self._confirmations = min(CONFIRMED, self.total)
+        """The number of full runs that are known to be needed."""
+
+    @property
+    def is_complete(self) -> bool:
+        return super().is_complete and not self._unconfirmed()
+
+    def run(
+        self, jobs: int, progress: Callable[[int, int], None] = lambda _done, _total: None
+    ) -> None:
+        def report(_progress: object = None) -> None:
+            checkpoint()
+            progress(len(self._finished) + self._confirmed(), self.total + self._confirmations)
+
+        try:
+            with Forks[Row](jobs, report) as forks:
+                self.screen(forks)
+                while wanted := self._unconfirmed():
+                    self._confirmations = self._confirmed() + len(wanted)
+                    self._confirm(wanted, forks, report)
+        finally:
+            SHARED.forget()
+
+    def screen(self, forks: Forks[Row]) -> None:
+        """Run every row on the market alone."""
+        for indexes in self._by_baseline():
+            with gc_disabled():
+                self._screen_market(indexes, forks)
+        forks.wait()
+
+    def _screen_market(self, indexes: Sequence[int], forks: Forks[Row]) -> None:
+        """Run the rows that differ only in their faults, each from the start of its first one."""
+        setup = build(undisturbed(self._tasks[indexes[0]][0]))
+        probe = Probe(setup)
+        pace = light_pace(setup, probe.health())
+        baseline, market = Undisturbed(setup, pace), Market(setup, pace)
+
+        def start_us(index: int) -> int:
+            return min((fault.at or 0 for fault in self._tasks[index][0].faults), default=0)
+
+        def screen(index: int, schedule: Schedule) -> Row:
+            scenario, point = self._tasks[index]
+            return screened_row(point, scenario.seed, baseline.estimate(market, schedule))
+
+        for index in sorted(indexes, key=start_us):
+            market.run(start_us(index))
+            schedule = probe.schedule(self._tasks[index][0].faults)
+            forks.start(partial(screen, index, schedule), partial(self._keep, index))
+        setup.discard()
+
+    def _confirm(
+        self, indexes: Sequence[int], forks: Forks[Row], report: Callable[[object], None]
+    ) -> None:
+        for index in indexes:
+            scenario, point = self._tasks[index]
+            SHARED.result_of(undisturbed(scenario), partial(run_undisturbed, progress=report))
+            forks.start(partial(measure, scenario, point), partial(self._keep, index))
+        forks.wait()
+
+    def _keep(self, index: int, row: Row) -> None:
+        screened = self._finished.get(index)
+        self._finished[index] = replace(row, estimate=screened.money) if screened else row
+
+    def _confirmed(self) -> int:
+        return sum(not row.is_screened for row in self._finished.values())
+
+    def _unconfirmed(self) -> list[int]:
+        """The screened rows that are among the worst in any asset, or that are the worst under
+        their settings of the market."""
+        ranking, worst = Ranking(self._figure, self.rows), list[Row]()
+        for order in map(ranking.worst_seeds, ranking.assets):
+            worst += order[:CONFIRMED]
+            worst += {market_settings(row.point): row for row in reversed(order)}.values()
+        wanted = [row for row in worst if row.is_screened]
+        groups = self._by_baseline()
+        return [index for group in groups for index in group if self._finished[index] in wanted]

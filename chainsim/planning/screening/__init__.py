@@ -1,0 +1,10 @@
+"""Screening: estimates what an outage costs from a run of the market alone, without consensus.
+
+    faults ──> probe ──> schedule ──> market ──> table of settlements ──> estimate
+
+``probe`` runs the real network briefly and lightly loaded, and notes in a ``schedule`` who can be
+served when, and how fast. ``market`` lets that schedule serve the real dispatcher and ledger.
+``estimates`` runs only the part of the day that an outage changes, and sums it up with the code of
+a full run. ``forks`` gives each outage a copy of the undisturbed market, and ``refusals`` names
+what a schedule can't express.
+"""

@@ -1,0 +1,169 @@
+"""Runs the plan, the dispatcher and the ledger of a scenario without nodes, hashes or checks."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from heapq import heappop, heappush
+from itertools import count
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.checks import CheckSuite
+from chainsim.checks.money.bookkeeper import Bookkeeper
+from chainsim.planning.screening.schedule import Pace, Schedule
+from chainsim.results.history import History
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.table import SettlementLog, SettlementTable
+from chainsim.results.request_log import RequestLog
+from chainsim.results.requests import Requests, read_requests
+from chainsim.results.service.periods import Period, Service
+from chainsim.results.spans import NEVER_US
+from chainsim.runs.bare_chain import BareChain
+from chainsim.runs.build import Simulation
+from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, Submit
+from chainsim.trace import records
+from chainsim.trace.recorder import Recorder
+from consensus.messages import Batch, Request
+from consensus.types import NodeId
+from nodes.ledger.execution import Ledger
+
+
+class _Waiting(NamedTuple):
+    """A request that no block contains yet, ordered by the first time at which one can."""
+
+    ready_us: int
+    order: int
+    client: NodeId
+    request: Request
+
+
+class Market:
+    """A market whose network is a ``Schedule``. It starts undisturbed, at time 0."""
+
+    def __init__(self, setup: Simulation, pace: Pace) -> None:
+        """``setup`` is the scenario's simulation without faults, which is never run."""
+        context, scenario = setup.context, setup.scenario
+        self._setup: Final = setup
+        self._pace, self._schedule = pace, Schedule()
+        self.ledger: Final = Ledger(
+            setup.genesis, None, setup.verifier, context.protocol, has_roots=False
+        )
+        self._chain: Final = BareChain(self.ledger, setup.keys)
+        self._dispatcher: Final = setup.new_dispatcher()
+        self._steps: Final = list(setup.new_steps())
+        self._recorder: Final = Recorder()
+        self._log: Final = RequestLog(History(context.committee, context.protocol, context.honest))
+        self._log.listen(self._recorder)
+        suite, late_us = CheckSuite(context, ()), setup.measurement.service.late_us
+        self._bookkeeper: Final = Bookkeeper(context, setup.genesis, ())
+        suite.audit = self._bookkeeper
+        self.settlements: Final = SettlementLog(
+            scenario, suite, setup.plan, self._log.planned_us, late_us
+        )
+        self._is_periodic: Final = setup.world.settings.has_frequent_empty_blocks
+        self._block_room: Final = context.block_room or context.parameters.block_max_txs
+        self._order: Final = count()
+        self._events: Final[list[tuple[int, int, Event | Pace]]] = []
+        self._waiting: Final[list[_Waiting]] = []
+        self._numbers: Final = Counter[NodeId]()
+        self._due = self._unanswered = self._block_us = self.now_us = 0
+        """The numbers of due steps and open requests, and the times of the last block and event."""
+
+    @property
+    def is_quiet(self) -> bool:
+        """Whether every step that is due has its result."""
+        return not (self._unanswered or self._dispatcher.held)
+
+    def disturb(self, schedule: Schedule) -> None:
+        """Follow ``schedule`` from now on; none of its changes may lie in the past."""
+        self._schedule = schedule
+        for change in schedule.changes:
+            self._post(change)
+
+    def run(self, until_us: int = NEVER_US) -> None:
+        """Carry out all that happens before ``until_us``, and within the scenario's duration."""
+        events, steps = self._events, self._steps
+        until_us = min(until_us, self._setup.scenario.duration + 1)
+        while True:
+            event_us = events[0][0] if events else NEVER_US
+            step_us = steps[self._due].plan.at_us if self._due < len(steps) else NEVER_US
+            block_us = self._next_block_us() if self._waiting else NEVER_US
+            if (now_us := min(event_us, step_us, block_us)) >= until_us:
+                return
+            self.now_us = now_us
+            if now_us == event_us:
+                self._on_event(heappop(events)[2])
+            elif now_us == step_us:
+                self._due += 1
+                self._dispatch(Due(now_us, steps[self._due - 1]))
+            else:
+                self._execute_block()
+
+    def tables(
+        self, wanted: Callable[[Movement], bool] | None = None
+    ) -> tuple[Requests, SettlementTable]:
+        """The requests and the ``wanted`` settlements, as if the run ended in its present state."""
+        duration_us = self._setup.scenario.duration
+        is_idle = self.is_quiet and self._due == len(self._steps)
+        service = Service((Period("unknown", 0, duration_us),))
+        plan = ((step.plan, step.client) for step in self._steps)
+        requests = read_requests(self._log, self.now_us if is_idle else duration_us, service, plan)
+        requests = replace(requests, away=self._schedule.away)
+        return requests, self.settlements.read(requests, is_idle=is_idle, wanted=wanted)
+
+    def _post(self, event: Event | Pace) -> None:
+        heappush(self._events, (event.at_us, next(self._order), event))
+
+    def _on_event(self, event: Event | Pace) -> None:
+        if isinstance(event, Pace):
+            self._pace = event
+            return
+        if isinstance(event, records.Final):
+            self._unanswered -= 1
+            self._recorder.detail(event)
+        self._dispatch(event)
+
+    def _dispatch(self, event: Event) -> None:
+        for effect in self._dispatcher.handle(event):
+            if isinstance(effect, Submit):
+                self._submit(effect)
+            elif isinstance(effect, Alarm):
+                self._post(effect)
+            elif isinstance(effect, records.Record):
+                self._recorder.detail(effect)
+
+    def _submit(self, order: Submit) -> None:
+        client, now_us, pace = order.client, self.now_us, self._pace
+        number = self._numbers[client] = self._numbers[client] + 1
+        party = self._setup.clients[client]
+        request = self._chain.request(party, number, order.operation, order.cosigners)
+        ready_us = now_us + pace.links_us[client] + pace.agreement_us
+        ready_us = max(ready_us, self._schedule.served_from(client, now_us))
+        heappush(self._waiting, _Waiting(ready_us, next(self._order), client, request))
+        self._unanswered += 1
+        self._recorder.detail(sent := records.Submitted(now_us, client, number, request.digest))
+        self._dispatch(sent)
+
+    def _next_block_us(self) -> int:
+        interval_us = self._pace.interval_us
+        at_us = max(self._waiting[0].ready_us, self._block_us + interval_us, self.now_us)
+        return at_us + (self._block_us - at_us) % interval_us if self._is_periodic else at_us
+
+    def _execute_block(self) -> None:
+        now_us = self._block_us = self.now_us
+        waiting, room, served = self._waiting, self._block_room, list[_Waiting]()
+        while waiting and waiting[0].ready_us <= now_us and len(served) < room:
+            served.append(heappop(waiting))
+        batch = Batch(now_us - self._pace.agreement_us, tuple([each.request for each in served]))
+        record, results = self._chain.execute(batch, now_us)
+        assert record.block is not None
+        self._recorder.detail(record)
+        self._bookkeeper.on_block(record, record.block)
+        for each, receipt, result in zip(served, record.block.receipts, results, strict=True):
+            final_us = now_us + self._pace.links_us[each.client]
+            self._post(
+                records.Final(final_us, each.client, receipt.number, receipt.code, 0, result or b"")
+            )
+        self._dispatch(Appended(now_us, record.block, len(served) == room))

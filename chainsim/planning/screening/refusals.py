@@ -1,0 +1,89 @@
+"""Refuses to screen what a schedule of outages can't express."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from chainsim.exit_codes import Refused
+from chainsim.planning.screening.probe import Health
+from chainsim.planning.screening.schedule import Pace
+from chainsim.results.money.summary.values import IMPACT_FIGURES
+from chainsim.results.window import has_real_days
+from chainsim.runs.build import Simulation
+from chainsim.text.moments import clock_of
+from consensus.external import command_of
+from scenarios.faults import Fault
+from scenarios.faults.network import Isolate, Partition
+from scenarios.faults.process import Crash, Pause
+from scenarios.genesis import has_assets
+from scenarios.schema import Scenario
+from scenarios.workload.base import HOUR_US
+
+MAX_BACKLOG_US: Final = 60_000_000
+"""A load is near the capacity if a request would wait this long at half of the network's speed."""
+
+
+def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> None:
+    """Raise ``Refused`` unless the market alone can rank these scenarios by ``figure``."""
+    if figure is None:
+        raise Refused(
+            "--screen needs a stress test: vary a fault over a range, as in "
+            "--vary 'faults[0].node=every:party', or add --rank value_failed_or_late"
+        )
+    for scenario in scenarios:
+        if obstacle := obstacle_in(scenario):
+            raise _refusal(obstacle)
+    if figure not in IMPACT_FIGURES:
+        raise _refusal(f"it measures only {', '.join(IMPACT_FIGURES)}, and not {figure}")
+
+
+def light_pace(setup: Simulation, health: Health | None) -> Pace:
+    """The pace of the network under the plan's load. Raises ``Refused`` unless that is light."""
+    if health is None:
+        raise _refusal("this network leaves requests unanswered even without faults")
+    done_us = 0
+    for step in setup.plan:
+        done_us = max(done_us, step.at_us) + 2 * health.request_us
+        if done_us - step.at_us > MAX_BACKLOG_US:
+            raise _refusal(
+                f"the load at {clock_of(setup.scenario).time(step.at_us)} is above half of the "
+                f"network's capacity of about {HOUR_US // health.request_us:,} transactions an "
+                "hour, where waits depend on consensus"
+            )
+    return health.pace
+
+
+def obstacle_in(scenario: Scenario) -> str:
+    """The reason why a scenario can't be screened, whatever its load; empty if there is none."""
+    if not has_assets(scenario):
+        return f"{scenario.name} has no assets"
+    if not has_real_days(scenario):
+        return 'in days shorter than calendar.day = "24h", latencies decide what is late'
+    if command_of(scenario.consensus.protocol) is not None:
+        return "an external protocol's process can't be shared among its runs"
+    for index, fault in enumerate(scenario.faults):
+        if obstacle := _fault_obstacle(fault):
+            return f"faults[{index}] ({fault.kind}) {obstacle}"
+    return ""
+
+
+def _fault_obstacle(fault: Fault) -> str:
+    if not isinstance(fault, Crash | Pause | Isolate | Partition):
+        return "is not a crash, pause, isolation or partition"
+    if fault.makes_hostile():
+        return "loses a disk"
+    if isinstance(fault, Partition) and fault.asymmetric:
+        return "cuts links in only one direction"
+    if fault.when is not None:
+        return "begins at an event of the protocol"
+    if any(name == "primary" or name.startswith("random:") for name in fault.selectors()):
+        return "picks its target during the run"
+    return ""
+
+
+def _refusal(obstacle: str) -> Refused:
+    return Refused(
+        f"--screen runs the market without consensus, but {obstacle}. Leave out --screen to run "
+        "every row in full."
+    )

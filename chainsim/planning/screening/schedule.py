@@ -1,0 +1,61 @@
+"""All that the market alone knows of the network: who can be served when, and how fast."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.results.spans import Spans
+from chainsim.simulation.dispatch.interface import Conditions
+from consensus.types import NodeId
+
+
+class Pace(msgspec.Struct, frozen=True, kw_only=True):
+    """The speed of a lightly loaded network from ``at_us`` on."""
+
+    at_us: int
+    interval_us: int
+    """The time between two blocks while requests keep arriving."""
+    agreement_us: int
+    """The time from a block's proposal to its first execution."""
+    links_us: Mapping[NodeId, int]
+    """For each client: the time from an execution to its result. A request travels as long."""
+
+
+class Schedule(msgspec.Struct, frozen=True, kw_only=True):
+    """The effect of a scenario's faults on the service."""
+
+    changes: Sequence[Conditions | Pace] = ()
+    unserved: Mapping[NodeId, Spans] = {}
+    """The times at which no request of a client can be executed."""
+    away: Mapping[NodeId, Spans] = {}
+    """The times at which clients and validators are down or cut off."""
+
+    @property
+    def end_us(self) -> int:
+        """The time from which all clients are served again."""
+        return max((end for spans in self.unserved.values() for _, end in spans), default=0)
+
+    def served_from(self, client: NodeId, at_us: int) -> int:
+        """The first time from ``at_us`` on at which a request of the client can be executed."""
+        for from_us, until_us in self.unserved.get(client, ()):
+            if from_us <= at_us < until_us:
+                return until_us
+        return at_us
+
+    def moved(self, move: Callable[[int], int]) -> Schedule:
+        """The schedule with ``move``, an increasing function, applied to all its times."""
+
+        def of_nodes(times: Mapping[NodeId, Spans]) -> dict[NodeId, Spans]:
+            return {
+                node: Spans((move(from_us), move(until_us)) for from_us, until_us in spans)
+                for node, spans in times.items()
+            }
+
+        return Schedule(
+            changes=[replace(change, at_us=move(change.at_us)) for change in self.changes],
+            unserved=of_nodes(self.unserved),
+            away=of_nodes(self.away),
+        )

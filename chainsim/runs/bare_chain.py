@@ -1,0 +1,50 @@
+"""Drives one ledger without a network: makes unsigned requests, and executes them in blocks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from chainsim.trace.records import Executed
+from consensus.messages import Batch, Certificate, CoSignature, Request
+from nodes.block import block_of
+from nodes.ledger.execution import Ledger
+from nodes.ledger.kinds import PARTY
+from scenarios.keys import Keys
+
+
+class BareChain:
+    """A ledger and the tip of its chain. Validators verify signatures before they order a request,
+    so the ledger needs none."""
+
+    def __init__(self, ledger: Ledger, keys: Keys) -> None:
+        self.ledger = ledger
+        self.tip, self.time_us = ledger.genesis.hash, 0
+        self.node: Final = ledger.genesis.committee.ids[0]
+        """The validator that the records name."""
+        self._keys: Final = keys
+
+    def request(
+        self, party: str, number: int, operation: bytes, cosigners: Iterable[str]
+    ) -> Request:
+        """A request under the parties' current keys. Its sender co-signs only with a new key."""
+        cosignatures = tuple(
+            [CoSignature(id_, self._key(id_, is_new=id_ == party), b"") for id_ in cosigners]
+        )
+        chain, key = self.ledger.genesis.hash, self._key(party)
+        return Request(chain, 0, party, number, operation, key, b"", cosignatures)
+
+    def execute(self, batch: Batch, at_us: int) -> tuple[Executed, tuple[bytes | None, ...]]:
+        """Append a block at ``at_us``; return its record, and the result of each request."""
+        height, epoch = self.ledger.height + 1, self.ledger.configuration.epoch
+        outcome = self.ledger.execute_block(height, self.time_us, batch)
+        proof = Certificate(epoch, 0, height, batch.digest)
+        block = block_of(height, self.tip, batch, outcome, proof)
+        self.tip, self.time_us = block.header.hash, outcome.time_us
+        hashes = (self.tip, outcome.state_root, outcome.reply_root, batch.digest)
+        record = Executed(at_us, self.node, height, *hashes, len(batch.requests), False, block)
+        return record, outcome.results
+
+    def _key(self, party: str, *, is_new: bool = False) -> bytes:
+        known = None if is_new else self.ledger.get(PARTY, party)
+        return bytes(known.public_key if known else self._keys.successor(party).public_key)

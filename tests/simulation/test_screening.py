@@ -1,0 +1,233 @@
+"""Screening gives the amounts of full runs, confirms the worst rows, and refuses the rest."""
+
+import csv
+import io
+import os
+import signal
+from xml.etree import ElementTree
+
+import pytest
+from msgspec.structs import replace
+
+from chainsim import vary
+from chainsim.api.loading import load
+from chainsim.api.variants import Variants
+from chainsim.cli import main
+from chainsim.exit_codes import Refused
+from chainsim.planning.screening import estimates
+from chainsim.planning.screening.estimates import Undisturbed
+from chainsim.planning.screening.forks import Forks
+from chainsim.planning.screening.market import Market
+from chainsim.planning.screening.probe import Probe
+from chainsim.runs.baseline import undisturbed
+from chainsim.runs.build import build
+from scenarios.moved_outages import with_moved_outages
+
+MINUTE_US = 60_000_000
+DAY = """
+schema = 3
+name = "day"
+duration = 2027-03-01T20:00:00
+calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00" }
+consensus.signatures = "fast"
+network.latency = { kind = "constant", value = "5ms" }
+validators = [
+  { id = "v0", city = "north", owner = "state" }, { id = "v1", city = "north", owner = "state" },
+  { id = "v2", city = "south" }, { id = "v3", city = "west" },
+]
+faults = [{ kind = "crash", node = "a", at = 2027-03-01T10:00:00, for = "1h" }]
+[genesis]
+include = "none"
+currencies = ["EUR"]
+parties = [
+  { id = "cb", role = "central-bank", city = "west" }, { id = "a", role = "bank", city = "west" },
+  { id = "b", role = "bank", city = "west" }, { id = "c", role = "bank", city = "west" },
+]
+accounts = [
+  { id = "a/cash", owner = "a", balance = ["900.00 EUR"] }, { id = "b/cash", owner = "b" },
+  { id = "c/cash", owner = "c", balance = ["900.00 EUR"] },
+]
+[[workload]]
+kind = "days"
+[[workload]]
+kind = "script"
+""" + "".join(
+    f"""[[workload.steps]]
+at = 2027-03-01T{time}:00
+from = "{payer}"
+tx = "PAYMENT_QUEUE"
+body = {{ source = "{payer}/cash", target = "{payee}/cash", amount = "{amount}.00 EUR" }}
+"""
+    for time, payer, payee, amount in (
+        ("09:30", "a", "c", 5),
+        ("10:10", "a", "c", 300),
+        ("10:20", "c", "a", 200),
+        ("12:00", "c", "a", 150),
+        ("16:35", "a", "b", 100),
+        ("16:40", "b", "c", 70),
+        ("16:45", "c", "a", 1),
+    )
+)
+AT_THE_CLOSE = {
+    "faults[0].node": ["every:party", "city:north"],
+    "faults[0].at": ["2027-03-01T16:30:00"],
+}
+
+
+def values(result):
+    """The failed or late euros of each target, and whether its row is only screened."""
+    return {
+        row.point[0].partition("=")[2]: (
+            row.money.impact("EUR").value_failed_or_late // 100,
+            row.is_screened,
+        )
+        for row in result.rows
+    }
+
+
+def estimate(scenario):
+    setup = build(undisturbed(scenario))
+    probe = Probe(setup)
+    pace = probe.health().pace
+    market = Market(setup, pace)
+    market.run(scenario.faults[0].at)
+    return Undisturbed(setup, pace).estimate(market, probe.schedule(scenario.faults)), market
+
+
+def test_a_screened_test_has_the_values_worked_out_by_hand_and_confirms_the_worst_three():
+    result = vary(DAY, AT_THE_CLOSE, screen=True)
+    assert values(result) == {
+        "city:north": (171, False),
+        "a": (170, False),
+        "b": (70, False),
+        "c": (1, True),
+        "cb": (0, True),
+    }
+    assert all(row.estimate.impacts == row.money.impacts for row in result.rows[:3])
+    assert result.verdict.startswith("0 of 3 runs fail")
+
+
+@pytest.mark.slow
+def test_a_row_that_its_full_run_demotes_lets_the_next_one_be_confirmed(monkeypatch):
+    true_estimate = Undisturbed.estimate
+
+    def exaggerated(*arguments):
+        money = true_estimate(*arguments)
+        (impact,) = money.impacts
+        value = impact.value_failed_or_late or 10**9
+        return replace(money, impacts=(replace(impact, value_failed_or_late=value),))
+
+    monkeypatch.setattr(Undisturbed, "estimate", exaggerated)
+    result = vary(DAY, AT_THE_CLOSE, screen=True, jobs=2)
+    assert [target for target, (_, is_screened) in values(result).items() if is_screened] == ["c"]
+    assert (result.table["rank_value"][-1], result.table["screened_value"][-1]) == (0, 10**9)
+
+
+@pytest.mark.slow
+def test_a_row_that_stops_early_has_the_figures_of_one_that_runs_to_the_end(monkeypatch):
+    early, market = estimate(load(DAY))
+    assert market.now_us < 12 * 60 * MINUTE_US
+    assert early.impact("EUR").extra_liquidity == (200 - 5 - 45) * 100
+    monkeypatch.setattr(estimates, "_state", lambda _market: None)
+    whole, market = estimate(load(DAY))
+    assert market.now_us > 16 * 60 * MINUTE_US
+    assert early == whole
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("protocol", "kind", "node", "at"),
+    [
+        ("pbft", "crash", "city:karachi", "04T15"),
+        ("qbft", "isolate", "bank-a", "03T11"),
+        ("raft", "pause", "city:islamabad", "05T15"),
+    ],
+)
+def test_auctions_loans_and_coupons_cost_the_same_as_in_a_full_run(protocol, kind, node, at):
+    fault = {"kind": kind, "node": node, "at": f"2021-03-{at}:00:00", "for": "2h"}
+    (row,) = vary(
+        "sovereign-week",
+        {"consensus.protocol": [protocol]},
+        {"faults": [fault], "expect.sometimes": []},
+        rank="value_failed_or_late",
+        screen=True,
+    ).rows
+    screened, full = row.estimate.impact("PKR"), row.money.impact("PKR")
+    assert full.value_failed_or_late > 10**11
+    assert replace(screened, extra_liquidity=0) == replace(full, extra_liquidity=0)
+
+
+@pytest.mark.slow
+def test_the_schedule_includes_the_slow_recovery_of_besu():
+    def recovery_us(*settings):
+        scenario = load(DAY, ["faults[0].node=city:north", "faults[0].for=20m", *settings])
+        schedule = Probe(build(undisturbed(scenario))).schedule(scenario.faults)
+        return schedule.served_from("a", 601 * MINUTE_US) - 620 * MINUTE_US
+
+    assert 0 < recovery_us() < MINUTE_US
+    assert recovery_us("consensus.protocol=besu") > 10 * MINUTE_US
+
+
+@pytest.mark.slow
+def test_a_screened_row_is_skipped_in_junit_and_has_no_figure_of_consensus(tmp_path, capsys):
+    (path := tmp_path / "day.toml").write_text(DAY)
+    options = "--vary", "faults[0].node=every:party", "--screen", "--csv"
+    with pytest.raises(SystemExit, match="0"):
+        main(("run", str(path), *options, "--junit", str(tmp_path / "out.xml")))
+    rows = list(csv.DictReader(io.StringIO(capsys.readouterr().out)))
+    assert [row["screening"] for row in rows] == ["confirmed"] * 3 + ["screened"]
+    assert {rows[3][name] for name in ("exit_code", "finality_p99", "bytes_sent")} == {""}
+    assert len(list(ElementTree.parse(tmp_path / "out.xml").iter("skipped"))) == 1
+
+
+HEAVY = {"kind": "transfers", "rate": "10/s", "start": "10h", "stop": "10h2m"}
+
+
+@pytest.mark.parametrize(
+    ("settings", "reason"),
+    [
+        ({"faults[0].kind": "slow", "faults[0].factor": 2}, "is not a crash"),
+        ({"faults[0].mode": "amnesia"}, "loses a disk"),
+        ({"faults[0].node": "primary"}, "picks its target"),
+        ({"calendar.day": "1h"}, "latencies decide"),
+        ({"workload[1]": HEAVY, "consensus.block_max_txs": 1, "cpu.execute": "100ms"}, "capacity"),
+    ],
+)
+def test_what_a_schedule_cannot_express_is_refused_with_the_reason(settings, reason):
+    with pytest.raises(Refused, match=reason):
+        vary(DAY, {"faults[0].at": "every:4h"}, settings, screen=True)
+
+
+def test_screening_refuses_to_rank_by_a_latency():
+    with pytest.raises(Refused, match="and not longest_wait"):
+        vary(DAY, AT_THE_CLOSE, rank="longest_wait", screen=True)
+
+
+@pytest.mark.parametrize("first", ["a", "owner:state"])
+@pytest.mark.parametrize("node", ["b", "owner:state", "city:north"])
+def test_a_moved_outage_equals_the_loaded_one(first, node):
+    settings = [f"faults[0].node={node}", "faults[0].at=2027-03-01T12:00:00", "faults[0].for=5m"]
+    moved = with_moved_outages(load(DAY, [f"faults[0].node={first}"]), settings)
+    assert moved == load(DAY, settings)
+
+
+@pytest.mark.parametrize("setting", ["node=nobody", "at=2027-03-02T12:00:00", "kind=pause"])
+def test_an_invalid_move_or_another_change_is_left_to_the_loader(setting):
+    assert with_moved_outages(load(DAY), [f"faults[0].{setting}"]) is None
+
+
+def test_a_long_stress_test_suggests_screening():
+    variants = Variants(lambda point: load(DAY, point), [("faults[0].node", ["every:party"])])
+    assert variants.long_run_warning(seeds=1, jobs=1) == ""
+    assert "--screen" in variants.long_run_warning(seeds=10_000, jobs=1)
+
+
+@pytest.mark.parametrize(
+    ("task", "error"),
+    [(lambda: 1 / 0, ZeroDivisionError), (lambda: os.kill(os.getpid(), signal.SIGKILL), Refused)],
+)
+def test_the_failure_of_a_child_is_raised_in_its_parent(task, error):
+    with Forks(1, lambda: None) as forks:
+        forks.start(task, print)
+        with pytest.raises(error):
+            forks.wait()

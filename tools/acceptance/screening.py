@@ -1,0 +1,150 @@
+"""Compares screened stress tests of generated markets with the same rows run in full.
+
+``python -m tools.acceptance.screening FIRST END`` prints the comparison for other seeds.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from functools import partial
+from typing import Any, Final
+
+import chainsim
+from scenarios.rng import Stream
+from tools.acceptance.command import Scale, Verdict
+from tools.journal import Journal, Step
+
+FIRST, MARKETS = 1_000, 20
+NETWORKS: Final = {
+    "pbft": {"protocol": "pbft"},
+    "qbft": {"protocol": "qbft"},
+    "raft": {"protocol": "raft"},
+    "besu": {"protocol": "besu"},
+}
+CITIES: Final = ("islamabad", "karachi", "dubai")
+OPENS, CLOSES = 5, 125
+"""The opening hours, in minutes after midnight. A short day keeps Besu's empty blocks few."""
+FIGURE: Final = "value_failed_or_late"
+
+
+def _time(minute: int) -> str:
+    return f"2027-03-01T{minute // 60:02}:{minute % 60:02}:00"
+
+
+def _millions(count: int) -> str:
+    return f"{count}000000.00 PKR"
+
+
+def _genesis(rng: Stream, banks: list[str]) -> dict[str, Any]:
+    cash = rng.pick((100, 300, 1_000))
+    bond = {"instrument": "pib", "coupon": 8, "maturity_date": "2030-03-01"}
+    bond |= {"denomination": "100000.00 PKR", "issuer_account": "mof/cash"}
+    accounts = [{"id": "mof/cash", "owner": "mof", "balance": [_millions(rng.pick((1, 500)))]}]
+    for bank in banks:
+        own = {"cash": _millions(rng.between(cash // 2, cash)), "bonds": f"{_millions(200)} PIB-5Y"}
+        accounts += ({"id": f"{bank}/{key}", "owner": bank, "balance": [own[key]]} for key in own)
+    return {
+        "include": "none",
+        "currencies": ["PKR"],
+        "parties": [
+            {"id": "mof", "role": "ministry"},
+            {"id": "sbp", "role": "central-bank"},
+            *({"id": bank, "role": "bank", "city": rng.pick(CITIES)} for bank in banks),
+        ],
+        "accounts": accounts,
+        "series": [
+            bond | {"id": "PIB-3Y", "issue_date": "2027-03-01"},
+            bond | {"id": "PIB-5Y", "issue_date": "2025-03-01"},
+        ],
+    }
+
+
+def _workloads(rng: Stream, banks: list[str]) -> list[dict[str, Any]]:
+    payments = {"kind": "transfers", "rate": f"{rng.between(30, 150)}/h", "arrivals": "random"}
+    payments |= {"amounts": "log-normal", "shares": rng.pick(("equal", "zipf"))}
+    payments |= {"smallest": "100000.00 PKR", "largest": _millions(200)}
+    payments |= rng.pick(({}, {"queue": True}, {"queue": True, "deadline": "20m"}))
+    minutes = sorted(rng.sample(range(OPENS + 2, CLOSES, 5), 6))
+    names = "opens", "first_bid", "closes", "allots", "settles"
+    auction = {"kind": "auction", "id": "a", "series": "PIB-3Y", "target": _millions(60)}
+    auction |= dict(zip(names, map(_time, minutes), strict=False))
+    auction |= {"bid_interval": "1m", "settlement_days": 0}
+    auction["bids"] = [
+        {"dealer": bank, "amount": _millions(rng.between(15, 40)), "price": 100 - number}
+        for number, bank in enumerate(rng.sample(banks, 3))
+    ]
+    coupons = {"kind": "coupons", "start": "0s", "series": ["PIB-5Y"], "declare_after": "10m"}
+    coupons |= {"pay_after": f"{minutes[-1]}m", "redeem_after": f"{CLOSES - 1}m"}
+    return [{"kind": "days", "start": "0s", "pkr_per_usd": 280}, payments, auction, coupons]
+
+
+def stress_test(seed: int) -> tuple[dict[str, Any], dict[str, list[str]]]:
+    """A market with payments, an auction and a coupon, and the targets and starts of its outage."""
+    rng = Stream(seed, "screening")
+    banks = [f"bank-{number}" for number in range(1, rng.between(4, 9))]
+    seats = {"mof": CITIES[0], "sbp": CITIES[1], "v3": CITIES[0], "v4": CITIES[2]}
+    kind, minutes = rng.pick(("crash", "crash", "isolate", "pause")), rng.between(25, 50)
+    scenario = {
+        "schema": 3,
+        "name": f"market-{seed}",
+        "seed": seed,
+        "duration": _time(CLOSES + 180),
+        "calendar": {"start": "2027-03-01", "day": "24h", "hours": "00:05-02:05"},
+        "consensus": {"signatures": "fast", **list(NETWORKS.values())[seed % len(NETWORKS)]},
+        "network": {"latency": "pakistan-gulf"},
+        "validators": [{"id": id_, "city": city} for id_, city in seats.items()],
+        "genesis": _genesis(rng, banks),
+        "workload": _workloads(rng, banks),
+        "faults": [{"kind": kind, "node": "mof", "at": _time(OPENS), "for": f"{minutes}m"}],
+    }
+    targets = ["city:islamabad", "city:karachi", "sbp.desk", *rng.sample(banks, 2)]
+    starts = f"{_time(OPENS + rng.between(10, 30))}..{_time(CLOSES)}/40m"
+    return scenario, {"faults[0].node": targets, "faults[0].at": [starts]}
+
+
+def measure(seed: int) -> dict[str, Any]:
+    """The screened and the full value of each row that is harmed in either run."""
+    scenario, varied = stress_test(seed)
+    screened = chainsim.vary(scenario, varied, screen=True).rows
+    full = {
+        row.point: row.money.impact("PKR").figure(FIGURE)
+        for row in chainsim.vary(scenario, varied).rows
+    }
+    pairs = {
+        row.title: [(row.estimate or row.money).impact("PKR").figure(FIGURE), full[row.point]]
+        for row in screened
+    }
+    confirmed = [full[row.point] for row in screened if not row.is_screened]
+    return {
+        "network": list(NETWORKS)[seed % len(NETWORKS)],
+        "harmed": sum(map(any, pairs.values())),
+        "different": {title: pair for title, pair in pairs.items() if pair[0] != pair[1]},
+        "confirms_worst": max(full.values()) in confirmed,
+    }
+
+
+def steps(scale: Scale) -> list[Step]:
+    """One measurement for each market."""
+    seeds = range(FIRST, FIRST + MARKETS)[: scale.sample]
+    return [Step(f"market/{seed}", partial(measure, seed)) for seed in seeds]
+
+
+def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
+    """The shares of exact rows and of markets whose worst row is confirmed."""
+    markets = [journal[step.name] for step in steps(scale)]
+    harmed = sum(market["harmed"] for market in markets)
+    exact = harmed - sum(len(market["different"]) for market in markets)
+    confirmed = sum(market["confirms_worst"] for market in markets)
+    return [
+        Verdict(figure, "95 %", f"{count} of {total}", 100 * count >= 95 * total)
+        for figure, count, total in (
+            ("harmed rows with the full run's value", exact, harmed),
+            ("markets whose worst row is confirmed", confirmed, len(markets)),
+        )
+    ]
+
+
+if __name__ == "__main__":
+    for number in range(int(sys.argv[1]), int(sys.argv[2])):
+        print(number, json.dumps(measure(number)), flush=True)
