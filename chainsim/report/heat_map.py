@@ -39,6 +39,7 @@ TITLES: Final = {
     "value_failed_or_late": "Value that failed or was late because of the fault",
     "value_on_others": "Value that others failed to settle on time because of the fault",
     "extra_liquidity": "Extra liquidity that the fault made necessary",
+    "longest_wait": "The longest that a user waited",
 }
 
 

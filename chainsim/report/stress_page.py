@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
 from markupsafe import Markup
+from msgspec.structs import replace
 
 from chainsim import __version__
 from chainsim.planning.ranking import Ranking
@@ -19,6 +20,7 @@ from chainsim.report.figure_files import svg
 from chainsim.report.heat_map import figure_of, maps_of
 from chainsim.report.page import TEMPLATES, TONES, asset
 from chainsim.report.stress_question import assumptions, question, trial
+from chainsim.results.story.facts import Story
 from chainsim.results.story.wording import sentences_of
 from scenarios.schema import Scenario
 
@@ -30,6 +32,15 @@ class WorstCase(NamedTuple):
     assets: list[str]
     alternative: str
     """Its value of the settings that vary besides target and start; empty if none does."""
+
+    @property
+    def story(self) -> Story | None:
+        """The run's story, without the scenario's unmet expectations: they were written for its
+        own fault, and a note counts them. A screened run has no story."""
+        story = self.row.money.story or None
+        if story and self.row.verdict == "unmet":
+            return replace(story, alarms=(), outcome=replace(story.outcome, tone="warning"))
+        return story
 
 
 def stress_page(

@@ -109,3 +109,13 @@ def test_map_of_many_targets_keeps_a_small_failure_among_large_delays(rows):
     ranking = ranked([costing(many[0], failed=1), *(costing(it, late=9) for it in many[1:])])
     failed, late = maps_of(ranking, "EUR")
     assert (list(failed.targets), len(late.targets)) == (["b0"], 30)
+
+
+def test_a_violation_leads_the_page_and_an_unmet_expectation_is_only_a_note(rows):
+    money = replace(rows[0].money, story=replace(rows[0].money.story, alarms=("an alarm",)))
+    unmet, unsafe = (
+        text_of(ranked([replace(rows[0], verdict=it, money=money)])) for it in ("unmet", "UNSAFE")
+    )
+    assert "An alarm" not in unmet
+    assert "expectations, which 1 run missed" in unmet
+    assert re.search("safety is violated in 1 run.*An alarm", unsafe)
