@@ -102,11 +102,13 @@ class ScreenedRuns(Runs):
         return sum(not row.is_screened for row in self._finished.values())
 
     def _unconfirmed(self) -> list[int]:
-        """The screened rows that are among the worst in any asset, or that are the worst under
-        their settings of the market."""
+        """The screened rows that the outputs would lead with: in each asset, the worst ones, the
+        one in which most fails, and the worst under each setting of the market."""
         ranking, worst = Ranking(self._figure, self.rows), list[Row]()
-        for order in map(ranking.worst_seeds, ranking.assets):
-            worst += order[:CONFIRMED]
+        for asset in ranking.assets:
+            order = ranking.worst_seeds(asset)
+            failed = [row.money.amount(asset, "value_failed") or 0 for row in order]
+            worst += (*order[:CONFIRMED], order[failed.index(max(failed))])
             worst += {market_settings(row.point): row for row in reversed(order)}.values()
         wanted = [row for row in worst if row.is_screened]
         groups = self._by_baseline()

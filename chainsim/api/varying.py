@@ -12,6 +12,7 @@ import msgspec
 from chainsim.api.variants import Variants, market_settings
 from chainsim.api.workers import workers
 from chainsim.exit_codes import Refused
+from chainsim.planning.money import HARM
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row, measure, require_small_grid
 from chainsim.results.money.summary.values import COLUMNS, IMPACT_FIGURES
@@ -125,8 +126,10 @@ def rank_cells(
         }
         for it in places
     ]
-    if any(place.row.is_screened or place.row.estimate for place in places):
-        for cells_of_row, (_, asset, row) in zip(further, places, strict=True):
+    for cells_of_row, (_, asset, row) in zip(further, places, strict=True):
+        for name in HARM if ranking.is_money else ():
+            cells_of_row[f"rank_{name}"] = row.money.amount(asset, name)
+        if ranking.is_screened:
             cells_of_row["screening"] = "screened" if row.is_screened else "confirmed"
             estimate = (row.estimate or row.money).impact(asset)
             cells_of_row["screened_value"] = estimate.figure(ranking.figure)

@@ -18,7 +18,7 @@ from chainsim.runs.recorded import summarise
 from chainsim.text.scales import Scale, scale_of, spoken
 from scenarios.units import places_of
 
-Harm = Literal["failed", "late", "changed", "open"]
+Harm = Literal["failed", "late", "changed", "open", "after hours"]
 """The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""
 
 PHRASES: Final[dict[Harm, str]] = {
@@ -26,6 +26,7 @@ PHRASES: Final[dict[Harm, str]] = {
     "late": "money settled late",
     "changed": "the faults changed a balance",
     "open": "money still waited at the end",
+    "after hours": "money settled in an extension of the day",
 }
 
 HARM: Final = ("value_failed", "value_late")
@@ -45,6 +46,7 @@ _HARMS: Final[dict[Concern, Harm]] = {
     "late": "late",
     "changed": "changed",
     "open": "open",
+    "extended": "after hours",
 }
 
 
