@@ -180,9 +180,7 @@ class Client:
 
     def idle(self, now_us: int) -> Idle | None:
         """Describe the client's periodic retransmissions, so that idle time can be skipped."""
-        since_us = max((it.since_us for it in self._outstanding.values()), default=0)
-        silent_us = self._elapsed.peek(now_us) - max(since_us, self._quiet_until_us)
-        if silent_us <= (SILENCE_SHARE + 2) * self._max_retry_us:
+        if self._silent_us(now_us) <= (SILENCE_SHARE + 2) * self._max_retry_us:
             return None
         state = [(number, len(it.answers)) for number, it in self._outstanding.items()]
         return Idle(state=state, timers={RETRANSMIT: self._max_retry_us + self._late_us})
@@ -197,6 +195,41 @@ class Client:
         self._next_repeat_us += moved_us
         if self._timer_due_us is not None:
             self._timer_due_us += moved_us
+
+    def steady_requests(self, now_us: int) -> list[Request]:
+        """The open requests, if the client does nothing but retransmit them at its longest
+        interval; otherwise none."""
+        waiting, interval_us = self._outstanding.values(), self._max_retry_us
+        if any(id_ not in self.committee for id_ in self._directory):
+            return []  # it also asks these nodes for a newer committee
+        if not all((open_.sent > 2 or open_.skipped) and not open_.later for open_ in waiting):
+            return []
+        grows = interval_us > self._retransmit_us << MAX_DOUBLINGS
+        is_steady = self._silent_us(now_us) > interval_us * (SILENCE_SHARE if grows else 1)
+        return [open_.request for open_ in waiting] if is_steady else []
+
+    def skip_retransmissions(self, now_us: int) -> tuple[list[tuple[Request, int]], int]:
+        """Act as if the ``steady_requests`` had been retransmitted until just before ``now_us``.
+
+        Returns each request with the number of its broadcasts, and the time until the timer is due.
+        """
+        now_us, interval_us = self._elapsed.peek(now_us), self._max_retry_us
+        repeats = []
+        for open_ in self._outstanding.values():
+            if open_.due_us < now_us:
+                times = -((open_.due_us - now_us) // interval_us)
+                open_.due_us += times * interval_us
+                self._has_backed_off = True
+                if not open_.skipped:
+                    open_.sent += times
+                    repeats.append((open_.request, times))
+        self._timer_due_us = min(open_.due_us for open_ in self._outstanding.values())
+        return repeats, self._timer_due_us - now_us
+
+    def _silent_us(self, now_us: int) -> int:
+        """The time for which the client has had neither a result nor a new overdue request."""
+        since_us = max((open_.since_us for open_ in self._outstanding.values()), default=0)
+        return self._elapsed.peek(now_us) - max(since_us, self._quiet_until_us)
 
     def handle(self, event: Event) -> list[Effect]:
         """Handle Boot, Submit, Receive or TimerFired, and return the effects in order."""

@@ -149,6 +149,11 @@ class Validator:
         self.full.skip(skip)
 
     @property
+    def ignores_repeats(self) -> bool:
+        """Whether the replica says that it sends nothing for a request that is in its pool."""
+        return getattr(self.replica, "ignores_repeats", False)
+
+    @property
     def committee(self) -> Committee:
         return self.replica.committee
 

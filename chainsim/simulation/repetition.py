@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.faults.scheduler import FaultScheduler
 from chainsim.simulation.meter import Meter
 from chainsim.trace.records import MessageMoved, Repeated, Worked
+from consensus.messages import Request
+from consensus.types import NodeId
 
 
 class Totals(NamedTuple):
@@ -29,6 +33,8 @@ class Repetition:
         self._records: list[MessageMoved | Worked] = []
         """The detailed records of the sampled period, if anyone subscribes to them."""
         self._is_recording = False
+        self._added: Final[tuple[Counter[Any], Counter[Any]]] = Counter(), Counter()
+        """The sent and the dropped messages of ``add_broadcasts``, which no sample includes."""
 
     def listen(self) -> None:
         """Subscribe to the detailed records that other subscribers already want."""
@@ -50,6 +56,9 @@ class Repetition:
 
     def totals(self, now_us: int) -> Totals:
         counts = [dict(counter) for counter in self._counters()]
+        for counter, added in zip(counts, self._added, strict=False):
+            for key, count in added.items():
+                counter[key] -= count
         return Totals(now_us, counts, [it.busy_us for it in self._meters()])
 
     def repeat(self, first: Totals, last: Totals, since_us: int, times: int) -> None:
@@ -66,6 +75,31 @@ class Repetition:
             meter.repeat(since_us, period_us, times, end_us - start_us)
         until_us = since_us + times * period_us
         self._world.recorder.detail(Repeated(until_us, "", since_us, times, tuple(self._records)))
+
+    def add_broadcasts(
+        self,
+        sender: NodeId,
+        receivers: Sequence[NodeId],
+        repeats: Sequence[tuple[Request, int]],
+        since_us: int,
+        until_us: int,
+    ) -> None:
+        """Count a client's skipped broadcasts; ``repeats`` has their number for each request."""
+        network, recorder = self._world.network, self._world.recorder
+        total, cause = sum(times for _, times in repeats), network.RECEIVER_DOWN
+        down = [id_ for id_ in receivers if not network.hosts[id_].up]
+        network.skipped += total * len(receivers)
+        for sent, dropped in ((network.sent, network.dropped), self._added):
+            sent[Request] += total * len(receivers)
+            dropped[Request, cause] += total * len(down)
+        for request, times in repeats if recorder.messages else ():
+            fields = *request.slot(), request.wire_size
+            records = tuple(
+                MessageMoved(since_us, sender, what, Request.TYPE, peer, *fields, why)
+                for what, peers, why in (("sent", receivers, ""), ("dropped", down, cause))
+                for peer in peers
+            )
+            recorder.detail(Repeated(until_us, "", since_us, times, records))
 
     def _counters(self) -> list[dict[Any, int]]:
         network = self._world.network

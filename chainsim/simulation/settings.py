@@ -65,6 +65,10 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
         return bool(self.network.loss or self.network.duplicate or self.network.reorder)
 
     @property
+    def has_fixed_latencies(self) -> bool:
+        return not (self.network.jitter or self.latency.spreads)
+
+    @property
     def has_frequent_empty_blocks(self) -> bool:
         """Whether empty blocks follow so closely that no gap between them can be skipped."""
         return 0 < self.empty_block_us < IDLE_INTERVALS * self.status_interval_us

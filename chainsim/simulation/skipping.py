@@ -27,6 +27,7 @@ from chainsim.simulation.empty_blocks import EmptyBlocks
 from chainsim.simulation.faults.scheduler import FaultScheduler
 from chainsim.simulation.host import Host
 from chainsim.simulation.repetition import Repetition, Totals
+from chainsim.simulation.retransmissions import Retransmissions
 from chainsim.simulation.scheduler import HALT, INSTANCE_SHIFT, KERNEL, TIMER, Entry, is_activity
 from chainsim.trace.records import Persisted, Skipped
 from consensus.effects import TimerKey
@@ -74,6 +75,7 @@ class Skipper:
         self._interval_us: Final = world.settings.status_interval_us
         self._repetition: Final = Repetition(world, faults)
         self.empty_blocks: Final = EmptyBlocks(world, faults)
+        self.retransmissions: Final = Retransmissions(world, faults, self._repetition)
         self._looks = 0
         self._activity: tuple[int, ...] = ()
         self._first: Sample | None = None
@@ -98,6 +100,7 @@ class Skipper:
         if from_us is None:
             return
         self._repetition.listen()
+        self._faults.before_change = self.retransmissions.release_all
         if recorder.messages or recorder.work:  # a write voids the sample; many records may follow
             recorder.subscribe(Persisted, lambda _: self._repetition.end_sample())
         # A gap between rarer blocks may be skipped, and only one of the two can hold the timers.
@@ -115,9 +118,11 @@ class Skipper:
         world = self._world
         world.scheduler.now_us = now_us
         first, self._first = self._first, None
+        self.retransmissions.review(now_us)
         before = self._activity
         faults, writes = self._faults, sum(it.disk.appended for it in world.validators)
-        self._activity = faults.changes, writes, world.network.lost, faults.irregularities()
+        changes = faults.changes + self.retransmissions.changes
+        self._activity = changes, writes, world.network.lost, faults.irregularities()
         declared = self._declarations(now_us) if self._activity == before else None
         self._repetition.end_sample()
         if declared is None:
@@ -159,7 +164,7 @@ class Skipper:
         settings, length_us = self._world.settings, last.at_us - first.at_us
         if any(length_us % idle.period_us for idle in last.declared.values()):
             return False
-        if settings.network.jitter or settings.latency.spreads:
+        if not settings.has_fixed_latencies:
             return last.period_us <= 2 * length_us
         return first.declared == last.declared and all(
             last.due_us.get((host, key)) == due_us + length_us

@@ -216,7 +216,10 @@ class World:
         on_chunk = None if progress is None else lambda: progress(self.progress())
         if until_us >= scheduler.now_us:
             self.skipper.arm()
-        scheduler.run(until_us, on_chunk)
+        try:
+            scheduler.run(until_us, on_chunk)
+        finally:  # an interrupted run is judged too
+            self.skipper.retransmissions.count(scheduler.now_us)
         self.skipper.count(scheduler.now_us)
         self.skipper.empty_blocks.count()
 
@@ -240,7 +243,9 @@ class World:
         self._start()
         self._stepping = True
         self.skipper.arm()
-        return self.scheduler.step() != KERNEL
+        priority = self.scheduler.step()
+        self.skipper.retransmissions.count(self.now_us)
+        return priority != KERNEL
 
     def _start(self) -> None:
         if not self._started:
@@ -333,6 +338,7 @@ class World:
         """End the scenario: stop new submissions and faults, and emit all withheld records. Active
         faults end as planned. The run may continue, to settle open requests."""
         self.skipper.resume(self.now_us + 1)
+        self.skipper.retransmissions.release_all(self.now_us)
         self.closed, self._closed_us = True, self.now_us
         self.faults.close()
         for host in self.validators:
@@ -352,7 +358,8 @@ class World:
         self.validators.clear()
         self.network.discard()
         self.faults.discard()
-        break_cycles(self.skipper.empty_blocks, self.skipper, self.dispatch)
+        skipper = self.skipper
+        break_cycles(skipper.empty_blocks, skipper.retransmissions, skipper, self.dispatch)
         self.emitter.effects.clear()
         self.adversary = self.intruder = self.council = self._stop = None
 

@@ -420,7 +420,8 @@ class Worked(Record, frozen=True, tag="work"):
 
 
 class Skipped(Record, frozen=True, tag="skipped"):
-    """The time since ``since_us`` was idle, and its timers and messages were not simulated."""
+    """The time since ``since_us`` was idle, and its timers and messages were not simulated. If
+    ``node`` names a client, only its retransmissions were left out."""
 
     since_us: int
 

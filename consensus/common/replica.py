@@ -129,6 +129,11 @@ class Replica(ABC):
         self.core.catch_up.skip(skip)
         self.core.requests.skip(skip.moved_us.get(FORWARD, 0))
 
+    @property
+    def ignores_repeats(self) -> bool:
+        """Whether nothing is sent when a client retransmits a request that is in the pool."""
+        return not self.core.requests.passes_on
+
     def status(self) -> tuple[View, bool, Sequence, Sequence]:
         """Return (view, whether it is active, last executed sequence, stable checkpoint)."""
         core = self.core

@@ -41,6 +41,11 @@ class Requests:
         else:
             self.pass_on(request)
 
+    @property
+    def passes_on(self) -> bool:
+        """Whether the arrival of a request may make this replica forward it at once."""
+        return self.core.active and not self.core.is_primary
+
     def pass_on(self, request: Request) -> None:
         """Forward a request to the leader. While there is a backlog, rate-limit the forwarding of
         all but each client's oldest request."""

@@ -14,6 +14,10 @@ class Requests(requests.Requests):
     their timers, so that no replica changes rounds alone.
     """
 
+    @property
+    def passes_on(self) -> bool:
+        return False
+
     def pass_on(self, request: Request) -> None:
         self.watch()
 

@@ -70,6 +70,11 @@ class Replica:
     def view(self) -> View:
         return self.core.log.term
 
+    @property
+    def ignores_repeats(self) -> bool:
+        """Nothing is sent when a client retransmits a request that is in the pool."""
+        return True
+
     def handle(self, event: Event) -> list[Effect]:
         core = self.core
         match event:

@@ -40,7 +40,8 @@ class ClientTimers(Rules):
 
     def _on_skip(self, record: Skipped) -> None:
         """Account for skipped idle time, in which retransmissions leave no trace records."""
-        self._sent_us = dict.fromkeys(self._sent_us, record.at_us)
+        skipped = [key for key in self._sent_us if record.node in ("", key[0])]
+        self._sent_us |= dict.fromkeys(skipped, record.at_us)
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
         for client, number in self._sent_us:

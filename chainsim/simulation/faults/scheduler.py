@@ -74,6 +74,8 @@ class FaultScheduler:
         """A callback that may add faults; while it is set, no idle time is skipped."""
         self.changes = 0
         """The number of times that a fault has begun or ended so far."""
+        self.before_change: Callable[[int], None] | None = None
+        """Called with the time before the beginning or end of a fault takes effect."""
         self.distant: Final[list[Window]] = []
         """The faults that end so late that the run doesn't normally wait for their end."""
 
@@ -184,6 +186,12 @@ class FaultScheduler:
         return not any(it.disguises or it.is_random for it in self.active) and not any(
             planned.is_waiting for planned in self._awaiting_idle_events()
         )
+
+    def spares_messages(self) -> bool:
+        """Whether no fault acts on the messages and timers of running nodes, or counts them."""
+        if self.watcher is not None or self._world.network.gates or self._awaiting_idle_events():
+            return False
+        return all(each.is_steady and not (each.rules or each.disguises) for each in self.active)
 
     def is_dormant(self) -> bool:
         """Whether no fault is active, and none waits for a trigger."""
@@ -307,6 +315,8 @@ class FaultScheduler:
 
     def _record(self, now_us: int, window: Window, active: bool) -> None:
         self.changes += 1
+        if self.before_change is not None:
+            self.before_change(now_us)
         planned = window.planned
         nodes = tuple(host.id for host in window.hosts)
         self._world.recorder.record(

@@ -49,6 +49,8 @@ class Network:
 
     ORDERED: ClassVar[bool] = False
     """Whether messages travel in connections, which need both directions of a link."""
+    RECEIVER_DOWN: ClassVar[str] = "down"
+    """The cause of loss for a message that is sent to a crashed node."""
 
     def __init__(
         self, scheduler: Scheduler, settings: WorldSettings, draws_: Draws, recorder: Recorder

@@ -38,6 +38,7 @@ class OrderedNetwork(Network):
     """Sends messages over connections. If ``reports``, ledger nodes get ``LinkChanged`` events."""
 
     ORDERED = True
+    RECEIVER_DOWN = "disconnected"
     PATHS: ClassVar[type[Paths]] = Paths
 
     def __init__(
