@@ -50,7 +50,8 @@ def command(run: str, target: Path | None, format_: str) -> None:
     """Render a recorded run as an offline HTML page, a Perfetto trace, or charts.
 
     RUN is a path, a unique prefix of a name in runs/, or @last. The run is replayed to trace its
-    messages. If the replay differs, the page shows the recorded data and lists what is missing.
+    messages. If the replay differs, or the run has thousands of blocks, the page shows the recorded
+    data and lists what is missing.
 
     Charts are drawn from the recording: one PDF page, PNG file or SVG file per chart.
     """

@@ -2,7 +2,8 @@
 
 Numbers come from ``summary.json``. The replay adds messages and CPU work, which recordings lack. It
 is verified against the recording; if it diverges, the data is read from the recording instead, so
-that the report never shows a different run.
+that the report never shows a different run. A run with thousands of blocks has far more messages
+than a page can draw, so it is read from the recording too, and only its start is replayed.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
+from typing import Final
 
 import msgspec
 
@@ -46,6 +48,11 @@ from consensus.types import Committee, Member
 from scenarios.schema import Scenario, ledger_nodes
 from scenarios.workload import Submission
 
+MAX_BLOCKS: Final = 3_000
+"""A run with more blocks and more transactions than this is not replayed to its end."""
+FIRST_REQUESTS: Final = 200
+"""The number of requests after which the replay of such a run stops."""
+
 
 class NoSummary(Refused):
     """The run left no summary that this version can read; the message says why."""
@@ -71,7 +78,7 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     workload: Workload
     log: RequestLog
     recording: Recording | None = None
-    """Set if the data comes from the recording, because a replay can't reproduce the run."""
+    """Set if the data comes from the recording, because there is no complete replay."""
     plan: Sequence[tuple[Submission, str]] = ()
     """The planned steps with their clients; only a replay has them."""
 
@@ -148,12 +155,17 @@ def observe(
     if not may_run(scenario.consensus.protocol):
         why = f"a replay needs the option{flag(scenario.consensus.protocol)}"
         return _from_recording(observed, Recording(trace, why))
+    forward = None if progress is None else partial(_forward_progress, progress)
+    is_large = min(summary.height, summary.transactions.submitted) > MAX_BLOCKS
+    needs_all = slices or summary.first_violation is not None
+    if is_large and not needs_all and (abridged := _abridged(scenario, folder, summary, forward)):
+        return abridged
     observed.workload.keeps_slices = slices
     cut_short = summary.ended == "interrupted"
     replayed = replay(
         scenario,
         folder,
-        None if progress is None else partial(_forward_progress, progress),
+        forward,
         listen=lambda recorder: _listen(recorder, observed),
         until_us=summary.virtual_time_us if cut_short else None,
         baseline="unread",  # the stored summary has the comparison
@@ -164,6 +176,41 @@ def observe(
     if whole_trace or (scenario.name, scenario.seed) != (summary.scenario, summary.seed):
         raise Diverged(str(replayed))
     return _from_recording(observed, recording_of(trace, replayed, summary.clock))
+
+
+def _abridged(
+    scenario: Scenario,
+    folder: Path,
+    summary: RunSummary,
+    progress: Callable[[Progress], None] | None,
+) -> Observed | None:
+    """Builds report data from the saved trace, with the messages of the first requests. None if the
+    trace is not that of the summary, or the replay differs from it."""
+    why = f"the run is large, so its replay stops after {FIRST_REQUESTS} requests"
+    recording = Recording(folder / run_folder.TRACE, why, is_abridged=True)
+    observed, recorder = _prepared(scenario, folder, summary), Recorder()
+    _listen(recorder, observed)
+    recording.feed(recorder, observed.workload)
+    if recorder.digest() != summary.digest:
+        return None
+    sent_us = sorted(row.sent_us for row in observed.log.rows.values() if row.sent_us is not None)
+    recording.diverges_us = max(sent_us[: FIRST_REQUESTS + 1], default=0)
+    start = _prepared(scenario, folder, summary)
+    replayed = replay(
+        scenario,
+        folder,
+        progress,
+        listen=lambda recorder: _listen(recorder, start),
+        until_us=recording.diverges_us,
+        baseline="unread",
+    )
+    if replayed.difference is not None and replayed.difference.replayed:
+        return None
+    start.messages.keep_before(recording.diverges_us)
+    messages = observed.messages if recording.traced else start.messages
+    return msgspec.structs.replace(
+        observed, messages=messages, recording=recording, plan=replayed.plan
+    )
 
 
 def _from_recording(played: Observed, recording: Recording) -> Observed:

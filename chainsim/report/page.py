@@ -203,7 +203,8 @@ def _diagram_note(observed: Observed) -> str:
     words = "The recording has no messages: a dot marks what a node signed."
     if observed.messages.flights:
         until = observed.summary.clock.at(recording.diverges_us)
-        words += f" Lines are messages up to {until}, where the replay diverges from the recording."
+        ends = "stops" if recording.is_abridged else "diverges from the recording"
+        words += f" Lines are messages up to {until}, where the replay {ends}."
     return words
 
 

@@ -1,7 +1,7 @@
-"""Reads report data from the trace of a run that a replay can't reproduce.
+"""Reads report data from the trace of a run that is not replayed to its end.
 
 Milestones give views, heights, faults, requests and signatures. Messages are available if they were
-traced, and otherwise only up to the point where the replay diverges.
+traced, and otherwise only up to the point where the replay diverges or stops.
 """
 
 from __future__ import annotations
@@ -12,12 +12,15 @@ from typing import Final
 
 from chainsim.report.workload import Workload
 from chainsim.runs.replay import CHANGED, UNREADABLE, Replayed
+from chainsim.simulation.scheduler import gc_disabled
 from chainsim.text.moments import Clock
 from chainsim.trace.recorder import Recorder, read_trace
-from chainsim.trace.records import MessageMoved, Signed
+from chainsim.trace.records import FaultChanged, MessageMoved, Signed
 
 MAX_MARKS: Final = 20_000
-"""Limit on the signatures drawn in the diagram."""
+"""Limit on the signatures drawn in the diagram, apart from those that follow a fault."""
+MARKS_AFTER_FAULT: Final = 1_000
+"""The number of signatures that are all drawn after a fault begins or ends."""
 
 
 def recording_of(trace: Path, replayed: Replayed, clock: Clock) -> Recording:
@@ -35,12 +38,17 @@ def recording_of(trace: Path, replayed: Replayed, clock: Clock) -> Recording:
 class Recording:
     """A trace file as the source of a report's data."""
 
-    def __init__(self, trace: Path, why: str, diverges_us: int = 0) -> None:
+    def __init__(
+        self, trace: Path, why: str, diverges_us: int = 0, *, is_abridged: bool = False
+    ) -> None:
         self._trace: Final = trace
         self.why: Final = why
         """The reason why the report can't use a replay."""
-        self.diverges_us: Final = diverges_us
-        """Time at which the replay diverges from the recording."""
+        self.is_abridged: Final = is_abridged
+        """Whether the replay agrees with the recording, and was stopped to save time."""
+        self.diverges_us = diverges_us
+        """Time at which the replay diverges from the recording, or was stopped."""
+        self._after_faults: Final[set[Signed]] = set()
         self.signed: dict[str, list[Signed]] = {}
         """Signature records by message type, in trace order."""
         self.traced = False
@@ -49,13 +57,20 @@ class Recording:
         self.damage = ""
         """The error that stopped reading the trace; empty if it is intact."""
 
+    @gc_disabled()
     def feed(self, recorder: Recorder, workload: Workload) -> None:
         """Reads the trace, and passes each record to the subscribers of ``recorder``."""
+        to_keep = 0
         try:
             for record in read_trace(self._trace):
                 self.records += 1
                 if isinstance(record, Signed):
                     self.signed.setdefault(record.type, []).append(record)
+                    if to_keep:
+                        to_keep -= 1
+                        self._after_faults.add(record)
+                elif isinstance(record, FaultChanged) and len(self._after_faults) < MAX_MARKS:
+                    to_keep = MARKS_AFTER_FAULT
                 elif isinstance(record, MessageMoved):
                     self.traced = True
                 recorder.take(record)
@@ -73,7 +88,11 @@ class Recording:
             return {}
         every = -(-sum(map(len, self.signed.values())) // MAX_MARKS) or 1
         return {
-            kind: [record for record in signed if record.sequence % every == 0]
+            kind: [
+                record
+                for record in signed
+                if record.sequence % every == 0 or record in self._after_faults
+            ]
             for kind, signed in self.signed.items()
         }
 
