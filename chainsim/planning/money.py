@@ -64,6 +64,8 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """The decimal places of the chain's tokens."""
     impacts: tuple[Impact, ...] = ()
     """What the faults cost; empty without ``expect.beside``."""
+    queue_overflow: int | msgspec.UnsetType = msgspec.UNSET
+    """The number of payments and trades that the ledger refused because its queue was full."""
     story: Story | msgspec.UnsetType = msgspec.UNSET
     """The story of a full run with faults, for a stress test's page; JSON leaves it out."""
 
@@ -115,5 +117,6 @@ def money_of(result: RunResult) -> Money:
         units=found.units,
         decimals=found.details.decimals,
         impacts=found.impacts,
+        queue_overflow=found.queue_overflow,
         story=story,
     )

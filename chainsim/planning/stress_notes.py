@@ -65,6 +65,11 @@ def _gaps(ranking: Ranking) -> Iterator[str]:
             f"In {plural(bounded, 'run')}, money was still held up at the end, or unknown. "
             "Such figures are lower bounds (>=); a longer duration may rank them higher."
         )
+    if overflows := sum(bool(row.money.queue_overflow) for row in rows):
+        yield (
+            f"In {plural(overflows, 'run')}, the ledger's queue was full. What it refused counts "
+            "as failed, but might have settled from a longer queue."
+        )
     if others := ranking.assets[MAX_ASSETS:]:
         yield f"Only --csv and --json rank the harm in {fit_names(others, NAMES_WIDTH)}."
 

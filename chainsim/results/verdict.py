@@ -191,6 +191,8 @@ def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
     yield from (Phrase("money", words) for words in before if words)
     if causes:
         yield Phrase("money", wording.main_cause(causes), outage_of(causes[0]))
+    if overflow := wording.queue_overflow(totals):
+        yield Phrase("money", overflow)
     yield from (Phrase("money", words) for words in after if words)
     if totals.extension:
         yield Phrase("money", describe(totals.extension))

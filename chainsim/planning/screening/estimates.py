@@ -82,6 +82,7 @@ class Undisturbed:
         totals = condense(table, with_parties=False)
         return Money(
             totals=totals.totals,
+            queue_overflow=totals.queue_overflow,
             units=totals.units,
             decimals=totals.details.decimals,
             impacts=impacts(table, requests, scenario, Valuation(scenario, self._setup.genesis)),

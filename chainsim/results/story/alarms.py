@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from chainsim.checks import RANKS
+from chainsim.results.money.summary.wording import queue_overflow
 from chainsim.results.outcome import Outcome, idle_faults
 from chainsim.results.summary import CheckLine, RunSummary, Subject
 from chainsim.results.verdict import concerns, recorded_losses
@@ -84,6 +85,8 @@ def caveats(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
     if summary.money.source == "obligations":  # its totals leave these out
         yield from recorded_losses(summary)
         yield from _auctions(summary)
+    if overflow := queue_overflow(summary.money):
+        yield overflow
     yield from (it.long for it in concerns(summary) if it.topic in ("doubt", "dropped", "held"))
     if "liveness-not-judged" in outcome.concerns:
         yield "whether the network serves its users in time could not be judged"

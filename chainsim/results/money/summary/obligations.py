@@ -58,8 +58,8 @@ Effect: TypeAlias = Literal["lost", "extra", "changed", "late", "delayed"]
 - delayed: it settles noticeably later, with the same outcome.
 """
 
-Limit: TypeAlias = Literal["programme", "series", "minter"]
-"""The limits on issuance, which share the receipt code E_CAP."""
+Limit: TypeAlias = Literal["programme", "series", "minter", "queue"]
+"""The limits on issuance and on the queue, which share the receipt code E_CAP."""
 
 MINUTES_PER_DAY: Final = 24 * 60
 

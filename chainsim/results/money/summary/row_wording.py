@@ -43,6 +43,7 @@ LIMITS: Final[dict[Limit, str]] = {
     "programme": "the programme's cap",
     "series": "the supply limit of the series",
     "minter": "the minter's limit",
+    "queue": "the limit of the ledger's queue",
 }
 
 

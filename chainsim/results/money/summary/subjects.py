@@ -24,6 +24,7 @@ from chainsim.results.money.summary.obligations import (
     net_of,
 )
 from nodes.ledger import details
+from nodes.ledger.codes import E_CAP
 from scenarios.units import NO_DECIMALS, Decimals
 
 T = TypeVar("T")
@@ -171,7 +172,7 @@ def _listed(row: Movement, account: str, day_us: int) -> Obligation:
         late_us=row.lateness.us,
         late_minutes=business_minutes(row.lateness.us, day_us),
         reason=row.reason,
-        limit=_limit(row),
+        limit=limit_of(row),
         planned_us=row.plan.at_us,
         delay_us=row.delay_us,
         tax=tax,
@@ -181,13 +182,17 @@ def _listed(row: Movement, account: str, day_us: int) -> Obligation:
     )
 
 
-def _limit(row: Movement) -> Limit | None:
-    """The limit on issuance at which the ledger refused a row, if it did."""
+def limit_of(row: Movement) -> Limit | None:
+    """The limit at which the ledger refused a row, if it did."""
     limits: dict[details.Template, Limit] = {
         details.ISSUANCE_CAP: "programme",
         details.SUPPLY_LIMIT: "series",
         details.MINTER_LIMIT: "minter",
     }
     refused = row.plan.origin if row.ending else row.plan.attempt
-    parsed = details.parse(refused.detail) if refused and row.reason else None
+    if not (refused and row.reason):
+        return None
+    if refused.code == E_CAP and refused.type in ("PAYMENT_QUEUE", "DVP_MATCH"):
+        return "queue"
+    parsed = details.parse(refused.detail)
     return limits.get(parsed[0]) if parsed else None

@@ -17,7 +17,7 @@ from chainsim.results.changes.values import MAX_CAUSES, Cause
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.overtime import extension_of
 from chainsim.results.money.summary.obligations import BREACHES
-from chainsim.results.money.summary.subjects import in_turns, summarise
+from chainsim.results.money.summary.subjects import in_turns, limit_of, summarise
 from chainsim.results.money.summary.values import COLUMN_OF, Line, Part, Settlements, Sum, Usage
 from chainsim.results.money.table import SettlementTable
 from scenarios.units import PPM
@@ -59,6 +59,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
                 exchanges.update(parts)
     entries = dict(sorted(entries.items(), key=lambda item: (item[0] in table.units, item[0])))
     endings = Counter(row.ending.kind for row in table.rows if row.ending)
+    overflow = sum(limit_of(row) == "queue" for row in due if row.outcome in BREACHES)
     return Settlements(
         source="plan" if table.clock.timed else "chain",
         is_compared=is_compared,
@@ -75,6 +76,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         missed_orders=endings["replaced"] or msgspec.UNSET,
         impacts=table.impacts,
         extension=extension_of(table) or msgspec.UNSET,
+        queue_overflow=overflow or msgspec.UNSET,
     )
 
 

@@ -176,6 +176,8 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """What the faults cost, the home currency first; empty without ``expect.beside``."""
     extension: Extension | msgspec.UnsetType = msgspec.UNSET
     """The extension of the day that was used or needed; set if rows were outstanding at a close."""
+    queue_overflow: int | msgspec.UnsetType = msgspec.UNSET
+    """The number of payments and trades that the ledger refused because its queue was full."""
 
     def count(self, part: Part) -> int:
         """The number of rows of one part, in all assets."""

@@ -106,6 +106,13 @@ def failed(summary: Settlements) -> str:
     return _harm(summary, "failed", verb, FAILURES)
 
 
+def queue_overflow(summary: Settlements) -> str:
+    """A phrase on the rows that found the ledger's queue full; empty if there are none."""
+    if not summary.queue_overflow:
+        return ""
+    return f"the ledger's queue was full and refused {plural(summary.queue_overflow, 'settlement')}"
+
+
 def late(summary: Settlements) -> str:
     """A phrase on all that settled after it was due; empty if there is none."""
     verb = "missed the close and settled late" if summary.missed_close else "settled late"
