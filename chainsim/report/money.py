@@ -58,7 +58,7 @@ def money_table(summary: RunSummary, names: Names) -> MoneyTable:
 
     def rounded(line: Line) -> Row:
         # Harm is often a small part of what was due, and then gets the next smaller scale.
-        harm = max(line.failed.value, line.late.value) or line.due.value
+        harm = max(line.failed.value, line.late.value) or line.delayed.value or line.due.value
         scale = wording.scale(found, [harm, line.due.value // 1000], line.asset)
         number = partial(wording.scaled, unit=scale)
         return Row(f"in {scale.label}", {it: _cell(line, it, number) for it in columns})

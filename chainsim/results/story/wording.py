@@ -13,12 +13,15 @@ from chainsim.results.money.extension import describe
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.subjects import in_turns
 from chainsim.results.money.summary.values import Breach, Sum
+from chainsim.results.outcome import LONG_OUTAGE_US
 from chainsim.results.service.periods import State
 from chainsim.results.story.facts import Story
 from chainsim.results.story.recovery import RESUMPTION_US, Recovery
 from chainsim.text.prose import MAX_NAMED, first_few, listed, sentences
 from chainsim.text.quantities import long_duration
 
+_ROUNDING_US: Final = 30_000_000
+"""An excess below this is lost when a duration is rounded to minutes."""
 _STOPS: Final[dict[State, str]] = {
     "no-quorum": " because too few validators could work together",
     "changing-leader": " while the validators chose a leader",
@@ -39,7 +42,7 @@ def sentences_of(story: Story) -> tuple[str, ...]:
 def _happened(story: Story) -> str:
     recovery = story.recovery
     if story.faults:
-        words = f"{story.when or 'in this run'}, {listed([*story.faults])}"
+        words = f"{story.when or 'in this run'}, {'; '.join(story.faults)}"
     elif story.has_planned_faults:
         words = "the planned faults had no effect, so the run tests none"
     else:
@@ -47,7 +50,10 @@ def _happened(story: Story) -> str:
     if not recovery.outages or story.outcome.violated:  # the alarm says more
         return words
     how = f" {recovery.outages:,} times" if recovery.outages > 1 else _STOPS.get(recovery.state, "")
-    return f"{words}, {'and' if story.faults else 'but'} service stopped{how}"
+    if recovery.is_over and recovery.longest_us < LONG_OUTAGE_US:
+        how = f" briefly{how}"
+    link = "; " if story.faults[1:] else ", and " if story.faults else ", but "
+    return f"{words}{link}service stopped{how}"
 
 
 def _cost(story: Story) -> Iterator[str]:
@@ -136,7 +142,7 @@ def _service(recovery: Recovery) -> str:
     if not recovery.is_over:
         since = f", after {length}" if recovery.outages == 1 else ""
         return f"service had not resumed when the run ended{since}"
-    if recovery.resumed_in_time is False and length == long_duration(RESUMPTION_US):
+    if recovery.resumed_in_time is False and recovery.longest_us < RESUMPTION_US + _ROUNDING_US:
         length = f"just over {length}"
     words = "service resumed after" if recovery.outages == 1 else "the longest outage lasted"
     return f"{words} {length}" + ", while the market was closed" * recovery.is_out_of_hours

@@ -105,7 +105,7 @@ def subject(item: Obligation | Total) -> str:
 def hours(minutes: int) -> str:
     """A delay in business time: ``45 min``, ``27 h 6 min``."""
     whole, rest = divmod(minutes, 60)
-    return f"{whole:,} h {rest} min".removesuffix(" 0 min") if whole else f"{rest} min"
+    return f"{whole:,} h" + f" {rest} min" * bool(rest) if whole else f"{rest} min"
 
 
 def result(item: Obligation | Total, day_us: int = 0) -> str:
