@@ -105,6 +105,8 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
         """The validators, then the other senders and receivers of drawn messages, by name."""
         known = frozenset(self.validators)
         ends = {end for f in self.messages.flights.values() for end in (f.sender, f.receiver)}
+        if self.recording is not None and self.recording.is_abridged:
+            ends |= {row.client for row in self.requests.rows}  # their requests are drawn as dots
         return (*self.validators, *sorted(ends - known))
 
 

@@ -33,6 +33,7 @@ def test_large_run_has_all_its_timelines_but_only_its_first_messages(folder, obs
     assert large.timeline.heights == observed.timeline.heights
     assert large.timeline.moments == observed.timeline.moments
     assert large.requests.finalities_us == observed.requests.finalities_us
+    assert large.nodes == observed.nodes
     assert large.plan == observed.plan
     assert cause(large) == cause(observed)
 
