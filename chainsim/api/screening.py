@@ -25,15 +25,22 @@ from chainsim.stopping import checkpoint
 
 CONFIRMED: Final = 3
 """The number of worst rows that must be full runs."""
+CONFIRMING: Final = (
+    "All rows are screened. The scenario without faults and the worst rows now run in full, which "
+    "may take as long again. Ctrl-C prints the ranking so far."
+)
 
 
 class ScreenedRuns(Runs):
     """The runs of a stress test, of which only the worst include consensus."""
 
-    def __init__(self, variants: Variants, seeds: int) -> None:
-        """Raises ``Refused`` if the market alone can't rank the variants."""
+    def __init__(
+        self, variants: Variants, seeds: int, say: Callable[[str], None] = lambda _text: None
+    ) -> None:
+        """``say`` announces the full runs. Raises ``Refused`` if screening can't rank these."""
         require_screenable(variants.figure, variants.scenarios.values())
         super().__init__(variants, seeds)
+        self._say: Final = say
         self._figure: Final = variants.figure or ""
         self._confirmations = min(CONFIRMED, self.total)
         """The number of full runs that are known to be needed."""
@@ -52,6 +59,7 @@ class ScreenedRuns(Runs):
         try:
             with Forks[Row](jobs, report) as forks:
                 self.screen(forks)
+                self._say(CONFIRMING)
                 while wanted := self._unconfirmed():
                     self._confirmations = self._confirmed() + len(wanted)
                     self._confirm(wanted, forks, report)

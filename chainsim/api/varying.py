@@ -177,7 +177,7 @@ def cells(row: Row) -> Iterator[tuple[str, object]]:
     yield "did_nothing", "; ".join(row.idle)
     yield "load_us", row.load_us
     yield "backlog_growth_per_hour", row.backlog and row.backlog.growth_per_hour
-    yield "bottleneck_resource", row.bottleneck.resource
+    yield "bottleneck_resource", None if row.is_screened else row.bottleneck.resource
     yield "bottleneck_node", row.bottleneck.node
     yield "bottleneck_work", row.bottleneck.work
     yield "bottleneck_settings", " ".join(row.bottleneck.settings)

@@ -113,7 +113,8 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
     variants = Variants(
         partial(_load, request, None), varied, request.rank, reloads=not request.screen
     )
-    runs = (ScreenedRuns if request.screen else Runs)(variants, request.seeds)
+    make_runs = partial(ScreenedRuns, say=output.note) if request.screen else Runs
+    runs = make_runs(variants, request.seeds)
     if not request.screen and (warning := variants.long_run_warning(request.seeds, jobs)):
         output.note(f"warning: {warning}")
     with interruptible(), suppress(Abandoned), watching("runs") as show:

@@ -35,8 +35,9 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def end_us(self) -> int:
-        """The time from which all clients are served again."""
-        return max((end for spans in self.unserved.values() for _, end in spans), default=0)
+        """The time from which all clients are served, and nothing changes any more."""
+        ends_us = [until_us for spans in self.unserved.values() for _, until_us in spans]
+        return max((0, *ends_us, *(change.at_us for change in self.changes)))
 
     def served_from(self, client: NodeId, at_us: int) -> int:
         """The first time from ``at_us`` on at which a request of the client can be executed."""

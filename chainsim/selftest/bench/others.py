@@ -94,7 +94,7 @@ def exploring_command(seeds: int) -> Work:
 
 
 def stress_test() -> Work:
-    """Times the README's stress test as a subprocess, including start-up."""
+    """Times the stress test of ``sovereign-week`` as a subprocess, including start-up."""
     ranges = ("--vary", "faults[0].node=every:party,every:city", "--vary", "faults[0].at=every:2h")
     return _command(("run", "sovereign-week", *ranges, "--jobs", "1"), "commands", 1)
 
