@@ -114,7 +114,7 @@ def _loaded(sources: Sequence[str], load: Callable[[str], Scenario]) -> list[tup
 
 def _print(name: str, summary: RunSummary, scenario: Scenario) -> None:
     if options.is_verbose():
-        show(summary, as_json=False)
+        show(summary, scenario, as_json=False)
         return
     console = output.console()
     marks = ASCII if console.options.ascii_only else UNICODE

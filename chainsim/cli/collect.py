@@ -38,7 +38,7 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
         found = Collection(folders, error_us)
         summary = run_recorded(found.scenario, out, "milestones", player=found.play)
         shutil.copyfile(found.folder.path / GENESIS, Path(summary.run_dir) / GENESIS)
-    show(summary, as_json=as_json)
+    show(summary, found.scenario, as_json=as_json)
     if (real := found.real_calendar) is None:
         output.note("Lateness follows the ledger's days, because its dates are historical.")
     else:

@@ -153,6 +153,7 @@ def _show(compared: Comparison, *, everything: bool) -> None:
 
     console = output.console()
     if compared.words:
+        console.print(Text(compared.title, style="bold"))
         console.print(Text(f"{compared.words}\n"))
     rows = compared.rows if everything else compared.differing
     money = [row for row in compared.rows if row.section == MONEY] if rows else []

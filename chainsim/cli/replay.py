@@ -82,7 +82,7 @@ def command(
         raise Refused(f"{folder} contains neither a summary nor a trace to compare with")
     replayed = with_chain_checked(replayed, folder) if verify else replayed
     if not verify:
-        show(replayed.summary, as_json=as_json)
+        show(replayed.summary, scenario, as_json=as_json)
         if not replayed.equal:
             output.note(str(replayed))
     elif as_json:

@@ -181,7 +181,7 @@ def command(
         loaded = runner.load(scenario[0])
         summary = runner.run(scenario[0], loaded)
         suites.append(of_run(batch.suite_name(scenario[0], loaded), summary, loaded.expect))
-    show(summary, as_json=as_json)
+    show(summary, loaded, as_json=as_json)
     return summary.exit_code
 
 

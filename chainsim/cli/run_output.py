@@ -11,9 +11,10 @@ from chainsim.external.commands import flag
 
 if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary
+    from scenarios.schema import Scenario
 
 
-def show(summary: RunSummary, *, as_json: bool) -> None:
+def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool) -> None:
     """Prints the summary to standard output, as JSON or as text."""
     if as_json:
         output.write_json(summary)
@@ -21,7 +22,7 @@ def show(summary: RunSummary, *, as_json: bool) -> None:
     from chainsim.terminal.summary import print_summary
 
     brief = output.on_terminal() and not options.is_verbose()
-    print_summary(output.console(), summary, next_steps(summary), brief=brief)
+    print_summary(output.console(), summary, next_steps(summary), brief=brief, scenario=scenario)
 
 
 def next_steps(summary: RunSummary) -> list[tuple[str, str]]:

@@ -40,8 +40,10 @@ from chainsim.planning.money import PHRASES
 from chainsim.planning.ranges import START_PATH, is_range
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row
+from chainsim.results.story.settings import Settings
 from chainsim.stopping import Abandoned
 from chainsim.terminal import layout
+from scenarios.notation import written
 from scenarios.schema import Scenario
 
 RANGE: Final = ".."
@@ -131,7 +133,7 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
             rows,
             variants.fixed_faults,
             is_complete=not is_interrupted,
-            validators=[it.name or it.id for it in variants.scenarios[rows[0].point].validators],
+            settings=Settings(written(variants.scenarios[rows[0].point])),
         )
         _print_ranked(request, variants, ranking, is_interrupted)
     codes = [ExitCode(row.exit_code) for row in rows if row.exit_code]

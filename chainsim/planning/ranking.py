@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from copy import copy
 from typing import Final, NamedTuple
 
 from chainsim.planning.variation import Point, Row
 from chainsim.results.measured import lower_is_worse
 from chainsim.results.money.summary.values import IMPACT_FIGURES
+from chainsim.results.story.settings import Settings
+from chainsim.text.names import shown_node
 
 BY_MONEY: Final = "value_failed_or_late"
 BY_WAIT: Final = "longest_wait"
@@ -36,15 +39,16 @@ class Ranking:
         fixed_faults: int = 0,
         *,
         is_complete: bool = True,
-        validators: Sequence[str] = (),
+        settings: Settings | None = None,
     ) -> None:
         self.figure: Final = figure
         self.rows: Final = rows
         """The runs in the order of the user's values."""
         self.is_complete: Final = is_complete
         """False after an interruption, when the worst run may be missing."""
-        self.validators: Final = validators
-        """The validators' names in the scenario's order, for the labels of their settings."""
+        self.settings: Final = settings or Settings()
+        """The wording of the varied settings."""
+        self.node_label: Callable[[str], str] = shown_node
         self.is_screened: Final = any(it.is_screened or it.estimate is not None for it in rows)
         self.fixed_faults: Final = fixed_faults
         """The number of faults that all runs have besides the varied ones."""
@@ -55,6 +59,12 @@ class Ranking:
         """The assets in which the figure is above zero in any run, or else the first; for a
         metric, one empty name."""
         self.orders: Final = {asset: self._order(rows, asset) for asset in self.assets}
+
+    def with_names(self) -> Ranking:
+        """A copy that labels targets with full names, for which a terminal has no room."""
+        named = copy(self)
+        named.node_label = self.settings.node
+        return named
 
     def value(self, row: Row, asset: str) -> int | None:
         """A run's figure; None if it is unknown."""

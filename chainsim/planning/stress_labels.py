@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 from chainsim.planning import setting_labels
@@ -11,7 +12,7 @@ from chainsim.planning.ranges import START_PATH, TARGET_PATH
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row
 from chainsim.results.story.names import city_name
-from chainsim.text.names import shown_node
+from chainsim.results.story.settings import Settings, noun
 from scenarios.syntax.overrides import parse_value
 from scenarios.units import parse_duration, parse_moment
 
@@ -19,30 +20,42 @@ DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
 """Matches the label of a start that begins with a date."""
 
 
-def labels(points: Sequence[Point]) -> list[tuple[str, ...]]:
-    """The labels of each combination's settings, with targets and starts as people write them."""
+def labels(ranking: Ranking) -> dict[Point, tuple[str, ...]]:
+    """The labels of each combination's values as people write them, unless two would look alike."""
+    points = [row.point for row in ranking.rows]
     usual = setting_labels.labels(points)
-    plain = [tuple(map(_label, *pair)) for pair in zip(points, usual, strict=True)]
-    return plain if len(set(plain)) == len(set(usual)) else usual
+    plain = [
+        tuple(map(partial(_label, ranking), *pair)) for pair in zip(points, usual, strict=True)
+    ]
+    return dict(zip(points, plain if len(set(plain)) == len(set(usual)) else usual, strict=True))
 
 
-def _label(setting: str, usual: str) -> str:
+def _label(ranking: Ranking, setting: str, usual: str) -> str:
     path, _, text = setting.partition("=")
     value = parse_value(text)
     if TARGET_PATH.fullmatch(path):
         return " + ".join(
-            _target(str(it)) for it in (value if isinstance(value, list) else [value])
+            _target(ranking, str(it)) for it in (value if isinstance(value, list) else [value])
         )
-    if path.endswith(".city"):
-        return city_name(str(value))
-    if START_PATH.fullmatch(path) and (moment := parse_moment(value)):
-        return moment.isoformat(" ").removesuffix(":00")
-    return usual
+    if START_PATH.fullmatch(path) and not parse_moment(value):
+        return usual
+    return ranking.settings.value(path, value if isinstance(value, str) else usual)
 
 
-def _target(selector: str) -> str:
+def _target(ranking: Ranking, selector: str) -> str:
     city = selector.removeprefix("city:")
-    return shown_node(selector) if city == selector else city_name(city)
+    return ranking.node_label(selector) if city == selector else city_name(city)
+
+
+def other_settings(ranking: Ranking) -> dict[int, str]:
+    """The names of the settings that vary besides target and start, by their place in a point."""
+    paths = [setting.partition("=")[0] for setting in ranking.rows[0].point]
+
+    def name(path: str) -> str:
+        is_replaced = any(path.startswith(f"{array}[") for array in paths)
+        return (Settings() if is_replaced else ranking.settings).name(path)
+
+    return {place: name(path) for place, path in enumerate(paths) if not is_outage(path)}
 
 
 def start_index(point: Point) -> int | None:
@@ -64,28 +77,30 @@ class Case(NamedTuple):
     target: str
     start: str
     alternative: str
-    """All other settings: ``bank-b in Dubai`` or ``calendar.extension = 3h``."""
-
-    @property
-    def name(self) -> str:
-        """The label of everything but the start."""
-        return " with ".join(filter(None, (self.target, self.alternative)))
+    """All other settings: ``the calendar extension set to 3 h``."""
+    name: str
+    """A short label of everything but the start: ``bank-b with extension 3 h``."""
 
 
 def cases(ranking: Ranking) -> dict[Point, Case]:
     """The labels of each combination, in the order of the user's values."""
-    points = [row.point for row in ranking.rows]
-    index, paths = start_index(points[0]), [it.partition("=")[0] for it in points[0]]
-    names = () if "validators" in paths else ranking.validators
-    prefixes = {f"validators[{n}].city": f"{name} in " for n, name in enumerate(names)}
+    first, others = ranking.rows[0].point, other_settings(ranking)
+    index = start_index(first)
+    nouns = others if len(others) > 1 else {n: noun(first[n].partition("=")[0]) for n in others}
 
     def case(values: Sequence[str]) -> Case:
-        rest = [pair for n, pair in enumerate(zip(paths, values, strict=True)) if n != index]
-        others = (prefixes.get(path, f"{path} = ") + it for path, it in rest if not is_outage(path))
-        target = " + ".join(it for path, it in rest if is_outage(path))
-        return Case(target, "" if index is None else values[index], " and ".join(others))
+        target = " + ".join(value for n, value in enumerate(values) if n not in (index, *others))
+        brief = " and ".join(f"{name} {values[n]}" for n, name in nouns.items())
+        return Case(
+            target=target,
+            start="" if index is None else values[index],
+            alternative=" and ".join(
+                f"the {name} set to {values[n]}" for n, name in others.items()
+            ),
+            name=" with ".join(filter(None, (target, brief))),
+        )
 
-    return dict(zip(points, map(case, labels(points)), strict=True))
+    return {point: case(values) for point, values in labels(ranking).items()}
 
 
 class Axes:

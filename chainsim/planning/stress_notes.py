@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from chainsim.planning.money import AMOUNTS, Money
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.stress_labels import cases
-from chainsim.planning.stress_tables import MAX_ASSETS, NAMES_WIDTH
+from chainsim.planning.stress_tables import MAX_ASSETS, MORE, NAMES_WIDTH
 from chainsim.planning.variation import Row
 from chainsim.results.money.summary import wording
 from chainsim.results.outcome import Tone
@@ -71,7 +71,7 @@ def _gaps(ranking: Ranking) -> Iterator[str]:
             "as failed, but might have settled from a longer queue."
         )
     if others := ranking.assets[MAX_ASSETS:]:
-        yield f"Only --csv and --json rank the harm in {fit_names(others, NAMES_WIDTH)}."
+        yield f"Only --csv and --json rank the harm in {fit_names(others, NAMES_WIDTH, MORE)}."
 
 
 def _screening(ranking: Ranking) -> Iterator[Note]:

@@ -7,10 +7,10 @@ from typing import Final, NamedTuple
 
 from chainsim.planning.money import AMOUNTS, HARM
 from chainsim.planning.ranking import BY_MONEY, Ranking
-from chainsim.planning.setting_labels import headings
-from chainsim.planning.stress_labels import Axes, cases, is_outage, labels
+from chainsim.planning.stress_labels import Axes, cases, labels, other_settings
 from chainsim.planning.variation import Row
 from chainsim.results.measured import lower_is_worse
+from chainsim.results.story.settings import noun
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural
 
@@ -18,6 +18,7 @@ SHOWN: Final = 10
 """The number of runs, and of targets, that are shown for each asset."""
 MAX_ASSETS: Final = 4
 NAMES_WIDTH: Final = 160
+MORE: Final = " and {} more"
 OPTIONAL: Final = ("time_down", "extra_liquidity", "value_on_others")
 FIGURES: Final = {
     "value_failed_or_late": "failed and late value",
@@ -49,9 +50,7 @@ class StressTables:
         self._ranking: Final = ranking
         self._asset: Final = asset
         self._rows: Final = ranking.worst_seeds(asset)
-        self._labels: Final = dict(
-            zip(points := [it.point for it in self._rows], labels(points), strict=True)
-        )
+        self._labels: Final = labels(ranking)
         amounts = (row.money.amount(asset, it) or 0 for row in self._rows for it in AMOUNTS)
         self._scale: Final = self._rows[0].money.scale(amounts, asset)
         self._unit: Final = f", in {self._scale.label}" if ranking.is_money else ""
@@ -84,7 +83,7 @@ class StressTables:
             "The worst start for each target",
             [list(it.values()) for it in groups],
             [("target", *harmful[:SHOWN]), ("start", *(next(iter(it)) for it in groups))],
-            [f"{head}: {fit_names(it, NAMES_WIDTH)}" for head, it in others.items() if it],
+            [f"{head}: {fit_names(it, NAMES_WIDTH, MORE)}" for head, it in others.items() if it],
         )
 
     def alternatives(self) -> Grid | None:
@@ -93,13 +92,20 @@ class StressTables:
         groups: dict[str, list[Row]] = {case.alternative: [] for case in labelled.values()}
         for row in self._rows:
             groups[labelled[row.point].alternative].append(row)
-        targets, starts, names = zip(
-            *(labelled[it[0].point] for it in groups.values()), strict=True
-        )
-        outages = [it for it in (("target", *targets), ("start", *starts)) if any(it[1:])]
-        if len(groups) < 2 or not outages:
+        rows = [runs[0] for runs in groups.values()]
+        first = labelled[rows[0].point]
+        if len(groups) < 2 or not (first.target or first.start):
             return None
-        title, columns = "The worst case with each setting", [("setting", *names), *outages]
+        columns: list[Column] = [
+            (name, *(self._labels[row.point][place] for row in rows))
+            for place, name in other_settings(self._ranking).items()
+        ]
+        worst = [labelled[row.point] if self._may_harm(row) else None for row in rows]
+        if first.target:
+            columns.append(("target", *(case.target if case else "-" for case in worst)))
+        if first.start:
+            columns.append(("start", *(case.start if case else "-" for case in worst)))
+        title = "The worst case with each setting"
         return self._worst_of_each(title, list(groups.values()), columns, list(self._best(groups)))
 
     def _best(self, groups: dict[str, list[Row]]) -> Iterator[str]:
@@ -119,6 +125,10 @@ class StressTables:
         def failed(row: Row) -> int | None:
             return row.money.amount(self._asset, "value_failed")
 
+        if harmless := [name for name in groups if not any(map(self._may_harm, groups[name]))]:
+            setting = " or ".join(harmless) if len(harmless) < len(groups) else "each setting"
+            yield f"With {setting}, {FIGURES[ranking.figure]} is zero in every outage tested."
+            return
         overall = answer(self._value)
         yield f"By {FIGURES.get(ranking.figure, ranking.figure)}, the worst case is {overall}."
         if (
@@ -155,12 +165,10 @@ class StressTables:
         return f"{zero}; the worst by the other figures{self._unit}"
 
     def _settings(self, rows: Sequence[Row]) -> list[Column]:
-        usual = {"node": "target", "nodes": "target", "at": "start"}
-        point = rows[0].point
-        heads = (
-            usual.get(it, it) if is_outage(setting) else it
-            for setting, it in zip(point, headings(point), strict=True)
-        )
+        paths = [setting.partition("=")[0] for setting in rows[0].point]
+        heads = list(map(noun, paths))
+        if len(set(heads)) < len(heads):
+            heads = list(map(self._ranking.settings.name, paths))
         return list(zip(heads, *(self._labels[it.point] for it in rows), strict=True))
 
     def _figures(self, rows: Sequence[Row], names: Sequence[str]) -> list[Column]:

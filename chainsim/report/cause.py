@@ -196,10 +196,10 @@ class Causes:
                 alike.setdefault(self._absence(client), []).append(client.id)
         groups = [*alike.items()]  # the longest absences come first
         for how, ids in groups[:MAX_ABSENCES]:
-            clients, were = ("clients", "were") if ids[1:] else ("client", "was")
-            yield f"the {clients} of {self._names.of(ids)} {were} {how}"
+            systems, were = ("systems", "were") if ids[1:] else ("system", "was")
+            yield f"the {systems} of {self._names.of(ids)} {were} {how}"
         if groups[MAX_ABSENCES:]:
-            yield "other clients were also unavailable, but not for longer"
+            yield "other parties' systems were also unavailable, but not for longer"
 
     def _absence(self, client: ClientDowntime) -> str:
         """Says how long a client was down, and when. Of lost links, only the length is recorded."""

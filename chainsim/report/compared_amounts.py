@@ -5,10 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any, Final
 
-from chainsim.text.amounts import OUNCES, Units
+from chainsim.text.amounts import Units
 from chainsim.text.quantities import grouped
-from scenarios.raw_genesis import Raw, RawGenesis
-from scenarios.syntax.minor_units import token_decimals
 from scenarios.units import UnitError, parse_amount, show_amount
 
 _CASH: Final = frozenset({"amount", "tax", "net", "unsold", "settled", "used"})
@@ -20,11 +18,9 @@ _MILLIONS: Final = frozenset(
 """The decimal numbers of an auction that are millions of its currency."""
 
 
-def settings(document: Raw, values: dict[str, str]) -> dict[str, str]:
-    """The ``values`` of a stored scenario, with its amounts formatted. It is not loaded, because
-    that may import a protocol. Amounts in the notation of an earlier release stay as they are."""
-    series = {id_: it or OUNCES for id_, it in RawGenesis(document).series_currencies().items()}
-    units = Units(series, token_decimals(document.get("genesis")))
+def settings(units: Units, values: dict[str, str]) -> dict[str, str]:
+    """The ``values`` of a stored scenario, with its amounts formatted. Amounts in the notation of
+    an earlier release stay as they are."""
     found = dict(values)
     for path, text in values.items():
         with suppress(UnitError):

@@ -6,23 +6,12 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.results.money.summary import wording
-from chainsim.results.money.summary.values import Column, Line
+from chainsim.results.money.summary.values import Column, Line, Sum
 from chainsim.results.outcome import outcome_of
+from chainsim.results.story.wording import extension
 from chainsim.results.summary import RunSummary
-from chainsim.text.prose import listed
 
-VERBS: Final[dict[Column, str]] = {
-    "failed": "failed to settle",
-    "late": "settled late",
-    "open": "remained open",
-}
-EFFECTS: Final = {
-    (False, False): "The change did not help",
-    (True, False): "The change helped",
-    (False, True): "The change made it worse",
-    (True, True): "The change reduced one harm and increased another",
-}
-"""The verdict on a change, by whether any harm fell and whether any rose."""
+HARMS: Final[tuple[Column, ...]] = ("failed", "late", "open")
 
 
 def has_like_money(summaries: Sequence[RunSummary]) -> bool:
@@ -34,7 +23,8 @@ def money_sentences(
     names: Sequence[str], summaries: Sequence[RunSummary], *, is_change: bool
 ) -> Iterator[str]:
     """Yield sentences without their full stops, and none if nothing was due. ``is_change`` says
-    that there are two runs, of which the second repeats the first with other settings."""
+    that there are two runs, of which the second repeats the first with other settings; the first
+    one's story is then told already."""
     if not has_like_money(summaries):
         limits = (wording.SOURCES[it.money.source] for it in summaries)
         name, limit = next(it for it in zip(names, limits, strict=True) if it[1])
@@ -46,7 +36,7 @@ def money_sentences(
         {
             (line.asset, it): line.part(it)
             for line in run.money.totals
-            for it in VERBS
+            for it in HARMS
             if line.part(it)
         }
         for run in summaries
@@ -54,19 +44,20 @@ def money_sentences(
     if not any(harms):
         yield f"Nothing failed or was late in {'any' if names[2:] else 'either'} run"
         return
-    if all(it == harms[0] for it in harms):
+    if is_change:
+        before, after = summaries
+        if all(map(_is_conclusive, summaries)):
+            yield _effect(before, after)
+        yield "; ".join(filter(None, (f"{names[1]}: {_harm(after)}", extension(after.money))))
+    elif all(it == harms[0] for it in harms) and len(set(map(_harm, summaries))) == 1:
         yield f"In {'all' if names[2:] else 'both'} runs, {_harm(summaries[0])}"
     else:
         yield from (f"{name}: {_harm(run)}" for name, run in zip(names, summaries, strict=True))
-    if is_change and all(map(_is_conclusive, summaries)):
-        rises = list(_rises(*summaries))
-        yield EFFECTS[min(rises) < 0, max(rises) > 0]
 
 
 def _harm(run: RunSummary) -> str:
-    amounts = {verb: wording.values(run.money, column) for column, verb in VERBS.items()}
-    phrases = [f"{amount} {verb}" for verb, amount in amounts.items() if amount]
-    return listed(phrases) or "nothing failed or was late"
+    phrases = (phrase(run.money) for phrase in (wording.failed, wording.late, wording.still_open))
+    return "; ".join(filter(None, phrases)) or "nothing failed or was late"
 
 
 def _is_conclusive(run: RunSummary) -> bool:
@@ -77,11 +68,28 @@ def _is_conclusive(run: RunSummary) -> bool:
     return bool(totals) and is_known and is_sound
 
 
-def _rises(before: RunSummary, after: RunSummary) -> Iterator[int]:
-    """Yield the rise in each asset's failed value, and in its failed and late value together. So
-    it is an improvement if a payment is late instead of failing."""
+def _effect(before: RunSummary, after: RunSummary) -> str:
+    """Judge a change by the fall in each asset's failed value, and in its failed and late value
+    together. So it is an improvement if a payment is late instead of failing."""
     old, new = ({it.asset: it for it in run.money.totals} for run in (before, after))
+    failed, harmed = dict[str, int](), dict[str, int]()
     for asset in old | new:
         first, second = (lines.get(asset, Line(asset=asset)) for lines in (old, new))
-        failed = second.failed.value - first.failed.value
-        yield from (failed, failed + second.late.value - first.late.value)
+        failed[asset] = first.failed.value - second.failed.value
+        harmed[asset] = failed[asset] + first.late.value - second.late.value
+    falls = [*failed.values(), *harmed.values()]
+    if min(falls) < 0:
+        effect = "reduced one harm and increased another" if max(falls) > 0 else "made it worse"
+        return f"The change {effect}"
+    if not any(falls):
+        return "The change did not help"
+
+    def saved(by_asset: dict[str, int], harm: str) -> str:
+        sums = {asset: Sum(1, fall) for asset, fall in by_asset.items() if fall}
+        return f"{wording.in_assets(before.money, sums)} from {harm}" if sums else ""
+
+    late = {asset: max(0, harmed[asset] - failed[asset]) for asset in harmed}
+    loss = "staying unsold" if before.money.is_only_unsold else "failing"
+    savings = ", and ".join(filter(None, (saved(failed, loss), saved(late, "being late"))))
+    is_partial = after.money.count("failed") or after.money.count("late")
+    return f"The change helped {'in part' if is_partial else 'fully'}: it saved {savings}"

@@ -10,9 +10,18 @@ from chainsim.report.compared_money import has_like_money, money_sentences
 from chainsim.report.plain_words import plain
 from chainsim.results.outcome import outcome_of
 from chainsim.results.story.alarms import holdings
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.settings import Settings
+from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
 from chainsim.text.prose import listed
 from scenarios.metrics import METRICS
+
+ABSENT: Final = "(none)"
+"""Placeholder for a value that a run lacks."""
+
+BESIDE_MONEY: Final = ("time_down", "longest_wait")
+"""The only figures that the opening mentions if money was due."""
 
 MAX_SETTINGS: Final = 2
 """Number of differing settings that are named; the rest are counted."""
@@ -28,10 +37,14 @@ PART: Final = re.compile(r"((?:faults|workload)\[\d+\])\..*")
 
 
 def in_words(
-    names: Sequence[str], summaries: Sequence[RunSummary], settings: Sequence[tuple[str, ...]]
+    names: Sequence[str],
+    summaries: Sequence[RunSummary],
+    settings: Sequence[tuple[str, ...]],
+    wordings: Sequence[Settings] = (),
 ) -> str:
-    """Summarises each run's money, its outcome for users, and then the differing settings. Each
-    item of ``settings`` is a name followed by its value in each run."""
+    """Tells the first run's story, the differing settings and the result, in a line each. Each
+    item of ``settings`` is a path followed by its value in each run."""
+    wordings = wordings or [Settings()] * len(names)
     changes = _changes(settings)
     is_related = len({it.scenario for it in summaries}) == 1 or len(changes) <= MAX_SETTINGS + 1
     is_alike = is_related and len({(it.seed, it.version, it.world) for it in summaries}) == 1
@@ -40,10 +53,15 @@ def in_words(
     contrasts = list(_contrasts(summaries))
     clauses = [f"{name}: {', '.join(own)}" for name, *own in zip(names, *contrasts, strict=True)]
     service = ["; ".join(clauses)] if contrasts else [] if money else ["Users were served alike"]
-    cause = (
-        _differing(summaries, changes) if is_related else "These are runs of different scenarios"
-    )
-    return "\n".join(". ".join(line) + "." for line in (money, [*service, cause]) if line)
+    story, opening = story_of(summaries[0], parties=wordings[0].parties), ""
+    if is_related and (story.faults or is_change):
+        opening = f"{names[0]}: {' '.join(sentences_of(story))}"
+    leaves = [leaf for part in changes.values() for leaf in part]
+    cause = "These are runs of different scenarios"
+    if is_related:
+        cause = _differing(summaries, leaves, wordings, is_change=is_change)
+    lines = (". ".join(line) + "." for line in ([cause], money, service) if line)
+    return "\n".join(filter(None, (opening, *lines)))
 
 
 def _safety(summary: RunSummary) -> str:
@@ -63,7 +81,9 @@ def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
     if is_unsafe or (is_like and len(set(states)) > 1):
         yield states
     measured = [summary.measured for summary in summaries]
-    for name, metric in METRICS.items():
+    has_money = any(run.money.totals for run in summaries)
+    for name in BESIDE_MONEY if has_money else METRICS:
+        metric = METRICS[name]
         if metric.plain and all(name in own for own in measured):
             figures = [own[name] for own in measured]
             spread = max(it.value for it in figures) - min(it.value for it in figures)
@@ -71,24 +91,45 @@ def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
                 yield [f"{run.measured[name]} {plain(run, name)}" for run in summaries]
 
 
-def _changes(settings: Sequence[tuple[str, ...]]) -> dict[str, str]:
-    """The differing settings, each with its values in brackets. A fault or workload is one."""
-    changes: dict[str, str] = {}
-    for name, *values in (it for it in settings if it[0] not in CAPTIONS):
-        part = PART.fullmatch(name)
-        if part is None or name.endswith(".kind"):
-            changes[part[1] if part else name] = f" ({' / '.join(v.strip('()') for v in values)})"
-        else:
-            changes.setdefault(part[1], "")
-    return changes
+def _changes(settings: Sequence[tuple[str, ...]]) -> dict[str, list[tuple[str, ...]]]:
+    """Groups the differing settings by fault or workload. Another kind stands for all fields."""
+    changes: dict[str, list[tuple[str, ...]]] = {}
+    for setting in settings:
+        if (path := setting[0]) not in CAPTIONS:
+            part = PART.fullmatch(path)
+            changes.setdefault(part[1] if part else path, []).append(setting)
+    return {
+        part: [leaf for leaf in leaves if leaf[0] == f"{part}.kind"] or leaves
+        for part, leaves in changes.items()
+    }
 
 
-def _differing(summaries: Sequence[RunSummary], changes: dict[str, str]) -> str:
-    words = [f"{name}{values}" for name, values in changes.items()]
-    if len(words) > MAX_SETTINGS + 1:
-        words[MAX_SETTINGS:] = [f"{len(words) - MAX_SETTINGS} more settings"]
+def _setting(setting: tuple[str, ...], wordings: Sequence[Settings], *, is_change: bool) -> str:
+    path, *texts = setting
+    runs = list(zip(wordings, texts, strict=True))
+    name, *others = {own.name(path) for own, text in runs if text != ABSENT}
+    if others:  # the runs have different entries in this place
+        name = Settings().name(path)
+    values = ["none" if text == ABSENT else own.value(path, text) for own, text in runs]
+    if len(set(values)) < len(set(texts)):
+        values = texts
+    return f"the {name} " + (
+        f"from {' to '.join(values)}" if is_change else f"({' / '.join(values)})"
+    )
+
+
+def _differing(
+    summaries: Sequence[RunSummary],
+    leaves: Sequence[tuple[str, ...]],
+    wordings: Sequence[Settings],
+    *,
+    is_change: bool,
+) -> str:
+    words = [_setting(leaf, wordings, is_change=is_change) for leaf in leaves[: MAX_SETTINGS + 1]]
+    if len(leaves) > len(words):
+        words[MAX_SETTINGS:] = [f"{len(leaves) - MAX_SETTINGS:,} more settings"]
     if words:
-        return f"The runs differ in {listed(words)}"
+        return f"{'Changed:' if is_change else 'The runs differ in'} {listed(words)}"
     if len({summary.version for summary in summaries}) > 1:
         return "Different versions of chainsim ran the same scenario"
     return "The same scenario was run"

@@ -19,20 +19,19 @@ import msgspec
 
 from chainsim.report import compared_amounts
 from chainsim.report.compared_money import has_like_money
-from chainsim.report.comparison_words import in_words
+from chainsim.report.comparison_words import ABSENT, in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.results.measured import FORMATS
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.values import Line
+from chainsim.results.story.settings import Settings
 from chainsim.results.summary import RunSummary
 from chainsim.runs.replay import Difference, milestones, record_text
 from chainsim.text.amounts import Units
 from chainsim.text.quantities import seconds
 from scenarios.metrics import METRICS
 
-ABSENT: Final = "(none)"
-"""Placeholder for a value that a run lacks."""
 ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
 """The fields that identify an obligation, auction, bid or log row in a list of the settlement."""
 MONEY: Final = "money"
@@ -84,6 +83,7 @@ class Comparison(msgspec.Struct, frozen=True):
     partings: tuple[Divergence, ...]
     words: str = ""
     """Plain-language summary; empty for equal runs in which no money failed or was late."""
+    title: str = ""
 
     @property
     def differing(self) -> tuple[Row, ...]:
@@ -101,7 +101,9 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     names = tuple(labels) or names_of(folders)
     documents = [_scenario(folder) for folder in folders]
     stated = [dict(_flat(it)) for it in documents]
-    settings = _rows("scenario", stated, list(map(compared_amounts.settings, documents, stated)))
+    wordings = list(map(Settings, documents, (run.clock for run in summaries)))
+    exact = map(compared_amounts.settings, (own.units for own in wordings), stated)
+    settings = _rows("scenario", stated, list(exact))
     rows = [*_money(summaries), *_figures(summaries)]
     for section, values_of in SECTIONS.items():
         readable = [READABLE[section](it) for it in summaries] if section in READABLE else []
@@ -110,13 +112,14 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
         added = _added_checks(summaries)
         rows = [row for row in rows if row.section != "checks" or row.name not in added]
     partings = tuple(_divergences(folders, summaries, names))
-    compared = Comparison(names, (*settings, *rows), partings)
+    title = " / ".join(dict.fromkeys(run.title or run.scenario for run in summaries))
+    compared = Comparison(names, (*settings, *rows), partings, title=title)
     if compared.equal and not any(
         it.money.count("failed") + it.money.count("late") for it in summaries
     ):
         return compared
-    changed = [(row.name, *row.shown) for row in settings if not row.equal]
-    return msgspec.structs.replace(compared, words=in_words(names, summaries, changed))
+    changed = [(row.name, *row.values) for row in settings if not row.equal]
+    return msgspec.structs.replace(compared, words=in_words(names, summaries, changed, wordings))
 
 
 def names_of(folders: Sequence[Path]) -> tuple[str, ...]:

@@ -13,6 +13,7 @@ from chainsim.results.money.summary.row_wording import time_scale
 from chainsim.results.money.summary.subjects import in_turns
 from chainsim.results.money.summary.values import COLUMNS, Column, Line, Settlements, Sum
 from chainsim.results.story.names import Names
+from chainsim.results.story.parties import shared_scale
 from chainsim.results.summary import RunSummary
 from chainsim.text.prose import sentences
 from chainsim.text.quantities import long_duration
@@ -57,9 +58,7 @@ def money_table(summary: RunSummary, names: Names) -> MoneyTable:
         return {column: _cell(line, column, exact) for column in columns}
 
     def rounded(line: Line) -> Row:
-        # Harm is often a small part of what was due, and then gets the next smaller scale.
-        harm = max(line.failed.value, line.late.value) or line.delayed.value or line.due.value
-        scale = wording.scale(found, [harm, line.due.value // 1000], line.asset)
+        scale = shared_scale(found, line)
         number = partial(wording.scaled, unit=scale)
         return Row(f"in {scale.label}", {it: _cell(line, it, number) for it in columns})
 

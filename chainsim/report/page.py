@@ -45,7 +45,7 @@ from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, notes, verdict
 from chainsim.text.foreign import harmless, harmless_json
 from chainsim.text.names import shown_node
-from chainsim.text.prose import sentences
+from chainsim.text.prose import listed, sentences
 from chainsim.text.quantities import grouped, seconds
 from scenarios import loader
 
@@ -86,6 +86,7 @@ TEMPLATES: Final = Environment(
     finalize=lambda value: harmless(value) if type(value) is str else value,
 )
 """The page templates; values are escaped unless marked as safe."""
+TEMPLATES.filters["listed"] = listed
 
 
 def page(observed: Observed) -> str:
@@ -120,7 +121,7 @@ def page(observed: Observed) -> str:
         verdict=verdict(summary),
         notes=notes(summary),
         story=story,
-        story_sentences=sentences_of(story),
+        sentences_of=sentences_of,
         narrative=narrative(summary, observed.requests),
         cause=cause(observed),
         money_cause=money_cause(observed),

@@ -47,11 +47,12 @@ def stress_page(
     ranking: Ranking, scenarios: Mapping[Point, Scenario], command: Callable[[Row], str]
 ) -> str:
     """Renders the page; ``command`` gives the command line that repeats a run."""
+    ranking, scenario = ranking.with_names(), scenarios[ranking.rows[0].point]
     assets = ranking.assets[:MAX_ASSETS]
     tables = {it: StressTables(ranking, it) for it in assets}
     maps = (it for name in assets for it in maps_of(ranking, name))
     return TEMPLATES.get_template("stress_test.html").render(
-        name=scenarios[ranking.rows[0].point].name,
+        name=scenario.title or scenario.name,
         ranking=ranking,
         question=question(ranking),
         trial=trial(ranking, scenarios),

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from chainsim.planning.ranking import Ranking
-from chainsim.planning.stress_labels import Axes, cases
+from chainsim.planning.stress_labels import Axes, cases, labels, other_settings
 from chainsim.planning.variation import Point
 from chainsim.report.narrative import ASSUMED
 from chainsim.text.moments import clock_of
@@ -37,8 +37,13 @@ def trial(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:
         words += f" on {plural(len(targets), 'target')}"
     if starts[1:]:
         words += f", at {len(starts):,} starts from {starts[0]} to {starts[-1]}"
-    if settings := _either(case.alternative for case in labelled.values()):
-        words += f", with {settings}"
+    values = labels(ranking).values()
+    settings = [
+        f"the {name} set to {_either(own[place] for own in values)}"
+        for place, name in other_settings(ranking).items()
+    ]
+    if settings:
+        words += f", with {listed(settings)}"
     faults = _either(listed(list(_varied_faults(scenarios[it], it))) for it in labelled)
     return sentences([words, faults and f"in each, {faults}"])
 

@@ -71,6 +71,8 @@ def key_figures(summary: RunSummary) -> list[Number]:
     the run, and the length of a single outage is left to the text."""
     measured, days = summary.measured, sorted(days_with_outages(summary))[:MAX_DAYS]
     is_shown = {"uptime_ppm": not days, "time_down": len(interruptions(summary)) > 1}
+    if summary.money.count("late") or summary.money.count("failed"):
+        is_shown["finality_p50"] = False  # it would be read as the time that payments took
     found = [_uptime(summary, day) for day in sorted(days, key=lambda it: it.date)]
     found += (
         _figure(plain(summary, name), it)

@@ -195,7 +195,7 @@ def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
         yield Phrase("money", overflow)
     yield from (Phrase("money", words) for words in after if words)
     if totals.extension:
-        yield Phrase("money", describe(totals.extension))
+        yield Phrase("money", describe(totals.extension, totals.count("failed")))
 
 
 def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:

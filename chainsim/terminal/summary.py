@@ -38,6 +38,7 @@ from chainsim.text.names import fit_names, shown_node
 from chainsim.text.parties import with_labels
 from chainsim.text.quantities import plural, ppm_percent, seconds
 from consensus.protocol import known
+from scenarios.schema import Scenario
 
 MIN_SHOWN_WAIT_US: Final = 1_000
 """Shorter request delays are not shown."""
@@ -52,13 +53,14 @@ def print_summary(
     commands: Iterable[tuple[str, str]] = (),
     *,
     brief: bool = False,
+    scenario: Scenario | None = None,
 ) -> None:
     """Prints the summary, then the suggested ``commands``: (purpose, command line).
 
-    ``brief`` selects the short form, of about one screen.
+    ``brief`` selects the short form, of about one screen. The ``scenario`` names the parties.
     """
     sections = _brief_sections if brief else _sections
-    console.print(Group(*_opening(summary, console.options)))
+    console.print(Group(*_opening(summary, scenario, console.options)))
     console.print(Group(*sections(with_labels(summary, summary.party_names), console.options)))
     offers = [("run folder", summary.run_dir)] if summary.run_dir else []
     offers += commands
@@ -136,14 +138,16 @@ def _failures(summary: RunSummary, marks: Marks, width: int) -> Iterable[Rendera
         yield Padding(table, (1, 0, 0, 2))
 
 
-def _opening(summary: RunSummary, options: ConsoleOptions) -> Iterable[RenderableType]:
+def _opening(
+    summary: RunSummary, scenario: Scenario | None, options: ConsoleOptions
+) -> Iterable[RenderableType]:
     """The run's name and title, and its story."""
     yield Rule(Text(summary.scenario, style="bold"), characters="-" if options.ascii_only else "─")
     if summary.title:
         yield Text(summary.title, style="italic", justify="center")
     if summary.clock.is_real:
         yield Text(summary.clock.span(0, summary.virtual_time_us), style="dim", justify="center")
-    yield Text(" ".join(sentences_of(story_of(summary))))
+    yield Text(" ".join(sentences_of(story_of(summary, scenario))))
 
 
 def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:

@@ -27,7 +27,7 @@ def names(nodes: Iterable[str]) -> str:
     return ", ".join(known[:NODES_NAMED]) + (f" and {more} more" if more > 0 else "")
 
 
-def fit_names(names: Sequence[str], width: int) -> str:
+def fit_names(names: Sequence[str], width: int, more: str = " +{}") -> str:
     """Lists ``names`` in at most ``width`` characters: all of them, else with ranges such as
     ``v3..v9``, else the first few and ``+5``. The first name or range is kept even if too long."""
     if len(whole := ", ".join(names)) <= width:
@@ -35,7 +35,7 @@ def fit_names(names: Sequence[str], width: int) -> str:
     parts = list(_ranges(names))
     for shown in range(len(parts), 0, -1):
         rest = sum(count for _, count in parts[shown:])
-        whole = ", ".join(text for text, _ in parts[:shown]) + (f" +{rest}" if rest else "")
+        whole = ", ".join(text for text, _ in parts[:shown]) + (more.format(rest) if rest else "")
         if len(whole) <= width:
             break
     return whole

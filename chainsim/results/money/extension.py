@@ -47,13 +47,14 @@ class Extension(msgspec.Struct, frozen=True, kw_only=True):
     """The longest time for which a day was kept open, up to the end of the run."""
 
 
-def describe(extension: Extension) -> str:
-    """A clause such as "the day was extended by 31 min", without a capital or a full stop."""
+def describe(extension: Extension, failed: int = 0) -> str:
+    """A clause such as "the day was extended by 31 min", without a capital or a full stop.
+    ``failed`` is the number of the run's failed settlements."""
     if extension.kind == "used":
         return _used(extension)
     if not extension.used_us:
-        return _needed(extension)
-    return f"{_used(extension)}, but {_needed(extension)}"
+        return _needed(extension, failed)
+    return f"{_used(extension)}, but {_needed(extension, failed)}"
 
 
 def _used(extension: Extension) -> str:
@@ -63,9 +64,11 @@ def _used(extension: Extension) -> str:
     return f"the day was extended by {length}"
 
 
-def _needed(extension: Extension) -> str:
+def _needed(extension: Extension, failed: int) -> str:
     length = _length(_rounded_up(extension.settled_within_us))
     rows = f"{plural(extension.outstanding, 'settlement')} outstanding at the close"
+    if extension.kind == "needed" and failed:
+        return f"an extension of {length} would have saved only late settlements, not failed ones"
     if extension.kind == "needed":
         return f"an extension of {length} would have been needed"
     if extension.kind == "unknown":

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 import msgspec
@@ -14,7 +14,7 @@ from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.values import Settlements, Usage
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.story.alarms import alarms, caveats, holdings
-from chainsim.results.story.names import Names, party_names
+from chainsim.results.story.names import Names, party_names, party_of
 from chainsim.results.story.parties import PartyTable, party_tables
 from chainsim.results.story.recovery import Recovery, recovery_of
 from chainsim.results.summary import FaultLine, RunSummary
@@ -54,6 +54,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     """The state of the holdings if a safety rule was broken; otherwise empty."""
     blame: Blame | None
     parties: tuple[PartyTable, ...]
+    held_up: tuple[str, ...]
+    """The first few payers that no fault hit, but whose payments another's absence held up."""
     need: Usage | None
     """The largest extra need of liquidity, in the first currency that has one."""
     changed: str
@@ -62,10 +64,15 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     caveats: tuple[str, ...]
 
 
-def story_of(summary: RunSummary, scenario: Scenario | None = None) -> Story:
+def story_of(
+    summary: RunSummary,
+    scenario: Scenario | None = None,
+    *,
+    parties: Mapping[str, str] | None = None,
+) -> Story:
     """The story of a fresh or stored run; ``summarise`` makes a summary of a ``RunResult``. Without
-    the ``scenario``, parties that are no validators appear under their ids."""
-    names = Names(summary, party_names(summary, scenario) if scenario else None)
+    the ``scenario`` or the names of its ``parties``, only validators have names."""
+    names = Names(summary, party_names(summary, scenario) if scenario else parties)
     outcome, money = outcome_of(summary), summary.money
     faults = list(_merged(fault for fault in summary.effective_faults if fault.began))
     times = {_when(summary, fault) for fault in faults}
@@ -82,6 +89,7 @@ def story_of(summary: RunSummary, scenario: Scenario | None = None) -> Story:
         holdings=holdings(summary) if summary.has_assets and "safety" in outcome.violated else "",
         blame=_blame(summary, names),
         parties=tuple(party_tables(money, names)),
+        held_up=tuple(first_few(map(names.party, _held_up(summary)))),
         need=next(needs, None),
         changed=_changed(summary, names),
         recovery=recovery_of(summary, outcome),
@@ -127,6 +135,18 @@ def _blame(summary: RunSummary, names: Names) -> Blame | None:
     is_absence = main.kind == "absent" and not (main.censor or main.outage)
     missed_auction = is_absence and money.is_only_unsold and bidders >= {*main.parties}
     return Blame(names.in_cause(main), is_sole, missed_auction)
+
+
+def _held_up(summary: RunSummary) -> list[str]:
+    money = summary.money
+    if {(cause.kind, bool(cause.outage)) for cause in money.causes} != {("absent", False)}:
+        return []
+    hit = {party_of(node) for fault in summary.effective_faults for node in fault.nodes}
+    hit.update(party for cause in money.causes for party in cause.parties)
+    harmed = (line for line in money.payers if line.caused("failed") or line.caused("late"))
+    return [
+        line.party for line in harmed if line.party and not (line.is_unsold or line.party in hit)
+    ]
 
 
 def _changed(summary: RunSummary, names: Names) -> str:

@@ -32,6 +32,11 @@ def party_of(node: str) -> str:
     return node.removesuffix(".desk")
 
 
+def own_system(name: str) -> str:
+    """A phrase for a party's client, since a bank's "client" would be read as its customer."""
+    return f"{name}'s own system"
+
+
 def city_name(city: str) -> str:
     """``Abu Dhabi`` for ``abu-dhabi``. A name with capitals or digits stays as it is written."""
     is_id = city.islower() and not any(map(str.isdecimal, city))
@@ -107,8 +112,8 @@ class Names:
                 return "connections failed between parts of the network"
 
         def target(party: str) -> str:
-            is_client_alone = party not in fault.nodes
-            return self.party(party) + "'s client" * is_client_alone
+            name = self.party(party)
+            return name if party in fault.nodes else own_system(name)
 
         hit = fault.places or [*dict.fromkeys(map(party_of, fault.nodes))]
         who = listed(first_few(map(city_name if fault.places else target, hit))) or "a participant"

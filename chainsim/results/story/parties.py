@@ -39,14 +39,20 @@ class PartyTable(NamedTuple):
         return failed, late, need
 
 
+def shared_scale(money: Settlements, total: Line) -> Scale:
+    """The scale of an asset in all tables of a first screen. Harm is often a small part of what
+    was due, and then gets the next smaller scale."""
+    harm = max(total.failed.value, total.late.value) or total.delayed.value or total.due.value
+    return wording.scale(money, [harm, total.due.value // 1000], total.asset)
+
+
 def party_tables(money: Settlements, names: Names) -> Iterator[PartyTable]:
     """Yield a table for each asset in which a party came to harm."""
-    for asset in (line.asset for line in money.totals):
-        rows = [it for it in _burdens(money, asset, names) if any(it[1:])]
+    for total in money.totals:
+        rows = [it for it in _burdens(money, total.asset, names) if any(it[1:])]
         rows.sort(key=lambda row: (bool(row.name), _amounts(row)), reverse=True)
         if rows:
-            scale = wording.scale(money, (max(_amounts(row)) for row in rows), asset)
-            yield PartyTable(asset, scale, tuple(rows))
+            yield PartyTable(total.asset, shared_scale(money, total), tuple(rows))
 
 
 def _amounts(row: Burden) -> tuple[int, int, int]:

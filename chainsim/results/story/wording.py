@@ -12,7 +12,7 @@ from chainsim.results.changes.wording import brief_cause
 from chainsim.results.money.extension import describe
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.subjects import in_turns
-from chainsim.results.money.summary.values import Breach, Sum
+from chainsim.results.money.summary.values import Breach, Settlements, Sum
 from chainsim.results.outcome import LONG_OUTAGE_US
 from chainsim.results.service.periods import State
 from chainsim.results.story.facts import Story
@@ -28,15 +28,20 @@ _STOPS: Final[dict[State, str]] = {
 }
 
 
-def sentences_of(story: Story) -> tuple[str, ...]:
+def sentences_of(story: Story, *, has_objectives: bool = False) -> tuple[str, ...]:
     """Say what happened, what it cost, who bore it, and whether the day recovered. Any alarms come
-    first, and the cost and its bearers then share a sentence."""
+    first, and the cost and its bearers then share a sentence. A page that ``has_objectives`` says
+    there whether the day's settlement was completed."""
     cost, bearers = [story.holdings, *_cost(story)], [*_bearers(story)]
     money = [cost + bearers] if story.alarms else [cost, bearers]
-    extension = describe(story.money.extension) if story.money.extension else ""
-    recovery = [_recovered(story), extension, *story.caveats]
+    recovery = [_recovered(story, has_objectives), extension(story.money), *story.caveats]
     groups = [[*story.alarms], [_happened(story)], *money, recovery]
     return tuple(sentences(["; ".join(filter(None, group))]) for group in groups if any(group))
+
+
+def extension(money: Settlements) -> str:
+    """A clause on the extension of the day that was used or needed; empty if there is none."""
+    return describe(money.extension, money.count("failed")) if money.extension else ""
 
 
 def _happened(story: Story) -> str:
@@ -120,13 +125,13 @@ def _payees(story: Story, part: Breach) -> str:
     return listed(words)
 
 
-def _recovered(story: Story) -> str:
+def _recovered(story: Story, has_objectives: bool) -> str:
     if "safety" in story.outcome.violated:  # validators halt after that, so outages only follow
         return ""
     recovery = story.recovery
     is_contradicted = story.outcome.violated and not recovery.outages
     service = "" if is_contradicted else _service(recovery)
-    if recovery.completed is None:
+    if recovery.completed is None or has_objectives:
         return service
     day = "the day's settlement was not completed as planned"
     if recovery.completed:

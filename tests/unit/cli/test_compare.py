@@ -177,10 +177,11 @@ def test_compare_starts_with_user_impact_and_changed_settings(
     summary.write_text(json.dumps(changed))
     done = chainsim("compare", runs[0], runs[2], *labels, COLUMNS="200")
     assert re.match(
+        r"small\ncalm: No faults were injected\..*\n"
+        r"Changed: the network jitter from 0\.1 to 0\.3\.\n"
         r"Nothing failed or was late in either run\.\n"
         r"calm: [\d.]+ ms was the longest that a user waited; "
-        r"shaky: 7 s was the longest that a user waited\. "
-        r"The runs differ in network\.jitter \(0\.1 / 0\.3\)\.\n",
+        r"shaky: 7 s was the longest that a user waited\.\n",
         done.stdout,
     )
     assert chainsim("compare", runs[0], runs[1], *labels).stdout.startswith("equal: ")
@@ -188,7 +189,7 @@ def test_compare_starts_with_user_impact_and_changed_settings(
     changed["figures"]["longest_wait"] = calm["figures"]["longest_wait"] + 50_000
     summary.write_text(json.dumps(changed))
     done = chainsim("compare", runs[0], runs[2])
-    assert done.stdout.splitlines()[1].startswith("The runs differ in network.jitter")
+    assert "0.3.\nNothing failed or was late in either run.\n\n" in done.stdout
 
 
 @pytest.mark.slow

@@ -8,7 +8,7 @@ from chainsim.report.comparison_words import in_words
 from chainsim.results.money.summary.values import Line, Sum
 from tests.unit.cli.stress_market import MARKET
 
-CHANGE = [("name", "a", "b"), ("cpu.sign", "60us", "1ms")]
+CHANGE = [("name", "a", "b"), ("calendar.extension", "(none)", "60m")]
 
 
 @pytest.fixture(scope="module")
@@ -25,26 +25,36 @@ def run():
 
 def test_an_unchanged_loss_leads_also_if_the_run_was_renamed(run):
     before = run(failed=4_00)
-    assert in_words("ab", [before, replace(before, scenario="b")], CHANGE) == (
-        "In both runs, 4.00 EUR failed to settle. The change did not help.\n"
-        "The runs differ in cpu.sign (60us / 1ms)."
-    )
+    story, *rest = in_words("ab", [before, replace(before, scenario="b")], CHANGE).splitlines()
+    assert "was down" in story
+    assert "4.00 EUR failed to settle" in story
+    assert rest[0] == "Changed: the calendar extension from none to 1 h."
+    assert rest[1].startswith("The change did not help. b: 4.00 EUR failed to settle")
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "ending"),
+    ("before", "after", "start"),
     [
-        ({"failed": 4_00}, {}, "b: nothing failed or was late. The change helped."),
-        ({"failed": 4_00}, {"late": 4_00}, "The change helped."),
+        ({"failed": 4_00}, {}, "The change helped fully: it saved 4.00 EUR from failing. b: no"),
+        (
+            {"failed": 4_00},
+            {"late": 4_00},
+            "The change helped in part: it saved 4.00 EUR from failing.",
+        ),
+        (
+            {"late": 4_00},
+            {"late": 1_00},
+            "The change helped in part: it saved 3.00 EUR from being late. b: 1.00 EUR",
+        ),
         ({"late": 4_00}, {"failed": 4_00}, "The change made it worse."),
-        ({"late": 4_00}, {"failed": 1_00}, "reduced one harm and increased another."),
+        ({"late": 4_00}, {"failed": 1_00}, "The change reduced one harm and increased another."),
         ({"failed": 10**14}, {"failed": 10**14 + 1}, "The change made it worse."),
-        ({"failed": 4_00}, {"open": 4_00}, "b: 4.00 EUR remained open."),
+        ({"failed": 4_00}, {"open": 4_00}, "b: 4.00 EUR remained open"),
         ({}, {}, "Nothing failed or was late in either run."),
     ],
 )
-def test_a_change_helped_only_if_no_harm_rose_and_nothing_is_open(run, before, after, ending):
-    assert in_words("ab", [run(**before), run(**after)], CHANGE).splitlines()[0].endswith(ending)
+def test_a_change_helped_only_if_no_harm_rose_and_nothing_is_open(run, before, after, start):
+    assert in_words("ab", [run(**before), run(**after)], CHANGE).splitlines()[2].startswith(start)
 
 
 def test_another_seed_or_an_earlier_end_is_no_remedy(run):

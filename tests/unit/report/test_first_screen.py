@@ -285,7 +285,7 @@ def test_an_outage_of_a_party_has_its_times_and_all_requests_that_waited(tmp_pat
         '"west", role = "bank"', '"court", role = "licensor"'
     )
     observed = run(tmp_path, text.replace('"west"', '"court"'), "duration=8s")
-    assert "The client of fund was down for 4.5 s, from 1.5 s to 6 s" in cause(observed)
+    assert "The system of fund was down for 4.5 s, from 1.5 s to 6 s" in cause(observed)
     story = narrative(observed.summary, requests=observed.requests)
     assert "2 transactions waited up to 4 s while" in story.answered
     assert "the licensing authority" in table_of(observed, "payees"), "though it is no validator"

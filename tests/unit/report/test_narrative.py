@@ -346,4 +346,4 @@ def test_phrases_of_faults_and_checks_are_free_of_jargon() -> None:
 
 def test_narrative_tells_a_client_from_the_validator_of_its_institution() -> None:
     fault = FaultLine(kind="crash", nodes=("a.desk", "b", "b.desk"), from_us=0)
-    assert "a's client and b were down" in banner(replace(QUIET, faults=(fault,)))
+    assert "a's own system and b were down" in banner(replace(QUIET, faults=(fault,)))

@@ -14,6 +14,7 @@ from chainsim.planning.stress_tables import StressTables
 from chainsim.report.heat_map import figure_of, maps_of
 from chainsim.report.stress_page import stress_page
 from chainsim.results.money.summary.values import Impact
+from chainsim.results.story.settings import Settings
 from scenarios.loader import load_text
 from tests.unit.cli.stress_market import MARKET, RATE
 
@@ -38,7 +39,8 @@ def screened(row):
 
 
 def ranked(rows, **options):
-    return Ranking(BY_MONEY, rows, validators=["alder", "<b>v1"], **options)
+    settings = Settings({"validators": [{"id": "alder"}, {"id": "v1", "name": "<b>v1"}]})
+    return Ranking(BY_MONEY, rows, settings=settings, **options)
 
 
 def text_of(ranking):
@@ -50,10 +52,10 @@ def text_of(ranking):
 def test_page_has_the_question_the_remedy_the_worst_outage_and_the_assumptions(rows):
     text = text_of(ranked(rows))
     for part in (
-        "4 simulated runs on 2 targets, with <b>v1 in North or <b>v1 in West",
+        "4 simulated runs on 2 targets, with the city of <b>v1 set to North or West",
         "the target was down for 3 h",
-        "in North North 0 13,700.00 2 of 2 <b>v1 in West North 0 6,500.00 2 of 2",
-        "the worst case is mildest with <b>v1 in West",
+        "North North 0 13,700.00 2 of 2 West North 0 6,500.00 2 of 2",
+        "the worst case is mildest with the city of <b>v1 set to West",
         "birch none 8,000.00",
         "Principle 17",
         "within two hours: yes in 3, no in 1.",
@@ -83,6 +85,12 @@ def test_a_setting_is_called_mildest_only_if_all_runs_are_known(rows):
     assert re.search("West.*failed value alone.*North", verdict(costing(rows[1], failed=5)))
     assert not verdict(costing(rows[1], still_open=99, at_least=True))
     assert not verdict(costing(rows[1]), is_complete=False)
+
+
+def test_a_setting_without_harm_has_no_worst_case(rows):
+    grid = StressTables(ranked([costing(rows[0], late=9), costing(rows[1])]), "EUR").alternatives()
+    assert grid.labels == [("city of <b>v1", "North", "West"), ("target", "North", "-")]
+    assert grid.notes[0].endswith("West, failed and late value is zero in every outage tested.")
 
 
 def test_screened_rows_are_marked_and_an_error_below_the_rounding_is_shown(rows):

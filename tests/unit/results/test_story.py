@@ -91,7 +91,7 @@ def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
     summary = run(text=AUCTION)
     assert sentences_of(pickle.loads(pickle.dumps(story_of(summary)))) == (
         "For 2 h from 2027-05-03 09:30, b and c were down.",
-        "4.00 trillion IDR of FR stayed unsold because b and c missed the auction.",
+        "4.00 trillion IDR of FR (face value) stayed unsold because b and c missed the auction.",
         "The shortfall fell on treasury.",
         "The network kept serving, but the day's settlement was not completed as planned.",
     )
@@ -100,6 +100,21 @@ def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
     text = " ".join(brief(summary).split())
     assert text.index(banner(summary)) < text.index("digest") < text.index("checks hold")
     assert [word for word in ("000,000", "on others", "up 100") if word in text] == []
+
+
+def test_an_extension_is_not_offered_as_the_cure_for_failed_payments():
+    story = story_of(run("faults[0].node=city:north", "faults[0].for=150m"))
+    totals = tuple(replace(line, failed=line.late) for line in story.money.totals)
+    story = replace(story, money=replace(story.money, totals=totals))
+    assert sentences_of(story, has_objectives=True)[-1] == (
+        "Service resumed after 2 h 30 min; an extension of 31 min would have saved only late "
+        "settlements, not failed ones."
+    )
+
+
+def test_a_payer_that_waits_for_an_absent_partys_cash_is_named():
+    summary = run("faults[0].node=alder.desk", "faults[0].for=150m")
+    assert story_of(summary, parties={"birch": "Birch Bank"}).held_up == ("Birch Bank",)
 
 
 def test_late_receipts_are_given_for_each_party_and_currency():

@@ -100,8 +100,8 @@ def failed(summary: Settlements) -> str:
     unsold = summary.details.count("unsold")
     if unsold and unsold == summary.count("failed"):
         series = first_few(it.series for it in summary.details.totals if it.outcome == "unsold")
-        words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)} stayed unsold"
-        return _attributed(summary, words, "failed")
+        words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)}"
+        return _attributed(summary, f"{words} (face value) stayed unsold", "failed")
     verb = "failed to settle" + " or stayed unsold" * bool(unsold)
     return _harm(summary, "failed", verb, FAILURES)
 

@@ -1,0 +1,125 @@
+"""Names a scenario's settings and their values for readers who have not seen its file."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any, Final
+
+from chainsim.results.story.names import city_name, own_system, party_of, unique_roles
+from chainsim.text.amounts import OUNCES, Units
+from chainsim.text.moments import Clock
+from chainsim.text.quantities import long_duration
+from chainsim.text.scales import spoken
+from scenarios.raw_genesis import Raw, RawGenesis, named_tables
+from scenarios.syntax.minor_units import token_decimals
+from scenarios.syntax.overrides import parse_path
+from scenarios.units import UnitError, parse_amount, parse_duration, parse_moment, show_amount
+
+TIMES: Final = {
+    "allots": "allotment",
+    "at": "start",
+    "close": "close",
+    "closes": "close",
+    "duration": "end of the run",
+    "first_bid": "first bid",
+    "opens": "opening",
+    "settles": "settlement",
+    "start": "start",
+    "stop": "end",
+    "until": "end",
+}
+"""Nouns for the fields that are points in time, which a stored scenario writes as durations."""
+NOUNS: Final = {
+    **TIMES,
+    "for": "length",
+    "from": "payer",
+    "node": "target",
+    "nodes": "target",
+    "to": "payee",
+}
+_SINGULARS: Final = {"parties": "party", "series": "series"}
+
+
+def _field(path: str) -> str:
+    return path.rpartition(".")[2].partition("[")[0]
+
+
+def noun(path: str) -> str:
+    """A word for the last field of a path: ``close`` for ``workload[2].closes``."""
+    field = _field(path)
+    return NOUNS.get(field, field.replace("_", " "))
+
+
+class Settings:
+    """The wording of one resolved scenario. It takes the document, because loading a stored
+    scenario may import a protocol. Without one, entries are numbered."""
+
+    def __init__(self, document: Raw | None = None, clock: Clock | None = None) -> None:
+        self._document: Final = document or {}
+        self._clock: Final = clock or Clock()
+        genesis = RawGenesis(self._document)
+        self._series: Final = {
+            id_: code or OUNCES for id_, code in genesis.series_currencies().items()
+        }
+        self.units: Final = Units(self._series, token_decimals(self._document.get("genesis")))
+        entries = [*genesis.merged("parties").values(), *named_tables(self._document, "validators")]
+        roles = unique_roles({entry["id"]: entry.get("role") for entry in reversed(entries)})
+        self.parties: Final = roles | {
+            entry["id"]: entry["name"] for entry in entries if entry.get("name")
+        }
+        """The parties' display names by id."""
+
+    def name(self, path: str) -> str:
+        """A setting's name without an article: ``close of auction march``."""
+        here: Any = self._document
+        fields, owners = list[str](), list[str]()
+        steps = parse_path(path) or (path,)
+        for position, step in enumerate(steps, 1):
+            try:
+                here = here[step]
+            except (LookupError, TypeError):
+                here = None
+            if isinstance(step, str):
+                fields.append(step)
+            elif fields and position < len(steps):
+                is_named = isinstance(here, dict) and steps[position] not in ("id", "kind", "name")
+                owners.insert(0, self._entry(fields[-1], step, here if is_named else {}))
+                fields = []
+        return " of ".join(filter(None, (" ".join(map(noun, fields)), *owners)))
+
+    def _entry(self, array: str, index: int, entry: Raw) -> str:
+        kind, id_ = _SINGULARS.get(array, array.removesuffix("s")), entry.get("id")
+        if id_ and kind in ("party", "validator"):
+            return self.node(id_)
+        if not id_:
+            detail = entry.get("kind") or self.node(entry.get("dealer", ""))
+            return f"{kind} {index + 1}" + (f" ({detail})" if detail else "")
+        owner = self.parties.get(entry.get("owner", ""))
+        return (f"{owner}'s " if owner else "") + f"{entry.get('kind', kind)} {id_}"
+
+    def node(self, id_: str) -> str:
+        """The name of a party, a validator or a validator's client."""
+        name = self.parties.get(party := party_of(id_), party)
+        return name if party == id_ else own_system(name)
+
+    def value(self, path: str, text: str) -> str:
+        """A setting's value as people say it. Different values may be rounded alike."""
+        field, decimals = _field(path), self.units.decimals
+        if field == "city" or text.startswith("city:"):
+            return city_name(text.removeprefix("city:"))
+        if field in ("node", "nodes"):
+            return self.node(text)
+        with suppress(UnitError):
+            if moment := parse_moment(text):
+                return moment.isoformat(" ").removesuffix(":00")
+            us = parse_duration(text)
+            return (
+                self._clock.at(us) if field in TIMES and self._clock.is_real else long_duration(us)
+            )
+        with suppress(UnitError):
+            stated = parse_amount(text, decimals)
+            if self.units.knows(stated.asset) and show_amount(stated, decimals) == text:
+                return spoken(
+                    stated.minor, stated.asset, self._series.get(stated.asset, ""), decimals
+                )
+        return text
