@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from chainsim.results.story import alarms
 from chainsim.results.summary import RunSummary
 from nodes.ledger import codes
 from scenarios.faults import FAULTS
@@ -13,6 +14,9 @@ LASTING: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if not fa
 """Phrases for the kinds of fault that last for a time."""
 SUDDEN: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if fault.SUDDEN}
 """Phrases for the fault kinds whose duration is irrelevant."""
+
+STALLS: Final = alarms.STALLS
+"""Phrases for the causes of a stall, at their released import path."""
 
 REFUSALS: Final = {
     codes.E_CAP: "a limit of the ledger was reached",

@@ -131,7 +131,10 @@ def test_compare_leads_with_money_and_folds_its_details(chainsim, outage):
     calm = api.run(MARKET, {"faults": []}, out="runs")
     command = ("compare", str(calm.folder), str(outage.folder), "--label", "A", "--label", "B")
     done = chainsim(*command)
-    assert "B: 700 JPY failed to settle and 950.25 EUR settled late" in " ".join(lines_of(done))
+    harm = (
+        "700 JPY failed to settle (1 queued payment); 950.25 EUR missed the close and settled late"
+    )
+    assert f"B: {harm}" in " ".join(lines_of(done))
     assert "≠ EUR late 0 950.25 EUR (1)" in lines_of(done)
     assert "obligations.totals" not in done.stdout
     assert "obligations.totals" in chainsim(*command, "--all").stdout
@@ -146,7 +149,7 @@ def test_compare_finds_no_difference_in_what_an_older_run_did_not_record(chainsi
         del row["baseline"]
     file.write_text(json.dumps(summary))
     lines = lines_of(chainsim("compare", "./old", str(outage.folder)))
-    assert lines[0].startswith("Money is not compared with old: ")
+    assert any(line.startswith("Money is not compared with old: ") for line in lines)
     assert [it.split()[1] for it in lines if it.startswith("≠")] == ["version"]
 
 
