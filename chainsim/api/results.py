@@ -240,10 +240,10 @@ class Variation(Outcome):
         codes = [ExitCode(row.exit_code) for row in rows if row.exit_code is not None]
         self.exit_code = decisive(codes) if codes else ExitCode.INTERRUPTED
         self.verdict = f"{sum(map(bool, codes))} of {len(codes)} runs fail"
-        harms = Counter(harm for row in rows for harm in row.money.harms)
-        self.verdict += "".join(f"; {PHRASES[it]} in {count}" for it, count in harms.items())
         if screened := len(rows) - len(codes):
             self.verdict += f"; {screened} more are only screened"
+        harms = Counter(harm for row in rows for harm in row.money.harms)
+        self.verdict += "".join(f"; {PHRASES[it]} in {count}" for it, count in harms.items())
         if ranking:
             self.verdict += f"; the worst by {ranking.figure} is {rows[0].title}"
         self.failures = tuple(f"{row.title}: {line}" for row in rows for line in row.failures)

@@ -157,7 +157,7 @@ def _lower_bounds(row: Row) -> Iterator[str]:
 
 
 def _money_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
-    yield "money_harms", None if row.is_screened else " ".join(row.money.harms)
+    yield "money_harms", " ".join(row.money.harms)
     for asset in assets:
         for column in COLUMNS:
             part = row.money.part(column, asset)

@@ -59,12 +59,16 @@ def _gaps(ranking: Ranking) -> Iterator[str]:
     if ranking.fixed_faults:
         faults = plural(ranking.fixed_faults, "other fault")
         yield f"The figures include the harm of the scenario's {faults}."
-    bounded = sum(any(it.at_least or it.is_unsettled for it in row.money.impacts) for row in rows)
+    bounded = sum(
+        any(it.is_lower_bound(ranking.figure) for it in row.money.impacts) for row in rows
+    )
     if bounded and ranking.is_money:
         yield (
             f"In {plural(bounded, 'run')}, money was still held up at the end, or unknown. "
             "Such figures are lower bounds (>=); a longer duration may rank them higher."
         )
+    elif ranking.is_money and any(it.is_unsettled for row in rows for it in row.money.impacts):
+        yield "Where a payment never settled, extra liquidity is a lower bound (>=)."
     if overflows := sum(bool(row.money.queue_overflow) for row in rows):
         yield (
             f"In {plural(overflows, 'run')}, the ledger's queue was full. What it refused counts "

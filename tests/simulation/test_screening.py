@@ -104,6 +104,7 @@ def test_a_screened_test_has_the_values_worked_out_by_hand_and_confirms_the_wors
         "cb": (0, True),
     }
     assert all(row.estimate.impacts == row.money.impacts for row in result.rows[:3])
+    assert [row.money.harms for row in result.rows[3:]] == [("late",), ()]
     assert result.verdict.startswith("0 of 3 runs fail")
 
 

@@ -7,7 +7,7 @@ Only the rows that end in between are compared; all others are those of the undi
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from msgspec.structs import replace
 
@@ -29,6 +29,7 @@ LANDMARKS: Final = 100
 """The approximate number of landmarks, which are spread evenly over the steps of the plan."""
 _HISTORY: Final = frozenset((kinds.PAYMENT, kinds.REFERENCE, kinds.QUEUE))
 """The kinds of ledger entry that record when, and in which order, payments arrived."""
+_HARMS: Final[tuple[Literal["failed", "late", "open"], ...]] = ("failed", "late", "open")
 _SELF_CONTAINED: Final = ("payment", "transfer")
 """The kinds of row that nothing changes once they have ended, unlike a refused bid."""
 
@@ -81,6 +82,7 @@ class Undisturbed:
         )
         totals = condense(table, with_parties=False)
         return Money(
+            harms=tuple(harm for harm in _HARMS if totals.count(harm)),
             totals=totals.totals,
             queue_overflow=totals.queue_overflow,
             units=totals.units,
