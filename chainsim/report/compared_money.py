@@ -8,7 +8,6 @@ from typing import Final
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.values import Column, Line, Sum
 from chainsim.results.outcome import outcome_of
-from chainsim.results.story.wording import extension
 from chainsim.results.summary import RunSummary
 
 HARMS: Final[tuple[Column, ...]] = ("failed", "late", "open")
@@ -23,8 +22,8 @@ def money_sentences(
     names: Sequence[str], summaries: Sequence[RunSummary], *, is_change: bool
 ) -> Iterator[str]:
     """Yield sentences without their full stops, and none if nothing was due. ``is_change`` says
-    that there are two runs, of which the second repeats the first with other settings; the first
-    one's story is then told already."""
+    that there are two runs, of which the second repeats the first with other settings; their
+    stories then give the details."""
     if not has_like_money(summaries):
         limits = (wording.SOURCES[it.money.source] for it in summaries)
         name, limit = next(it for it in zip(names, limits, strict=True) if it[1])
@@ -44,11 +43,8 @@ def money_sentences(
     if not any(harms):
         yield f"Nothing failed or was late in {'any' if names[2:] else 'either'} run"
         return
-    if is_change:
-        before, after = summaries
-        if all(map(_is_conclusive, summaries)):
-            yield _effect(before, after)
-        yield "; ".join(filter(None, (f"{names[1]}: {_harm(after)}", extension(after.money))))
+    if is_change and all(map(_is_conclusive, summaries)):
+        yield _effect(*summaries)
     elif all(it == harms[0] for it in harms) and len(set(map(_harm, summaries))) == 1:
         yield f"In {'all' if names[2:] else 'both'} runs, {_harm(summaries[0])}"
     else:
@@ -82,7 +78,7 @@ def _effect(before: RunSummary, after: RunSummary) -> str:
         effect = "reduced one harm and increased another" if max(falls) > 0 else "made it worse"
         return f"The change {effect}"
     if not any(falls):
-        return "The change did not help"
+        return f"The change did not help: with it too, {_harm(after)}"
 
     def saved(by_asset: dict[str, int], harm: str) -> str:
         sums = {asset: Sum(1, fall) for asset, fall in by_asset.items() if fall}
@@ -91,5 +87,8 @@ def _effect(before: RunSummary, after: RunSummary) -> str:
     late = {asset: max(0, harmed[asset] - failed[asset]) for asset in harmed}
     loss = "staying unsold" if before.money.is_only_unsold else "failing"
     savings = ", and ".join(filter(None, (saved(failed, loss), saved(late, "being late"))))
-    is_partial = after.money.count("failed") or after.money.count("late")
-    return f"The change helped {'in part' if is_partial else 'fully'}: it saved {savings}"
+    if not (after.money.count("failed") or after.money.count("late")):
+        return f"The change helped fully: it saved {savings}"
+    if before.money.has_harm_by_faults and not after.money.has_harm_by_faults:
+        return f"The change saved {savings}; the remaining harm also occurs without the faults"
+    return f"The change helped in part: it saved {savings}"

@@ -42,7 +42,7 @@ def in_words(
     settings: Sequence[tuple[str, ...]],
     wordings: Sequence[Settings] = (),
 ) -> str:
-    """Tells the first run's story, the differing settings and the result, in a line each. Each
+    """Tells the result in money, the differing settings and the stories, in a line each. Each
     item of ``settings`` is a path followed by its value in each run."""
     wordings = wordings or [Settings()] * len(names)
     changes = _changes(settings)
@@ -53,15 +53,30 @@ def in_words(
     contrasts = list(_contrasts(summaries))
     clauses = [f"{name}: {', '.join(own)}" for name, *own in zip(names, *contrasts, strict=True)]
     service = ["; ".join(clauses)] if contrasts else [] if money else ["Users were served alike"]
-    story, opening = story_of(summaries[0], parties=wordings[0].parties), ""
-    if is_related and (story.faults or is_change):
-        opening = f"{names[0]}: {' '.join(sentences_of(story))}"
     leaves = [leaf for part in changes.values() for leaf in part]
     cause = "These are runs of different scenarios"
     if is_related:
         cause = _differing(summaries, leaves, wordings, is_change=is_change)
-    lines = (". ".join(line) + "." for line in ([cause], money, service) if line)
-    return "\n".join(filter(None, (opening, *lines)))
+    result, change, rest = (
+        ". ".join(line) + "." * bool(line) for line in (money, [cause], service)
+    )
+    stories = _stories(names, summaries, wordings, is_change=is_change) if is_related else ()
+    return "\n".join(filter(None, (result, change, *stories, rest)))
+
+
+def _stories(
+    names: Sequence[str],
+    summaries: Sequence[RunSummary],
+    wordings: Sequence[Settings],
+    *,
+    is_change: bool,
+) -> Iterator[str]:
+    """Yields the story of the first run and, after a change, that of the second."""
+    first, second = (story_of(summaries[n], parties=wordings[n].parties) for n in (0, 1))
+    if first.faults or is_change:
+        yield f"{names[0]}: {' '.join(sentences_of(first))}"
+    if is_change:
+        yield f"{names[1]}: {' '.join(sentences_of(second))}"
 
 
 def _safety(summary: RunSummary) -> str:

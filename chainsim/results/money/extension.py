@@ -74,7 +74,10 @@ def _needed(extension: Extension, failed: int) -> str:
     if extension.kind == "unknown":
         return "the run ended too early to tell what extension would have been needed"
     if extension.settled:
-        return f"an extension of {length} saves only {extension.settled:,} of the {rows}"
+        return (
+            f"only {extension.settled:,} of the {rows} can be saved by any extension; "
+            f"{length} is enough for that"
+        )
     return f"no extension up to midnight would have saved the {rows}"
 
 

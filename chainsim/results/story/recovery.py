@@ -35,7 +35,10 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     state: State = "serving"
     """The state that best explains the longest outage."""
     is_over: bool = True
-    """False if the run ends in an outage."""
+    """False if the run ends in an outage, or has ``unopened_days``."""
+    unopened_days: int = 0
+    """The business days that closed before the ledger had opened them. Each ends an outage, though
+    service has not resumed."""
     is_out_of_hours: bool = False
     """Whether all outages began and ended while the market was closed."""
     is_observed: bool = True
@@ -58,13 +61,15 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
             excess = long_duration(self.longest_us - RESUMPTION_US)
             margin = f"{'' if self.is_over else 'at least '}{excess} too late"
         elif self.resumed_in_time and not self.outages:
-            margin = "they never stopped"
+            margin = "the shared network never stopped"
         if self.completed and self.has_other_breaches:
             scope = "apart from what also fails or is late without the faults"
         elif self.completed and self.is_extended:
             scope = "after the regular close"
         elif self.completed is False and self.is_only_unsold:
             scope = "a planned issue fell short; nothing else failed or was late"
+        elif self.completed is False:
+            scope = "not in full by the close and all deadlines"
         return (
             Objective("Operations resumed within two hours", self.resumed_in_time, margin),
             Objective("The day's settlement was completed", self.completed, scope),
@@ -77,7 +82,13 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     service, money, outages = summary.service, summary.money, interruptions(summary)
     longest = max(outages, key=lambda outage: outage.length_us, default=None)
     longest_us = longest.length_us if longest else 0
-    is_over = all(outage.is_over for outage in outages)
+    last_periods = (outage.periods[-1] for outage in outages)
+    unopened_days = sum(
+        period.reason.kind == "day-not-opened"
+        and not service.counted_us(period.until_us, period.until_us + 1)
+        for period in last_periods
+    )
+    is_over = all(outage.is_over for outage in outages) and not unopened_days
     is_observed = bool(service.periods) and all(it.state != "unknown" for it in service.periods)
     is_sound = summary.ended in ("settled", "duration") and "safety" not in outcome.violated
     is_waiting = "open" in outcome.concerns or any(it.still_open for it in money.impacts)
@@ -92,6 +103,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         longest_us=longest_us,
         state=longest.origin.state if longest else "serving",
         is_over=is_over,
+        unopened_days=unopened_days,
         is_out_of_hours=all(while_closed(service, outage) for outage in outages),
         is_observed=is_observed,
         has_real_days=summary.clock.is_real,

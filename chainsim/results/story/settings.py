@@ -90,7 +90,7 @@ class Settings:
     def _entry(self, array: str, index: int, entry: Raw) -> str:
         kind, id_ = _SINGULARS.get(array, array.removesuffix("s")), entry.get("id")
         if id_ and kind in ("party", "validator"):
-            return self.node(id_)
+            return self.node(id_) + "'s validator" * (kind == "validator")
         if not id_:
             detail = entry.get("kind") or self.node(entry.get("dealer", ""))
             return f"{kind} {index + 1}" + (f" ({detail})" if detail else "")

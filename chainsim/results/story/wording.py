@@ -18,7 +18,7 @@ from chainsim.results.service.periods import State
 from chainsim.results.story.facts import Story
 from chainsim.results.story.recovery import RESUMPTION_US, Recovery
 from chainsim.text.prose import MAX_NAMED, first_few, listed, sentences
-from chainsim.text.quantities import long_duration
+from chainsim.text.quantities import long_duration, plural
 
 _ROUNDING_US: Final = 30_000_000
 """An excess below this is lost when a duration is rounded to minutes."""
@@ -143,6 +143,8 @@ def _recovered(story: Story, has_objectives: bool) -> str:
 def _service(recovery: Recovery) -> str:
     if not recovery.outages:
         return "the network kept serving" if recovery.is_observed else "availability is unknown"
+    if recovery.unopened_days:
+        return f"{plural(recovery.unopened_days, 'business day')} passed without being opened"
     length = long_duration(recovery.longest_us)
     if not recovery.is_over:
         since = f", after {length}" if recovery.outages == 1 else ""

@@ -25,17 +25,20 @@ def run():
 
 def test_an_unchanged_loss_leads_also_if_the_run_was_renamed(run):
     before = run(failed=4_00)
-    story, *rest = in_words("ab", [before, replace(before, scenario="b")], CHANGE).splitlines()
+    result, change, story, after = in_words(
+        "ab", [before, replace(before, scenario="b")], CHANGE
+    ).splitlines()
     assert "was down" in story
     assert "4.00 EUR failed to settle" in story
-    assert rest[0] == "Changed: the calendar extension from none to 1 h."
-    assert rest[1].startswith("The change did not help. b: 4.00 EUR failed to settle")
+    assert change == "Changed: the calendar extension from none to 1 h."
+    assert result.startswith("The change did not help: with it too, 4.00 EUR failed to settle")
+    assert after[1:] == story[1:]
 
 
 @pytest.mark.parametrize(
     ("before", "after", "start"),
     [
-        ({"failed": 4_00}, {}, "The change helped fully: it saved 4.00 EUR from failing. b: no"),
+        ({"failed": 4_00}, {}, "The change helped fully: it saved 4.00 EUR from failing."),
         (
             {"failed": 4_00},
             {"late": 4_00},
@@ -44,17 +47,22 @@ def test_an_unchanged_loss_leads_also_if_the_run_was_renamed(run):
         (
             {"late": 4_00},
             {"late": 1_00},
-            "The change helped in part: it saved 3.00 EUR from being late. b: 1.00 EUR",
+            "The change helped in part: it saved 3.00 EUR from being late.",
         ),
         ({"late": 4_00}, {"failed": 4_00}, "The change made it worse."),
         ({"late": 4_00}, {"failed": 1_00}, "The change reduced one harm and increased another."),
         ({"failed": 10**14}, {"failed": 10**14 + 1}, "The change made it worse."),
-        ({"failed": 4_00}, {"open": 4_00}, "b: 4.00 EUR remained open"),
+        ({"failed": 4_00}, {"open": 4_00}, "a: 4.00 EUR failed to settle"),
+        (
+            {"late": 4_00, "failed": 1_00, "failed_anyway": 1_00},
+            {"failed": 1_00, "failed_anyway": 1_00},
+            "The change saved 4.00 EUR from being late; the remaining harm also occurs without",
+        ),
         ({}, {}, "Nothing failed or was late in either run."),
     ],
 )
 def test_a_change_helped_only_if_no_harm_rose_and_nothing_is_open(run, before, after, start):
-    assert in_words("ab", [run(**before), run(**after)], CHANGE).splitlines()[2].startswith(start)
+    assert in_words("ab", [run(**before), run(**after)], CHANGE).splitlines()[0].startswith(start)
 
 
 def test_another_seed_or_an_earlier_end_is_no_remedy(run):

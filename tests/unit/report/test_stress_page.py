@@ -52,10 +52,10 @@ def text_of(ranking):
 def test_page_has_the_question_the_remedy_the_worst_outage_and_the_assumptions(rows):
     text = text_of(ranked(rows))
     for part in (
-        "4 simulated runs on 2 targets, with the city of <b>v1 set to North or West",
+        "4 simulated runs on 2 targets, with the city of <b>v1's validator set to North or West",
         "the target was down for 3 h",
         "North North 0 13,700.00 2 of 2 West North 0 6,500.00 2 of 2",
-        "the worst case is mildest with the city of <b>v1 set to West",
+        "the worst case is mildest with the city of <b>v1's validator set to West",
         "birch none 8,000.00",
         "Principle 17",
         "within two hours: yes in 3, no in 1.",
@@ -89,7 +89,7 @@ def test_a_setting_is_called_mildest_only_if_all_runs_are_known(rows):
 
 def test_a_setting_without_harm_has_no_worst_case(rows):
     grid = StressTables(ranked([costing(rows[0], late=9), costing(rows[1])]), "EUR").alternatives()
-    assert grid.labels == [("city of <b>v1", "North", "West"), ("target", "North", "-")]
+    assert grid.labels == [("city of <b>v1's validator", "North", "West"), ("target", "North", "-")]
     assert grid.notes[0].endswith("West, failed and late value is zero in every outage tested.")
 
 

@@ -182,3 +182,12 @@ def test_a_failed_bound_gives_the_margin_that_rounding_hides():
         "6, which is 4 too few",
         "2 h, which is 100 ms too long",
     ]
+
+
+@pytest.mark.slow
+def test_the_close_of_a_day_that_was_never_opened_is_no_resumption():
+    fault = {"kind": "crash", "node": "cb", "at": "2027-05-03T16:00:00", "for": "100h"}
+    run = chainsim.run(AUCTION, {"faults": [fault], "duration": "2027-05-04T20:00:00"})
+    story = story_of(run.summary)
+    assert (story.recovery.unopened_days, story.recovery.resumed_in_time) == (1, False)
+    assert "resumed" not in " ".join(sentences_of(story))
