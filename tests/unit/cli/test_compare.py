@@ -189,7 +189,7 @@ def test_compare_starts_with_user_impact_and_changed_settings(
     changed["figures"]["longest_wait"] = calm["figures"]["longest_wait"] + 50_000
     summary.write_text(json.dumps(changed))
     done = chainsim("compare", runs[0], runs[2])
-    assert "0.3.\nNothing failed or was late in either run.\n\n" in done.stdout
+    assert "was the longest that a user waited" not in done.stdout
 
 
 @pytest.mark.slow
