@@ -1,27 +1,31 @@
 """Parses the repository's Markdown pages and runs their examples.
 
-- A ``console`` block holds commands (``$ chainsim …``), each followed by all that it prints. They
-  run in order, in one new folder per page.
+- A ``console`` block holds commands (``$ chainsim …``), each followed by what it prints on a
+  terminal of 80 columns. They run in order, in one new folder per page. A line ``...`` stands for
+  lines that the page leaves out.
 - A ``toml`` block that begins with ``schema`` is a whole scenario: it is saved as NAME.toml in that
-  folder before the first command.
+  folder before the first command. One that begins with ``# Add to NAME.toml`` is appended to that
+  file, for the commands below it.
 - An ``sh`` block holds commands that are only parsed: names, arguments and options must exist. An
   indented line continues the one above it.
 - Between ``<!-- generated: NAME -->`` and ``<!-- end -->`` stands what ``GENERATED`` makes.
 
-Wall-clock times, and how the program was called, are all that may differ.
+Wall-clock times are all that may differ.
 """
 
 from __future__ import annotations
 
 import os
+import pty
 import re
 import subprocess
 import sys
 import tomllib
 from collections.abc import Iterator
+from contextlib import suppress
+from difflib import SequenceMatcher
 from functools import cache
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from scenarios import loader
@@ -39,10 +43,8 @@ PROGRESS = re.compile(
 )
 WALL = re.compile(r"^ *(.* simulated in )\d+\.\d s", re.MULTILINE)
 """Matches the wall time, and the indentation of its centred line, which depends on it."""
-LONG_CALL = ".venv/bin/python -m chainsim "
-
-MAKE = {"make run": "chainsim run sovereign-day"}
-"""The command behind each make target; a test compares it with the Makefile."""
+ADDITION = re.compile(r"# Add to (\S+\.toml)\n")
+GAP = "...\n"
 
 
 class Block(NamedTuple):
@@ -87,9 +89,31 @@ def listed(block: str) -> list[str]:
 
 
 def comparable(output: str) -> str:
-    """Normalises output by removing wall times and the program's path."""
-    output = WALL.sub(r"\1… s", output.replace(LONG_CALL, "chainsim "))
+    """Normalises output by removing wall times."""
+    output = WALL.sub(r"\1… s", output)
     return "\n".join(line.rstrip() for line in output.strip("\n").splitlines())
+
+
+def excerpt(output: str, shown: str) -> str:
+    """Cuts ``output`` down to the passages that a page has ``shown`` between its gaps.
+
+    A passage keeps its number of lines, and is taken from where the output resembles it most. So
+    the result equals ``shown`` only if the output has each passage, in order.
+    """
+    first, *others = re.split(f"^{re.escape(GAP)}", shown, flags=re.MULTILINE)
+    if not others:
+        return output
+    lines, done = output.splitlines(keepends=True), first.count("\n")
+    passages = ["".join(lines[:done])]
+    for passage in others[:-1]:
+        length = passage.count("\n")
+        windows = ["".join(lines[at : at + length]) for at in range(done, len(lines))] or [""]
+        scores = [SequenceMatcher(None, passage.split(), text.split()).ratio() for text in windows]
+        best = scores.index(max(scores))
+        passages.append(windows[best])
+        done += best + length
+    last = lines[max(done, len(lines) - others[-1].count("\n")) :]
+    return GAP.join([*passages, "".join(last)])
 
 
 class Session:
@@ -120,35 +144,29 @@ class Session:
                 (self.folder / f"{name}.toml").write_text(block.text, encoding="utf-8")
 
     def run(self, command: str) -> str:
-        """Runs a command or make target and returns its output as a page shows it."""
-        target = command.partition(" | ")[0]
-        if target in MAKE:
-            output = self.shell("cat" + command.removeprefix(target), _output_of(target))
-        else:
-            output = self.shell(command)
+        """Runs a command and returns its output as a page shows it."""
+        output = self.shell(command)
         lines = (line.rstrip() for line in output.strip("\n").splitlines())
-        text = "".join(f"{line}\n" for line in lines)
-        return text.replace(" chainsim replay ", f" {LONG_CALL}replay ") if target in MAKE else text
+        return "".join(f"{line}\n" for line in lines)
 
-    def shell(self, command: str, stdin: str = "") -> str:
-        """Runs a shell command and returns stdout and stderr without progress lines."""
-        done = subprocess.run(
+    def shell(self, command: str) -> str:
+        """Runs a shell command on a terminal, and returns its output without progress lines."""
+        screen, terminal = pty.openpty()
+        output = b""
+        with subprocess.Popen(
             ["sh", "-c", command],
             cwd=self.folder,
             env=self.environment,
-            input=stdin.encode(),
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            check=False,
-        )
-        return PROGRESS.sub("", done.stdout.decode())
-
-
-@cache
-def _output_of(target: str) -> str:
-    """Runs a make target's command in a temporary folder and caches the output."""
-    with TemporaryDirectory() as folder:
-        return Session(Path(folder)).shell(MAKE[target])
+            stdin=subprocess.DEVNULL,
+            stdout=terminal,
+            stderr=terminal,
+        ):
+            os.close(terminal)
+            # Linux reports the end of a terminal's output as an error.
+            with suppress(OSError), os.fdopen(screen, "rb", buffering=0) as reader:
+                while chunk := reader.read(65536):
+                    output += chunk
+        return PROGRESS.sub("", output.decode().replace("\r\n", "\n"))
 
 
 def replayed(page: str, folder: Path, skipped: tuple[str, ...] = ()) -> str:
@@ -158,12 +176,15 @@ def replayed(page: str, folder: Path, skipped: tuple[str, ...] = ()) -> str:
     session.save_scenarios(page)
     result, done = "", 0
     for block in blocks(page):
+        if addition := ADDITION.match(block.text):
+            with (folder / addition[1]).open("a", encoding="utf-8") as scenario:
+                scenario.write(block.text)
         if block.language != "console":
             continue
         text = ""
         for step in steps(block.text):
             is_skipped = any(words in step.command for words in skipped)
-            now = step.output if is_skipped else session.run(step.command)
+            now = step.output if is_skipped else excerpt(session.run(step.command), step.output)
             same = comparable(now) == comparable(step.output)
             text += f"$ {step.command}\n" + (step.output if same else now)
         result += page[done : block.start] + text

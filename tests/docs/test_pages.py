@@ -22,13 +22,13 @@ from scenarios.schema import Consensus
 from tests.cases import sized
 from tests.docs.generated import GENERATED
 from tests.docs.pages import (
-    MAKE,
     PAGES,
     ROOT,
     SECTION,
     Session,
     blocks,
     comparable,
+    excerpt,
     listed,
     replayed,
     steps,
@@ -56,13 +56,10 @@ SLOW = {
 LONG_COMMANDS = sized(
     (
         "--limit",
-        "report @last",
         "--vary consensus.",
         "--vary 'workload",
-        "city=warsaw,krakow",
-        "coupon-day-partition",
+        "--chart poland.html",
         "halt_alone_never",
-        'for="6h"',
     ),
     (),
 )
@@ -147,11 +144,17 @@ def targets() -> set[str]:
     return set(re.findall(r"^([\w/-]+):", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE))
 
 
-def test_makefile_targets_run_the_commands_that_the_docs_tests_run_in_their_place() -> None:
-    makefile = (ROOT / "Makefile").read_text("utf-8")
-    for target, command in MAKE.items():
-        recipe = makefile.split(f"\n{target.removeprefix('make ')}:", 1)[1].split("\n\n")[0]
-        assert f"-m {command} " in recipe
+def test_make_run_runs_the_scenario_whose_output_the_manual_shows() -> None:
+    command = "chainsim run sovereign-day"
+    recipe = (ROOT / "Makefile").read_text("utf-8").split("\nrun:", 1)[1].split("\n\n")[0]
+    assert f"-m {command} " in recipe
+    assert command in shell_lines(ROOT / "docs/guides/results.md")
+
+
+@every_page
+def test_examples_do_not_filter_the_output_of_chainsim(page: Path) -> None:
+    filtered = re.compile(r"chainsim .*\| (sed|grep|head|tail)\b")
+    assert not [line for line in shell_lines(page) if filtered.match(line)]
 
 
 @every_page
@@ -279,6 +282,26 @@ def test_transcript_comparison_ignores_wall_time_but_not_virtual_time() -> None:
     slow = "  seed 1 · 103 s simulated in 10.1 s · digest 2e18   \n"
     assert comparable(quick) == comparable(slow)
     assert comparable(quick) != comparable(slow.replace("103", "104"))
+
+
+@pytest.mark.parametrize(
+    ("shown", "is_current"),
+    [
+        ("a 1\n...\nc 3\n...\n", True),
+        ("...\nd 4\n", True),
+        ("...\nb 9\n...\n", False),
+        ("...\nc 3\n...\nb 2\n...\n", False),
+        ("b 2\n...\n", False),
+        ("...\nc 3\n", False),
+        ("a 1\n", False),
+    ],
+)
+def test_excerpt_matches_only_passages_in_their_true_places(shown: str, is_current: bool) -> None:
+    assert (excerpt("a 1\nb 2\nc 3\nd 4\n", shown) == shown) is is_current
+
+
+def test_examples_run_on_a_terminal(tmp_path: Path) -> None:
+    assert Session(tmp_path).run("test -t 1 && echo terminal") == "terminal\n"
 
 
 def _empty(parent: Path) -> Path:
