@@ -141,7 +141,7 @@ def e_calendar() -> str:
 
 
 def e_cap() -> str:
-    """an issue that would exceed the programme, or the series' limit"""
+    """an issue that would exceed the programme, or the series' limit; a full queue"""
     desk = Desk(with_policies(programme_cap_cents=125_000_000))
     return _send(desk, samples.settle_auction(desk))
 
