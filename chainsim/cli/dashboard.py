@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 
 def speed_of(text: str | None, *, live: bool) -> int | None:
     """Parses ``--speed`` into thousandths of real time; None is unlimited. Raises ``Refused``."""
-    from chainsim.dashboard.pacing import NORMAL, BadSpeed, parse_speed
+    from chainsim.dashboard.pacing import AUTOMATIC, BadSpeed, parse_speed
 
     if text is None:
-        return NORMAL
+        return AUTOMATIC
     if not live:
         raise Refused("--speed requires --live")
     try:

@@ -48,7 +48,9 @@ verbose: Final[Decorator] = click.option(
     help="Print the full output on a terminal too; piped output always has it.",
 )
 speed: Final[Decorator] = click.option(
-    "--speed", metavar="X", help="With --live: virtual seconds per second, or max.  [default: 1]"
+    "--speed",
+    metavar="X",
+    help="With --live: virtual seconds per second, or max.  [default: 1; automatic in real days]",
 )
 junit: Final[Decorator] = click.option(
     "--junit", metavar="FILE", type=FILE, help="Also write the results as JUnit XML, for CI."

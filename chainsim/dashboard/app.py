@@ -21,18 +21,20 @@ from chainsim.dashboard.live_faults import (
     LiveFault,
     Refused,
     behaviours_for,
+    market_faults,
 )
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.margin import cut_off, groups
 from chainsim.dashboard.pacing import show_speed
 from chainsim.dashboard.panels.detail import detail
-from chainsim.dashboard.panels.footer import REAL_LACKS, footer, help_rows, menu_rows
+from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS, footer, help_rows, menu_rows
 from chainsim.dashboard.player import Player
 from chainsim.dashboard.probe import take_probe
 from chainsim.dashboard.prompt import Prompt
 from chainsim.dashboard.rows import Row, cells, in_protocol_terms, row, span
 from chainsim.dashboard.scene import Collector, Scene, Statement, properties, statements
 from chainsim.dashboard.screen import Cell, FrameHistory
+from chainsim.text.names import shown_node
 
 IMMEDIATE_KEYS: Final = ("q", " ", "escape")
 """Keys that are handled during a seek instead of being queued."""
@@ -70,6 +72,8 @@ class App:
         self._collector: Final = Collector()
         self._panels: Final = panels.PanelCache()
         self._history: Final = FrameHistory()
+        self._shows_market = run.model.info.has_market and run.model.info.clock.is_real
+        self._party = min(run.simulation.context.clients, default="")
         self._selected = 0
         self._overlay = ""
         self._page = 0
@@ -84,9 +88,16 @@ class App:
 
     def tick(self, deadline_ns: int) -> None:
         """Advances the run until ``deadline_ns`` at the latest, then handles queued keys."""
+        if self._holds_clock():
+            self.player.start()
+            return
         self.player.tick(deadline_ns)
         while self._typed_ahead and self.run.goal is None:
             self.press(self._typed_ahead.popleft())
+
+    def _holds_clock(self) -> bool:
+        """Whether the automatic pace waits, since hours would pass as the user reads or types."""
+        return bool(self.player.auto and self.run.goal is None and (self._overlay or self._prompt))
 
     def say(self, text: str) -> None:
         """Shows a temporary message in the footer."""
@@ -110,6 +121,10 @@ class App:
             self._page += PAGE_STEPS[key]
         elif self._overlay == "menu":
             self._choose(key)
+        elif key == "tab" and self._unavailable(key):
+            self.say("only a simulation with assets has a market view")
+        elif self._shows_market and key in MARKET_LACKS:
+            self.say("this key belongs to the consensus view: press Tab first")
         elif self._unavailable(key):
             self.say("a real network can't be paused or rewound; only a simulation can")
         elif key in KEYS:
@@ -118,6 +133,8 @@ class App:
             self._escape()
 
     def _unavailable(self, key: str) -> bool:
+        if key == "tab":
+            return not self.run.model.info.has_market
         return self.run.REAL and key in REAL_LACKS
 
     def _escape(self) -> None:
@@ -135,8 +152,16 @@ class App:
             self.leaving = True
 
     def select(self, step: int) -> None:
-        """Selects the next (1) or previous (-1) validator."""
-        self._selected = (self._selected + step) % len(self.run.model.info.nodes)
+        """Selects the next (1) or previous (-1) validator or party."""
+        if not self._shows_market:
+            self._selected = (self._selected + step) % len(self.run.model.info.nodes)
+        elif clients := list(self.scene().market.parties):
+            self._party = clients[(clients.index(self._party) + step) % len(clients)]
+
+    def switch_view(self) -> None:
+        """Changes between the market view and the consensus view."""
+        self._shows_market, self._overlay = not self._shows_market, ""
+        self._history.forget(0)
 
     def scroll(self, lines: int) -> None:
         """Scrolls the event log towards older events, or newer ones if ``lines`` is negative."""
@@ -167,6 +192,9 @@ class App:
         if not self._forbidden():
             self._menu, self._overlay, self._page = live_faults, "menu", 0
 
+    def open_faults(self) -> None:
+        self.open_menu(market_faults(self.run.scenario) if self._shows_market else LIVE_FAULTS)
+
     def open_behaviours(self) -> None:
         """Opens the menu of the Byzantine behaviours that apply to the protocol."""
         if behaviours := behaviours_for(self.run.model.info.protocol):
@@ -181,7 +209,7 @@ class App:
                 self.switch(choice)
 
     def switch(self, choice: LiveFault) -> None:
-        """Starts or ends a fault on the selected validator."""
+        """Starts or ends a fault on the selected validator or party, or on a city."""
         if self._forbidden():
             return
         self._history.forget(self.run.now_us + 1)
@@ -191,6 +219,8 @@ class App:
             self.say(str(error))
 
     def _node(self) -> str:
+        if self._shows_market and self._party:
+            return self._party
         return self.run.model.info.nodes[self._selected].id
 
     def undo(self) -> None:
@@ -261,7 +291,7 @@ class App:
         if panel == "detail":
             rows = detail(self.run.simulation.world, self._node(), width, height)
         elif panel == "menu":
-            rows = menu_rows(self._menu, self._node(), width, height, self._page)
+            rows = menu_rows(self._menu, shown_node(self._node()), width, height, self._page)
         else:
             keys = [(key, entry.help) for key, entry in KEYS.items() if not self._unavailable(key)]
             rows = help_rows(keys, width, height, self._page, scene.info.protocol)
@@ -274,7 +304,10 @@ class App:
         sides = groups(
             [node.id for node in probe.nodes if node.up], probe.cut(), run.model.committee
         )
-        reading, service = self._collector.reading(run, is_idle=player.idle()), run.service()
+        outside = cut_off(sides, run.model.committee)
+        service, is_idle = run.service(), player.idle()
+        has_figures = run.over or not self._shows_market
+        reading = self._collector.reading(run, outside, is_idle=is_idle, is_shown=has_figures)
         verdict = statements(run.result) if run.result else []
         verdict += [self._replay(run)] if self._replay else []
         message = self._message if wall_clock.now_ns() < self._message_until_ns else ""
@@ -284,7 +317,7 @@ class App:
             probe=probe,
             margin=self._collector.margin(run, probe),
             groups=sides,
-            cut_off=cut_off(sides, run.model.committee),
+            cut_off=outside,
             ledger=self._collector.ledger_status(run),
             properties=properties(run),
             service=service,
@@ -293,7 +326,11 @@ class App:
             now_us=run.now_us,
             mode=player.mode(),
             speed="in real time" if run.REAL else show_speed(player.pace.speed),
-            selected=self._selected,
+            stretch="waiting for you" if self._holds_clock() else player.stretch,
+            read_market=lambda: self._collector.market(run).for_frame(outside, is_idle=is_idle),
+            shows_market=self._shows_market,
+            party=self._party,
+            selected=-1 if self._shows_market else self._selected,
             filter=self._filter,
             log_back=self._log_back,
             footer=message if self._prompt is None else str(self._prompt),
@@ -322,28 +359,32 @@ class Key(NamedTuple):
 
 KEYS: Final[dict[str, Key]] = {
     " ": Key(lambda app: app.player.toggle_pause(), "pause or continue"),
+    "tab": Key(App.switch_view, "switch between the market and the consensus view"),
     ".": Key(lambda app: app.player.step_event(), "run one event"),
     ">": Key(lambda app: app.player.step_block(), "run to the next block"),
     "+": Key(lambda app: app.player.change_speed(1), "faster"),
     "-": Key(lambda app: app.player.change_speed(-1), "slower"),
     "g": Key(App.ask_time, "go to a time; going back executes the run again"),
     "n": Key(
-        lambda app: app.player.next_notable(), "run to the next fault, view change or violation"
+        lambda app: app.player.next_notable(),
+        "run to the next fault, view change, violation or market event",
     ),
     "p": Key(lambda app: app.player.previous_notable(), "go back to the previous such event"),
     "k": Key(App.ask_breakpoint, "set a breakpoint (empty: clear it)"),
-    "up": Key(lambda app: app.select(-1), "select the previous validator"),
-    "down": Key(lambda app: app.select(1), "select the next validator"),
-    "left": Key(lambda app: app.select(-1), "select the previous validator"),
-    "right": Key(lambda app: app.select(1), "select the next validator"),
+    "up": Key(lambda app: app.select(-1), "select the previous validator or party"),
+    "down": Key(lambda app: app.select(1), "select the next validator or party"),
+    "left": Key(lambda app: app.select(-1), "select the previous validator or party"),
+    "right": Key(lambda app: app.select(1), "select the next validator or party"),
     "enter": Key(
         lambda app: app.toggle("detail"),
         "log, certificates, timers and mempool of the selected validator",
     ),
-    "c": Key(lambda app: app.switch(CRASH), "crash the selected validator, or restart it"),
-    "i": Key(lambda app: app.switch(ISOLATE), "isolate the selected validator, or reconnect it"),
+    "c": Key(lambda app: app.switch(CRASH), "crash the selected validator or party, or restart it"),
+    "i": Key(
+        lambda app: app.switch(ISOLATE), "isolate the selected validator or party, or reconnect it"
+    ),
     "b": Key(App.open_behaviours, "make the selected validator Byzantine (menu)"),
-    "f": Key(lambda app: app.open_menu(LIVE_FAULTS), "other faults (menu)"),
+    "f": Key(App.open_faults, "other faults; in the market view, of a whole city (menu)"),
     "u": Key(App.undo, "undo the last injected fault"),
     "w": Key(App.write, "save the run, with your faults, as a scenario file"),
     "/": Key(App.ask_filter, "filter the events (empty: important events only)"),

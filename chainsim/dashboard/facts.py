@@ -15,7 +15,7 @@ from consensus.types import Committee, Digest, NodeId, Sequence, View
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
-from scenarios.genesis import merged
+from scenarios.genesis import has_assets, merged
 from scenarios.party_names import obscured_names
 from scenarios.schema import Validator, ledger_nodes
 
@@ -40,6 +40,8 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     """(account, asset, partition) -> minor units at genesis."""
     party_names: Mapping[str, str] = {}
     """By id, the names that the ids of parties don't spell."""
+    has_market: bool = False
+    """Whether the run is a simulation with assets, and so has a market view."""
 
     @property
     def ids(self) -> tuple[NodeId, ...]:
@@ -105,6 +107,7 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
         faults=planned(scenario.faults, given),
         opening=context.opening,
         party_names=obscured_names(merged(scenario).parties),
+        has_market=has_assets(scenario) and simulation.world.KIND == "simulated",
     )
 
 

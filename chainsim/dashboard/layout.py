@@ -1,7 +1,8 @@
 """Places the panels according to the terminal size.
 
 There is one column up to 109 cells, two up to 169, and three beyond. Earlier panels in a column get
-their preferred height first; the panel marked ``GROWS`` takes the remaining rows.
+their preferred height first; the panel marked ``GROWS`` takes the remaining rows. The market view
+has one column, and from 160 cells on the consensus panels beside it.
 """
 
 from __future__ import annotations
@@ -20,6 +21,11 @@ SERVICE_ROWS: Final = 16
 """The height from which the status lines include the service timeline and blocking validators."""
 TWO_COLUMNS: Final = 110
 THREE_COLUMNS: Final = 170
+BOTH_VIEWS: Final = 160
+MARKET_SERVICE_ROWS: Final = 30
+"""Replaces ``SERVICE_ROWS`` in the market view, whose lists need the space."""
+CHAIN_ROWS: Final = 6
+"""The height of the panel of blocks in a run with assets."""
 GROWS: Final = 0
 FIGURE_CELLS: Final = 240
 """The width, in terminal cells, needed to show all rows of figures side by side."""
@@ -45,16 +51,22 @@ def arrange(width: int, height: int, scene: Scene, overlay: str = "") -> list[Pl
     ``overlay`` replaces every panel below the status lines.
     """
     answers = min(4 + len(verdict_rows(scene, width)), height - 3)
-    if height >= SERVICE_ROWS:
+    if height >= (MARKET_SERVICE_ROWS if scene.shows_market else SERVICE_ROWS):
         answers += 1 + len(blocker_lines(scene, width))
-        answers += min(height // 10 - 1, -(-FIGURE_CELLS // width))
+        if not scene.shows_market:
+            answers += min(height // 10 - 1, -(-FIGURE_CELLS // width))
     places = [Place("header", 0, 0, width, 1), Place("answers", 0, 1, width, answers)]
     top, rows = 1 + answers, height - 2 - answers
     if overlay:
         return [*places, Place(overlay, 0, top, width, rows)]
-    if width < TWO_COLUMNS:
-        return places + _column(_single(scene, rows), 0, top, width, rows)
-    if width < THREE_COLUMNS:
+    if scene.shows_market and width < BOTH_VIEWS:
+        columns = [(_market(scene, rows), width)]
+    elif scene.shows_market:
+        right = max(79, width * 45 // 100)
+        columns = [(_market(scene, rows), width - right - 1), (_consensus(scene), right)]
+    elif width < TWO_COLUMNS:
+        columns = [(_single(scene, rows), width)]
+    elif width < THREE_COLUMNS:
         left = max(79, width * 3 // 5)
         columns = [(_left(scene), left), (_right(scene), width - left - 1)]
     else:
@@ -96,6 +108,37 @@ def _fault_rows(scene: Scene) -> int:
     return len(scene.info.faults) * (1 + scene.info.clock.is_real)
 
 
+def _market(scene: Scene, rows: int) -> list[PanelSize]:
+    """The panels of the market view. The list of what is due grows while items are held up."""
+    return [
+        ("due", max(3, rows // (3 if scene.market.held else 5)), 3),
+        ("activity", GROWS, 4),
+        ("parties", 1 + max(1, min(len(scene.market.parties), rows // 5)), 2),
+        ("day", rows // 4 if rows >= 28 else 3, 2),
+    ]
+
+
+def _consensus(scene: Scene) -> list[PanelSize]:
+    """The consensus panels that stand beside the market view."""
+    n = len(scene.info.nodes)
+    validators, _, views, log = _left(scene)
+    return [
+        validators,
+        ("slots", 5, 4),
+        views,
+        ("timeline", 2 + _fault_rows(scene), 3),
+        _folded_checks(scene),
+        log,
+        ("network", n + 5, n + 5),
+        ("chain", CHAIN_ROWS, 4),
+    ]
+
+
+def _folded_checks(scene: Scene) -> PanelSize:
+    """One row for all passing checks, and four for each violated one."""
+    return "properties", 2 + 4 * sum(bool(check.breaches) for check in scene.properties), 2
+
+
 def _single(scene: Scene, rows: int) -> list[PanelSize]:
     """The panels and their heights in the one-column layout; more ``rows`` allow more panels."""
     n = len(scene.info.nodes)
@@ -123,28 +166,30 @@ def _left(scene: Scene) -> list[PanelSize]:
 
 def _right(scene: Scene) -> list[PanelSize]:
     n = len(scene.info.nodes)
+    lower = [("money", 10, 5), ("properties", 5, 3), ("chain", GROWS, 3)]
+    if scene.info.has_market:
+        lower = [("money", GROWS, 5), _folded_checks(scene), ("chain", 3, 3)]
     return [
         ("network", n + 5, min(n + 5, 12)),
         ("timeline", 2 + _fault_rows(scene), 3),
         ("finality", 5, 5),
-        ("money", 10, 5),
-        ("properties", 5, 3),
-        ("chain", GROWS, 3),
+        *lower,
     ]
 
 
 def _middle(scene: Scene) -> list[PanelSize]:
     n = len(scene.info.nodes)
+    lower = [("chain", GROWS, 6)]
+    if scene.info.has_market:
+        lower = [("chain", CHAIN_ROWS, CHAIN_ROWS), ("activity", GROWS, 4)]
     return [
         ("network", n + 5, min(n + 5, 12)),
         ("timeline", 3 + _fault_rows(scene), 3),
         ("finality", 6, 5),
-        ("chain", GROWS, 6),
+        *lower,
     ]
 
 
 def _far_right(scene: Scene) -> list[PanelSize]:
-    return [
-        ("properties", 1 + max(3, len(scene.properties)), 4),
-        ("money", GROWS, 10),
-    ]
+    listed = ("properties", 1 + max(3, len(scene.properties)), 4)
+    return [_folded_checks(scene) if scene.info.has_market else listed, ("money", GROWS, 10)]

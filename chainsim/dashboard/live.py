@@ -92,7 +92,7 @@ class Watcher:
             deadline_ns = min(next_frame_ns, wall_clock.now_ns() + SLICE_NS)
             app.tick(deadline_ns)
             left_ns = next_frame_ns - wall_clock.now_ns()
-            if app.player.unpaced() or left_ns <= 0:
+            if app.player.unpaced() or app.player.is_behind or left_ns <= 0:
                 await trio.lowlevel.checkpoint()
             else:
                 with trio.move_on_after(left_ns / 1e9):

@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable
-from string import ascii_lowercase
+from string import ascii_lowercase, ascii_uppercase, digits
 from typing import Final
 
 import msgspec
 
 from chainsim.dashboard.live_run import LiveRun
+from chainsim.results.story.names import city_name
+from chainsim.text.names import shown_node
 from consensus.declaration import Declaration
 from consensus.types import NodeId, max_faulty
 from nodes.byzantine import BEHAVIOURS, COALITION, Twins
@@ -20,8 +22,9 @@ from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ALTER, NAMES, ON_OPAQUE, ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.rng import PPM
-from scenarios.schema import declared, seats
+from scenarios.schema import Scenario, declared, seats
 from scenarios.validation.fault_budget import committees, hostile_count
+from scenarios.validation.rules import selectable_cities
 
 FaultFactory = Callable[[str, int], Fault]
 """Builds a fault from (validator id, start time in microseconds)."""
@@ -33,6 +36,8 @@ class LiveFault(msgspec.Struct, frozen=True):
     key: str
     label: str
     make: FaultFactory
+    city: str = ""
+    """The city that the fault hits instead of the selected node."""
 
 
 def _of(kind: str, **fields: object) -> FaultFactory:
@@ -60,6 +65,17 @@ LIVE_FAULTS: Final[tuple[LiveFault, ...]] = (
         "a", "amnesia: crash, and the disk is lost (Byzantine)", _of("crash", mode="amnesia")
     ),
 )
+
+
+def market_faults(scenario: Scenario) -> tuple[LiveFault, ...]:
+    """The menu of the market view: faults of the selected party, and of each whole city."""
+    cities = selectable_cities(scenario)
+    choices = [(kind, city) for kind in ("crash", "isolate") for city in cities]
+    of_cities = (
+        LiveFault(key, f"{kind} {city_name(city)}: all its validators and parties", _of(kind), city)
+        for key, (kind, city) in zip(digits[1:] + ascii_uppercase, choices, strict=False)
+    )
+    return CRASH, ISOLATE, *of_cities
 
 
 def _behaviour(letter: str, name: str) -> LiveFault:
@@ -105,20 +121,21 @@ class FaultSwitch:
         at_us = run.now_us + 1
         if at_us > run.scenario.duration:
             raise Refused("the run is over")
-        fault = choice.make(node, at_us)
+        fault = choice.make(f"city:{choice.city}" if choice.city else node, at_us)
+        name = city_name(choice.city) or shown_node(node)
         if isinstance(fault, ByzantineFault) and all(v.id != node for v in seats(run.scenario)):
             raise Refused(f"{node} can't be made Byzantine: it began as an observer")
         index, when = self._running(fault), run.model.info.clock.at(at_us, exact=True)
         if index is not None:
             run.end_live(index)
-            return f"{kind_of(fault)} of {node} ends at {when}"
+            return f"{kind_of(fault)} of {name} ends at {when}"
         if choice is CRASH and not run.simulation.world.network.hosts[node].up:
             self._start(node, at_us)
-            return f"{node} boots at {when}"
+            return f"{name} boots at {when}"
         if choice is ISOLATE and self._reconnect(node, at_us):
-            return f"the scenario's cut of {node} ends at {when}"
+            return f"the scenario's cut of {name} ends at {when}"
         run.inject(fault)
-        return f"{kind_of(fault)} of {node} from {when} on{self._warning(fault)}"
+        return f"{kind_of(fault)} of {name} from {when} on{self._warning(fault)}"
 
     def _running(self, fault: Fault) -> int | None:
         """Find a fault that was injected from the dashboard, has no end yet, and differs from

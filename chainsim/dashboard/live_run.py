@@ -91,6 +91,11 @@ class LiveRun:
         return self.result is not None
 
     @property
+    def place(self) -> tuple[int, ...]:
+        """A value that changes whenever the run moves; it begins with the execution's number."""
+        return self.executions, self.now_us, self.simulation.world.events, self.over
+
+    @property
     def live_faults(self) -> tuple[Fault, ...]:
         """The faults injected from the dashboard, in order."""
         return self.scenario.faults[len(self.given) :]

@@ -11,6 +11,8 @@ SPEEDS: Final = (
 )  # fmt: skip
 """Speed steps in virtual milliseconds per wall-clock second; the next step is unlimited (None)."""
 NORMAL: Final = 1_000
+AUTOMATIC: Final = 0
+"""The default speed: that of ``AutoPace`` in real days, and otherwise ``NORMAL``."""
 MAX_LAG_NS: Final = 500_000_000
 """Wall-clock lag beyond which the simulation stops trying to catch up."""
 

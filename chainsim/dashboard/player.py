@@ -7,9 +7,10 @@ from typing import Final
 
 from chainsim import wall_clock
 from chainsim.dashboard import breakpoints
+from chainsim.dashboard.auto_pace import AutoPace
 from chainsim.dashboard.breakpoints import BadBreakpoint
 from chainsim.dashboard.live_run import Condition, Goal, LiveRun
-from chainsim.dashboard.pacing import Pace, show_speed
+from chainsim.dashboard.pacing import AUTOMATIC, NORMAL, Pace, show_speed
 from chainsim.dashboard.scene import properties
 from chainsim.dashboard.wording import sentence
 from chainsim.text.moments import parse_time
@@ -22,7 +23,12 @@ class Player:
 
     def __init__(self, run: LiveRun, speed: int | None, say: Callable[[str], None]) -> None:
         self.run: Final = run
-        self.pace: Final = Pace(speed)
+        self.pace: Final = Pace(NORMAL if speed == AUTOMATIC else speed)
+        self.auto = AutoPace(run) if speed == AUTOMATIC and run.model.info.clock.is_real else None
+        self.stretch = ""
+        """The description of the automatic pace; empty at a fixed speed."""
+        self.is_behind = False
+        """Whether the last tick ended before the run had caught up with its pace."""
         self.playing = True
         self.breakpoint = ""
         """The breakpoint as the user typed it; empty if there is none."""
@@ -55,15 +61,28 @@ class Player:
             if run.seek(deadline_ns):
                 self._arrived(back)
         elif self.playing and not run.over:
-            now_ns = wall_clock.now_ns()
-            target_us = self.pace.target_us(now_ns)
-            run.advance(run.scenario.duration if target_us is None else target_us, deadline_ns)
+            target_us = self._target_us(wall_clock.now_ns())
+            run.advance(target_us, deadline_ns)
+            self.is_behind = not run.REAL and run.now_us < target_us
             self.pace.reached(wall_clock.now_ns(), run.now_us)
         self._note_violations()
         if run.halted_by is not None:
             self._halt(run.halted_by)
 
+    def _target_us(self, now_ns: int) -> int:
+        """The virtual time to run to, after any automatic change of speed."""
+        until_us = self.run.scenario.duration
+        if self.auto:
+            speed, self.stretch, until_us = self.auto.stretch(now_ns)
+            if speed != self.pace.speed:
+                self.pace.speed = speed
+                self.pace.start(now_ns, self.run.now_us)
+        target_us = self.pace.target_us(now_ns)
+        return until_us if target_us is None else min(target_us, until_us)
+
     def _arrived(self, back: bool) -> None:
+        if self.auto:
+            self.auto.forget()
         if self.run.halted_by is not None:
             return
         if not back:
@@ -75,7 +94,9 @@ class Player:
         self.playing = False
         self._stop_once(None)
         info = self.run.model.info
-        self._say(f"stopped at {info.clock.at(record.at_us, exact=True)}: {sentence(record, info)}")
+        event = self.run.model.highlights.get(record.at_us) if type(record) is Executed else None
+        words = event or sentence(record, info)
+        self._say(f"stopped at {info.clock.at(record.at_us, exact=True)}: {words}")
         self.run.halted_by = None
 
     def _note_violations(self) -> None:
@@ -95,6 +116,7 @@ class Player:
 
     def start(self) -> None:
         """Restarts pacing from the current wall-clock and virtual times."""
+        self.is_behind = False
         self.pace.start(wall_clock.now_ns(), self.run.now_us)
 
     def toggle_pause(self) -> None:
@@ -128,13 +150,13 @@ class Player:
         self._run_until(lambda r: type(r) is Executed and not r.replayed and r.sequence > height)
 
     def next_notable(self) -> None:
-        """Runs until the next fault, view change, proof of misbehaviour or violation."""
+        """Runs until the next notable event, such as a fault or an auction, or a violation."""
         run = self.run
         seen, broken = len(run.model.notable), self._violation_count()
         self._run_until(lambda r: len(run.model.notable) > seen or self._violation_count() > broken)
 
     def previous_notable(self) -> None:
-        """Rewinds to the previous fault, view change, proof of misbehaviour or violation."""
+        """Rewinds to the previous notable event or violation."""
         times = [*self.run.model.notable]
         times += [p.at_us for p in properties(self.run) if p.breaches and p.at_us]
         before = [at_us for at_us in times if at_us < self.run.now_us]
@@ -153,7 +175,8 @@ class Player:
         self.run.goal = Goal(self.run.scenario.duration)
 
     def change_speed(self, direction: int) -> None:
-        """Selects the next higher (1) or lower (-1) speed."""
+        """Selects the next higher (1) or lower (-1) speed, which ends the automatic pace."""
+        self.auto, self.stretch = None, ""
         self.pace.step(direction)
         self.start()
         self._say(f"speed {show_speed(self.pace.speed)}: virtual seconds per second")

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim import wall_clock
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.results.figures import measure
 from chainsim.results.measured import Measured, worth_showing
@@ -17,6 +19,10 @@ from scenarios.metrics import METRICS
 
 ROWS_PER_FRAME: Final = 1_000
 """While a run advances, its tables are read so rarely that a frame averages this many rows."""
+LARGE: Final = 2_000
+"""The number of requests above which a run with assets is measured over several frames."""
+STAGE_NS: Final = 5_000_000
+"""The time after which a frame begins no further stage of such a measurement."""
 SERVICE: Final = "service"
 """The dashboard row whose figures are cheap enough to be measured in every frame."""
 
@@ -24,29 +30,56 @@ SERVICE: Final = "service"
 class Reading:
     """A measurement of the run at one moment: its tables, and the figures for the dashboard."""
 
-    def __init__(self, run: LiveRun) -> None:
-        result, measurement = run.result, run.simulation.measurement
-        tables = result.measures.tables if result else measurement.tables(run.now_us)
+    def __init__(self, run: LiveRun, tables: Tables | None = None) -> None:
+        """Measures the run at once, unless ``tables`` are given; then ``proceed`` does so."""
+        result, is_gradual = run.result, tables is not None
+        if tables is None:
+            measurement = run.simulation.measurement
+            tables = result.measures.tables if result else measurement.tables(run.now_us)
         self.requests: Final = tables.requests
-        table = tables.settlements
-        self.money: Final = result.money if result else condense(table, with_parties=False)
         self.changes: Final = result.changes if result else None
+        self._figures: Final[dict[str, Measured | None]] = {}
+        self._place: Final = run.place
+        self._size: Final = max(len(self.requests.rows), len(self.requests.planned))
+        self.is_large: Final = self._size > LARGE and run.model.info.has_market and not result
+        self._successor: Reading | None = None
+        self._stages: Final = self._measure(run, tables)
+        if not is_gradual:
+            list(self._stages)
+
+    def _measure(self, run: LiveRun, tables: Tables) -> Iterator[None]:
+        """Derives the totals and figures from the tables, and yields after each."""
+        result, table = run.result, tables.settlements
+        self.money = result.money if result else condense(table, with_parties=False)
         # Even a healthy network carries some transfers past the end of a compressed day.
         is_real = clock_of(run.scenario).is_real or tables.service.hours
         timed = self.money.details if is_real else table.owed
-        self.is_late: Final = timed.count("late") > 0
-        self.is_delayed: Final = timed.delayed > 0
-        self._figures: Final = {it: measure(it, tables) for it in METRICS if METRICS[it].row}
-        self._place: Final = _place(run)
-        size = max(len(self.requests.rows), len(self.requests.planned))
-        self._frames_left = (size + self.money.count("due")) // ROWS_PER_FRAME
+        self.is_late = timed.count("late") > 0
+        self.is_delayed = timed.delayed > 0
+        self._frames_left = (self._size + self.money.count("due")) // ROWS_PER_FRAME
+        for name in (name for name, metric in METRICS.items() if metric.row):
+            yield
+            self._figures[name] = measure(name, tables)
 
-    def for_frame(self, run: LiveRun, *, is_idle: bool) -> Reading:
-        """Returns the measurement for the next frame: this one if recent enough, else a new one."""
-        place = _place(run)
+    def for_frame(self, run: LiveRun, tables: Callable[[], Tables], *, is_idle: bool) -> Reading:
+        """Returns the measurement for the next frame: this one if recent enough, else a new one.
+        A large run is measured from ``tables`` over several frames, so that keys don't wait."""
+        place = run.place
+        is_same_execution = place[0] == self._place[0]
         self._frames_left -= 1
-        may_lag = not is_idle and self._frames_left >= 0 and place[0] == self._place[0]
-        return self if may_lag or place == self._place else Reading(run)
+        if place == self._place or (not is_idle and self._frames_left >= 0 and is_same_execution):
+            return self
+        if run.over or not (self.is_large and is_same_execution):
+            return Reading(run)
+        if self._successor is None:
+            self._successor = Reading(run, tables())
+            return self
+        return self._successor if self._successor.proceed() else self
+
+    def proceed(self) -> bool:
+        """Measures for a short time; returns whether the measurement is complete."""
+        deadline_ns = wall_clock.now_ns() + STAGE_NS
+        return all(wall_clock.now_ns() <= deadline_ns for _ in self._stages)
 
     def rows(self, service: Service) -> dict[str, list[Measured]]:
         """Groups the figures by display row; availability is recomputed from ``service``."""
@@ -61,7 +94,3 @@ class Reading:
         for figure in worth_showing({name: it for name, it in figures.items() if it}):
             rows.setdefault(figure.metric.row, []).append(figure)
         return rows
-
-
-def _place(run: LiveRun) -> tuple[int, ...]:
-    return run.executions, run.now_us, run.simulation.world.events, run.over

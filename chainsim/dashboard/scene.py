@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 import msgspec
@@ -13,6 +13,7 @@ from chainsim.checks.base import NotApplicable
 from chainsim.dashboard.facts import RunInfo
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.margin import Margin, margin
+from chainsim.dashboard.market.reader import Market, MarketReader
 from chainsim.dashboard.money import LedgerStatus, ledger_status
 from chainsim.dashboard.probe import NodeProbe, Probe
 from chainsim.dashboard.readings import Reading
@@ -72,6 +73,12 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     mode: str
     """The playback state; see ``Player.mode``."""
     speed: str
+    stretch: str = ""
+    """The description of the automatic pace; empty at a fixed speed."""
+    read_market: Callable[[], Market]
+    shows_market: bool = False
+    party: NodeId = ""
+    """The client of the selected party."""
     selected: int = 0
     filter: str = ""
     log_back: int = 0
@@ -87,6 +94,11 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Whether a recorded run is being replayed."""
     real: bool = False
     """Whether the run uses real processes."""
+
+    @lazy
+    def market(self) -> Market:
+        """The state of the market, which is read only if a panel shows it."""
+        return self.read_market()
 
     @property
     def committee(self) -> Committee:
@@ -167,6 +179,7 @@ class Collector:
         self._margin_of: tuple[object, ...] = ()
         self._margin: Margin | None = None
         self._reading: Reading | None = None
+        self._market: MarketReader | None = None
 
     def margin(self, run: LiveRun, probe: Probe) -> Margin:
         """The number of further failures of honest validators that the quorum can survive."""
@@ -196,9 +209,21 @@ class Collector:
             self._status = ledger_status(run.ledger(), run.model.money.issued, before)
         return self._status
 
-    def reading(self, run: LiveRun, *, is_idle: bool) -> Reading:
-        known = self._reading
-        self._reading = known.for_frame(run, is_idle=is_idle) if known else Reading(run)
+    def market(self, run: LiveRun) -> MarketReader:
+        if self._market is None or self._market.execution != run.executions:
+            self._market = MarketReader(run)
+        return self._market
+
+    def reading(
+        self, run: LiveRun, cut_off: frozenset[NodeId], *, is_idle: bool, is_shown: bool
+    ) -> Reading:
+        """The run's figures, which are measured again only if the screen shows them."""
+        if self._reading is None:
+            self._reading = Reading(run)
+        elif is_shown:
+            self._reading = self._reading.for_frame(
+                run, lambda: self.market(run).tables(cut_off), is_idle=is_idle
+            )
         return self._reading
 
 

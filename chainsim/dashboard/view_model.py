@@ -10,6 +10,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, Final
 
+from chainsim.dashboard import highlights
 from chainsim.dashboard.facts import MILESTONES, BlockRow, RunInfo, Slot
 from chainsim.dashboard.money import Money
 from chainsim.results.history import ViewChange
@@ -62,7 +63,9 @@ class ViewModel:
         self.log: Final[deque[Record]] = deque(maxlen=LOG_KEPT)
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
         self.notable: Final[list[int]] = []
-        """Times of faults, view changes and proofs of misbehaviour, in order."""
+        """Times of faults, view changes, proofs of misbehaviour and market events, in order."""
+        self.highlights: Final[dict[int, str]] = {}
+        """The names of notable events, by time."""
         self.log_entries = self.executions = self.moves = 0
         """Counters of log entries, executions and view events, used as panel cache keys."""
         self._bit: Final = {id_: 1 << place for place, id_ in enumerate(info.ids)}
@@ -144,7 +147,8 @@ class ViewModel:
         elif event == "checkpoint-stable":
             if record.sequence > self.stable:
                 self.stable = record.sequence
-                self.news.append(record)
+                if not self.info.has_market:
+                    self.news.append(record)
         else:
             self.moves += 1
             self._mark_notable(record)
@@ -187,6 +191,8 @@ class ViewModel:
             view = block.certificate.view
             refused = refusals_in(block, self._copies)
             self.money.on_block(block, self._copies)
+            if name := highlights.of_block(block, self.money.issued):
+                self._highlight(record.at_us, name)
         row = BlockRow(
             record.sequence, record.at_us, view, record.header_hash, record.transactions, refused
         )
@@ -231,5 +237,10 @@ class ViewModel:
         if not self.log or self.log[-1] is not record:
             self._log(record)
         self.news.append(record)
-        if not self.notable or self.notable[-1] != record.at_us:
-            self.notable.append(record.at_us)
+        self._highlight(record.at_us, highlights.of_record(record))
+
+    def _highlight(self, at_us: int, name: str) -> None:
+        if name:
+            self.highlights[at_us] = name
+        if not self.notable or self.notable[-1] != at_us:
+            self.notable.append(at_us)

@@ -9,7 +9,7 @@ import pytest
 
 from chainsim.dashboard.app import App
 from scenarios.loader import load, load_text, resolved_toml
-from tests.unit.dashboard.support import finish, live, screen, small, until
+from tests.unit.dashboard.support import HOUR_US, finish, karachi_down, live, screen, small, until
 
 Golden = Callable[[str, str], None]
 HASHES = re.compile(r"\b[0-9a-f]{8}\b(?!\.\d)")
@@ -58,6 +58,17 @@ def test_three_column_frame_matches_golden_file(golden: Golden) -> None:
     app = App(live(load("sovereign-day")), 1_000)
     until(app.run, 52_000_000)
     golden("dashboard-wide-200.txt", frame(app, 200, 60))
+
+
+@pytest.mark.slow
+def test_market_frames_during_and_after_an_outage_match_golden_files(golden: Golden) -> None:
+    app = karachi_down()
+    golden("dashboard-market-held-80.txt", frame(app, 80, 24))
+    golden("dashboard-market-held-200.txt", frame(app, 200, 60))
+    for key in ("f", "2", "escape"):
+        app.press(key)
+    until(app.run, app.run.now_us + HOUR_US // 60)
+    golden("dashboard-market-settled-80.txt", frame(app, 80, 24))
 
 
 @pytest.mark.parametrize("key", ["?", "b", "f", "enter"])

@@ -57,13 +57,16 @@ class Shot(NamedTuple):
 SHOTS = (
     Shot(
         "dashboard",
-        (120, 40),
-        ("run", "sovereign-day", "--live", "--speed", "max"),
+        (170, 44),
+        ("run", "sovereign-week", "--live"),
         (
             (" ", ("PAUSED",)),
-            ("g52\r", ("PAUSED", "52.000000 of", "CUT OFF")),
+            ("g2021-03-04T15:00\r", ("PAUSED", "15:00:00.000000")),
+            ("f2", ("crash of Karachi",)),
+            ("g+1h\r", ("PAUSED", "16:00:00.000000", "HELD")),
+            ("\x1b", ("q quit",)),
         ),
-        "chainsim run sovereign-day --live",
+        "chainsim run sovereign-week --live: Karachi is down",
     ),
     Shot(
         "dashboard-view-change",

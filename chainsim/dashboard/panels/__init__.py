@@ -7,7 +7,17 @@ from typing import Final
 
 import msgspec
 
-from chainsim.dashboard.panels import agreement, events, flow, headline, money, network, validators
+from chainsim.dashboard.panels import (
+    agreement,
+    day,
+    events,
+    flow,
+    headline,
+    market,
+    money,
+    network,
+    validators,
+)
 from chainsim.dashboard.rows import Row, heading, in_protocol_terms
 from chainsim.dashboard.scene import Scene
 
@@ -35,6 +45,10 @@ def _network_key(scene: Scene) -> object:
     return probe.links, probe.messages, probe.dropped, scene.groups
 
 
+def _market_key(scene: Scene) -> object:
+    return scene.market, scene.party
+
+
 def _faults_key(scene: Scene) -> object:
     acted = tuple(scene.model.history.faults)
     return acted, scene.info.faults, scene.now_us * 1_000 // scene.info.duration_us
@@ -55,6 +69,10 @@ PANELS: Final[dict[str, Panel]] = {
     "timeline": Panel("Faults", flow.timeline, _faults_key),
     "log": Panel("Events", events.log, _log_key),
     "properties": Panel("Properties", events.properties, lambda scene: scene.properties),
+    "due": Panel("Due", market.due, _market_key),
+    "activity": Panel("Activity", market.activity, _market_key),
+    "parties": Panel("Parties", market.parties, _market_key),
+    "day": Panel("The day", day.day, _market_key),
 }
 """All panels, by the names that ``layout`` uses."""
 
@@ -94,6 +112,10 @@ def _title(title: str, scene: Scene, name: str, width: int) -> Row:
         note = f" with {scene.filter!r}"
     if name == "log" and scene.log_back:
         note += f" ({scene.log_back} lines back)"
+    if name == "parties":
+        note = f": {len(scene.market.parties):,}, the worst off first"
+    if name == "day" and not scene.info.clock.is_real:
+        title = "The run"
     if name == "properties":
         broken = sum(1 for each in scene.properties if each.breaches)
         judged = sum(1 for each in scene.properties if not each.unjudged)

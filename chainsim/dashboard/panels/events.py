@@ -40,7 +40,11 @@ def properties(scene: Scene, width: int, height: int) -> list[Row]:
     rows: list[Row] = []
     for each in broken:
         rows += _broken(each, width)
-    if height - len(rows) >= len(fine):
+    if scene.info.has_market:
+        passing = sum(not each.unjudged for each in fine)
+        others = f"  ○ {len(fine) - passing} not judged" * (passing < len(fine))
+        rows.append(row(span(f" ✓ {passing} checks pass", "ok"), span(others, "dim")))
+    elif height - len(rows) >= len(fine):
         rows += [_fine(each, width) for each in fine]
     elif fine:
         names = " ".join(f"{'○' if each.unjudged else '✓'} {each.name}" for each in fine)

@@ -26,6 +26,7 @@ HINTS = (
     ("u", "undo"),
     ("/", "filter"),
 )
+MARKET_LACKS = ("b", "enter", "/")
 REPLAY_LACKS = ("c", "i", "b", "f", "u")
 REAL_LACKS = (" ", "space", "+-", "n/p", *".>+-gnpkub")
 """Keys and hints unavailable with real processes, because they pause or rewind the run."""
@@ -34,6 +35,14 @@ REAL_LACKS = (" ", "space", "+-", "n/p", *".>+-gnpkub")
 def _applies(key: str, protocol: Declaration) -> bool:
     """Whether a keyboard key is usable under the protocol's fault model."""
     return key != "b" or protocol.fault_model != "crash"
+
+
+def _hints(scene: Scene) -> list[tuple[str, str]]:
+    """The hints of the current view, the most useful first."""
+    if scene.shows_market:
+        first = {"?": "help", "tab": "consensus", "space": "pause", "f": "faults"}
+        return [hint for hint in (first | dict(HINTS)).items() if hint[0] not in MARKET_LACKS]
+    return [HINTS[0], ("tab", "market"), *HINTS[1:]] if scene.info.has_market else list(HINTS)
 
 
 def footer(scene: Scene, width: int) -> list[Row]:
@@ -45,7 +54,7 @@ def footer(scene: Scene, width: int) -> list[Row]:
         return [row(span(f" {line}", "warn")) for line in wrapped(scene.footer, width - 1, 2)]
     spans = [span(" q", "key"), span(" quit", "dim")]
     space = width - len(" q quit")
-    for key, what in HINTS:
+    for key, what in _hints(scene):
         if (scene.recorded and key in REPLAY_LACKS) or (scene.real and key in REAL_LACKS):
             continue
         if not _applies(key, scene.info.protocol):

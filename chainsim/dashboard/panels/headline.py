@@ -8,6 +8,7 @@ from itertools import pairwise
 from typing import Final
 
 from chainsim.dashboard.blockers import LABEL, blocker_lines, fitted
+from chainsim.dashboard.market import wording as market_wording
 from chainsim.dashboard.probe import NodeProbe
 from chainsim.dashboard.readings import SERVICE, Reading
 from chainsim.dashboard.rows import Row, cells, row, span, wrapped
@@ -43,18 +44,18 @@ def header(scene: Scene, width: int, _height: int) -> list[Row]:
     mode = scene.mode
     state = {"ahead": "seeking", "again": "executing again"}.get(mode, mode)
     if mode == "running":
-        state += f" {scene.speed}"
+        state = scene.stretch or f"{state} {scene.speed}"
+    state = f"{MARKS[mode]} {state}"
     what = "replay of " if scene.recorded else ""
     clock, end_us, day = scene.info.clock, scene.info.duration_us, scene.ledger.day
     time = stamp(clock, scene.now_us, 6 if mode == "PAUSED" else 3)
     if clock.is_real:
-        time = f"{scene.today} {time}"
+        time = f"{scene.today:%a} " * scene.shows_market + f"{scene.today} {time}"
     else:
         time += f" of {end_us // 1_000_000} s" + (f" ({scene.today})" if scene.today else "")
     pieces = [
         f" {what}{scene.info.scenario}",
-        f"{MARKS[mode]} {state}",
-        time,
+        *((time, state) if scene.shows_market else (state, time)),
         f"height {scene.model.height}",
         scene.info.protocol.say(f"view {scene.view}"),
         f"stops at: {scene.breakpoint}" if scene.breakpoint else "",
@@ -278,7 +279,10 @@ def _money(scene: Scene, width: int) -> Row:
         words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
         words += [f"{p.name} violated" for p in sorted(broken, key=lambda p: p.kind != "money")]
         return _answer("MONEY", "alarm", span("✗ NOT SAFE: " + "; ".join(words), "bad"))
-    if harm := _harm(scene.reading, width - LABEL - 4):
+    if (scene.shows_market or scene.reading.is_large) and scene.mode != "OVER":
+        if harm := market_wording.harm(scene.market):
+            return _answer("MONEY", "warn", span(f"! {harm}", "warn"))
+    elif harm := _harm(scene.reading, width - LABEL - 4):
         if scene.reading.money.details.count("unpaid"):
             return _answer("MONEY", "alarm", span(f"✗ {harm}", "bad"))
         return _answer("MONEY", "warn", span(f"! {harm}", "warn"))

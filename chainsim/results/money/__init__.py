@@ -5,5 +5,5 @@ Every statement about late, failed or moved money is a query on this table. ``ro
 whether it settled by then, and ``table`` collects the result. ``baseline`` joins the table with
 that of the run without faults, and ``impact`` sums the difference. ``overtime`` finds the
 ``extension`` of the day that was used or needed. ``summary`` condenses a table to the
-values that a run stores, and describes them.
+values that a run stores, and describes them. ``running`` reads the table during a run.
 """

@@ -116,19 +116,29 @@ class SettlementLog:
         self.calendar: RealCalendar | None = None
         """Set for a deployment, whose payment days also end in real time."""
 
+    @property
+    def ended(self) -> tuple[Sequence[Movement], ...]:
+        """The lists of the rows that have ended on the ledger. They only ever grow."""
+        return self.register.ended, self._requested.settled
+
     def read(
-        self, requests: Requests, *, is_idle: bool, wanted: Callable[[Movement], bool] | None = None
+        self,
+        requests: Requests,
+        *,
+        is_idle: bool,
+        wanted: Callable[[Movement], bool] | None = None,
+        ended: Sequence[Movement] | None = None,
     ) -> SettlementTable:
         """The table at the end of ``requests``, which must be the present time. The run
         ``is_idle`` if nothing more would happen before its duration ends.
-        ``wanted`` selects the rows."""
+        ``wanted`` selects the rows, and ``ended`` is the part of ``self.ended`` to include."""
         deadlines = self._deadlines(requests, is_idle)
         books, steps, clock = self._books, requests.planned, deadlines.clock
         intentions = Intentions(requests, self._scenario)
         sales = Sales(steps, books, intentions)
         unplanned = (request for request in requests.rows if request.plan is None)
         origins = {request.digest: request for request in (*unplanned, *steps) if request.digest}
-        accepted = self._accepted(requests.end_us, deadlines)
+        accepted = self._accepted(requests.end_us, deadlines, ended)
         known = {row.opened_by for row in accepted if row.opened_by}
         others = [step for step in steps if step.digest not in known]
         rows = [
@@ -185,11 +195,15 @@ class SettlementLog:
         day = self._books.today or self._books.genesis.first_business_day
         return self.calendar if self.calendar and day >= self.calendar.since else None
 
-    def _accepted(self, now_us: int, deadlines: Deadlines) -> list[Movement]:
+    def _accepted(
+        self, now_us: int, deadlines: Deadlines, ended: Sequence[Movement] | None = None
+    ) -> list[Movement]:
         """The rows of all that the ledger has accepted or owes."""
         today = deadlines.clock.today(now_us)
         if deadlines.real:
             today = max(today or date.min, deadlines.real.moment(now_us).date())
+        if ended is not None:
+            return self.register.rows(today, ended)
         return [*self.register.rows(today), *self._requested.settled]
 
     def reconcile(self, table: SettlementTable, at_us: int) -> None:

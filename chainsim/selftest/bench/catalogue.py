@@ -8,7 +8,15 @@ from typing import Final
 
 import msgspec
 
-from chainsim.selftest.bench import day_log, network, others, replicas, retail, ten_years
+from chainsim.selftest.bench import (
+    day_log,
+    market_view,
+    network,
+    others,
+    replicas,
+    retail,
+    ten_years,
+)
 from chainsim.selftest.bench.measure import Work
 from chainsim.trace.recorder import Level
 
@@ -121,6 +129,9 @@ def _overheads() -> Entries:
         yield f"trace-{level}", Entry(about, partial(network.decisions, 7, 100, level=level))
     about = "the same, milestones and the dashboard's frames"
     yield "dashboard", Entry(about, partial(network.watched, 100))
+    for name, hour in (("morning", 10), ("close", 16)):
+        about = f"a frame of the market view of national-day, from {hour}:00"
+        yield f"frame-{name}", Entry(about, partial(market_view.frames, hour), long=True)
     for name, command in (("help", "--help"), ("quick", "run quick")):
         work = partial(others.start_up, *command.split())
         yield f"start-{name}", Entry(f"chainsim {command}, all included", work)

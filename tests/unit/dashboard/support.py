@@ -12,7 +12,7 @@ from chainsim.dashboard.rows import cells
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
-from scenarios.loader import load_text, resolved_toml
+from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
 
 TEXT = """
@@ -48,6 +48,7 @@ safety = "holds"
 """
 
 EVER_NS = 10**18
+HOUR_US = 3_600_000_000
 
 
 @cache
@@ -63,6 +64,16 @@ def live(scenario: Scenario | None = None) -> LiveRun:
 def until(run: LiveRun, at_us: int) -> None:
     """Advances the run to ``at_us``."""
     run.advance(at_us, wall_clock.now_ns() + EVER_NS)
+
+
+def karachi_down() -> App:
+    """``sovereign-week`` on Thursday at 16:15; the user crashed Karachi at 15:00."""
+    app = App(live(load("sovereign-week")), 1_000)
+    until(app.run, 87 * HOUR_US)
+    for key in ("f", "2", "escape"):
+        app.press(key)
+    until(app.run, 88 * HOUR_US + HOUR_US // 4)
+    return app
 
 
 def arrive(run: LiveRun) -> None:

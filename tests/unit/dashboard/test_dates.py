@@ -84,6 +84,7 @@ def go(app: App, text: str) -> None:
 @pytest.mark.slow
 def test_run_with_real_days_shows_dates_clock_times_and_party_names() -> None:
     app = App(live(friday()), 1_000)
+    app.press("tab")
     go(app, "2021-03-05T00:10")
     app.press("c")
     text = screen(app, 200, 60)
@@ -99,6 +100,8 @@ def test_run_with_real_days_shows_dates_clock_times_and_party_names() -> None:
 def test_money_line_reports_payments_made_later_than_planned() -> None:
     app = App(live(friday()), 1_000)
     until(app.run, 800_000_000)
+    assert label(screen(app, 80, 24), "MONEY") == "! 31,250.00 PKR held up"
+    app.press("tab")
     assert label(screen(app, 80, 24), "MONEY").startswith("✓ safe")
     finish(app.run)
     assert label(screen(app, 80, 24), "MONEY") == (

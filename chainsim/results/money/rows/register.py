@@ -54,7 +54,7 @@ class Register:
         """The request whose receipt is being handled; empty for a receipt of the ledger itself."""
         self._cash = Cash()
         """The cash movements of the obligations that the current receipt settles."""
-        self._ended: Final[list[Movement]] = []
+        self.ended: Final[list[Movement]] = []
         self._trades: Final[dict[str, tuple[Trade, Movement]]] = {}
         """Open trades by id. Their deadlines are on ``Books.clock_us``."""
         self._payments: Final[dict[str, Movement]] = {}
@@ -98,10 +98,11 @@ class Register:
         planned_us = self._planned_us(self._request)
         return self._now_us if planned_us is None else min(planned_us, self._now_us)
 
-    def rows(self, today: date | None) -> list[Movement]:
-        """All obligations and proposed trades up to ``today``, without outcomes."""
+    def rows(self, today: date | None, ended: Iterable[Movement] | None = None) -> list[Movement]:
+        """All obligations and proposed trades up to ``today``, without outcomes. If given,
+        ``ended`` replaces those that have ended."""
         groups: list[Iterable[Movement]] = [
-            self._ended,
+            self.ended if ended is None else ended,
             issuer.outstanding(self._books, today) if today else (),
             *(allotments.values() for allotments in self._allotments.values()),
             *(
@@ -115,7 +116,7 @@ class Register:
 
     def _end(self, row: Movement, ending: Ending = _SETTLED) -> None:
         ending = replace(ending, at_us=self._now_us, day=self._today)
-        self._ended.append(replace(row, ending=ending, paid_by=self._request or row.paid_by))
+        self.ended.append(replace(row, ending=ending, paid_by=self._request or row.paid_by))
         if row.is_owed and ending.kind == "settled":
             self._count_cash(row)
 
@@ -181,7 +182,7 @@ class Register:
             paid = bid_result(results, number)
             if isinstance(paid, int):  # earlier rules may take more or less than was allotted
                 self._end(row)
-                self._ended[-1] = replace(self._ended[-1], amounts=dict.fromkeys(row.amounts, paid))
+                self.ended[-1] = replace(self.ended[-1], amounts=dict.fromkeys(row.amounts, paid))
             else:
                 self._end(row, Ending("lapsed", paid or ""))
         self._pay_holders(receipt)

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from itertools import takewhile
 from typing import Final
 
 from msgspec.structs import asdict, replace
@@ -87,7 +88,7 @@ class Sales:
             earlier.type == "OFFER_SETTLE"
             and earlier.plan
             and getattr(body_of(earlier.plan), "offer", "") == body.offer
-            for earlier in self._steps[: step.step]
+            for earlier in takewhile(lambda other: other is not step, self._steps)
         )
 
     def unallotted(self, clock: BusinessClock) -> Iterator[Movement]:

@@ -1,0 +1,48 @@
+"""Names the events at which the dashboard slows down, and at which ``n`` stops."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from chainsim.checks.results import all_receipts
+from chainsim.trace.records import FaultChanged, Reached, Record
+from nodes.block import Block
+
+MARKET_EVENTS: Final = {
+    "AUCTION_OPEN": "an auction opens",
+    "AUCTION_CLOSE": "an auction closes",
+    "AUCTION_ALLOT": "an auction is allotted",
+    "AUCTION_SETTLE": "an auction settles",
+    "OFFER_OPEN": "an offer opens",
+    "OFFER_CLOSE": "an offer closes",
+    "OFFER_SETTLE": "an offer settles",
+    "COUPON_PAY": "a coupon is paid",
+    "REDEEM": "a series is redeemed",
+}
+LARGE_PERCENT: Final = 5
+"""The share of an asset's supply above which a settlement is large."""
+
+
+def of_block(block: Block, issued: Mapping[str, int]) -> str:
+    """The market's event in a block, given each asset's supply; empty for a routine block."""
+    receipts = [receipt for receipt in all_receipts(block) if receipt.code == "OK"]
+    for receipt in receipts:
+        if receipt.type in MARKET_EVENTS:
+            return MARKET_EVENTS[receipt.type]
+    is_large = any(
+        100 * posting.delta > LARGE_PERCENT * issued.get(posting.asset, 0)
+        for receipt in receipts
+        if len({posting.account for posting in receipt.postings}) > 1
+        for posting in receipt.postings
+    )
+    return "a large settlement" if is_large else ""
+
+
+def of_record(record: Record) -> str:
+    """Names a fault or a change of leader; empty for other records."""
+    if isinstance(record, FaultChanged):
+        return "a fault begins" if record.active else "a fault ends"
+    if isinstance(record, Reached) and record.event in ("view-change-started", "new-view-entered"):
+        return "a change of leader"
+    return ""

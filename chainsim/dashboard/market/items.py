@@ -1,0 +1,86 @@
+"""Groups rows of the table of settlements, and steps that move no value, into lines of a list."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.obligations import FAILURES
+from chainsim.results.money.summary.values import COLUMN_OF, Sum
+from chainsim.results.money.valuation import Valuation
+from chainsim.results.request_log import RequestRow
+
+COLLECTIVE: Final = ("allotment", "buy-back", "refund", "coupon", "redemption")
+"""The kinds whose rows form one item if they have the same subject and ending."""
+ROUTINE: Final = ("DAY_OPEN", "FX_FIX", "NOOP")
+"""The transactions that are listed only if they are held up or refused."""
+
+
+class Item(NamedTuple):
+    """A payment, a trade, the settlement of a sale or coupon, or a step such as a bid."""
+
+    rows: Sequence[Movement]
+    """Empty for a step that moves no value."""
+    step: RequestRow | None
+    planned_us: int | None
+    ended_us: int | None
+    asset: str = ""
+    value: Sum = Sum()
+    worth: int = 0
+    """The value in the home currency if it has a rate; it only orders items."""
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the item's deadline has passed, but it has not ended."""
+        return self.ended_us is None and any(row.outcome in FAILURES for row in self.rows)
+
+    @property
+    def is_routine(self) -> bool:
+        step = self.step
+        return step is not None and step.type in ROUTINE and (step.succeeded or not step.code)
+
+
+def of_rows(
+    rows: Iterable[Movement], steps: Mapping[int, RequestRow], valuation: Valuation
+) -> Iterator[Item]:
+    """Yields the items of the rows that are due, or will be."""
+    groups: dict[object, list[Movement]] = defaultdict(list)
+    for number, row in enumerate(rows):
+        if row.outcome in COLUMN_OF or (_is_ahead(row) and row.plan.step is not None):
+            subject = row.kind, row.series, row.reference, row.outcome, row.ending
+            groups[subject if row.kind in COLLECTIVE else number].append(row)
+    for group in groups.values():
+        first = group[0]
+        step = None if first.plan.step is None else steps.get(first.plan.step)
+        planned_us = step.due_us if step and first.plan.at_us is None else first.plan.at_us
+        ended_us = first.ended_us
+        if ended_us is None and first.ending and not _is_ahead(first):
+            ended_us = (step.executed_us if step else None) or planned_us or 0
+        value = Sum.of([row.value(account) for row in group for account in row.amounts])
+        worth = int(valuation.worth(value.value, first.asset))
+        yield Item(group, step, planned_us, ended_us, first.asset, value, worth)
+
+
+def of_steps(steps: Mapping[int, RequestRow], listed: Iterable[Item]) -> Iterator[Item]:
+    """Yields an item for each step that no item in ``listed`` stands for."""
+    known = {item.step.step for item in listed if item.step}
+    for position, step in steps.items():
+        if position not in known:
+            yield Item((), step, step.due_us, step.executed_us or step.refused_us)
+
+
+def by_asset(items: Iterable[Item]) -> dict[str, Sum]:
+    """The value of some items in each asset. An exchange counts in both its currencies."""
+    sums: dict[str, Sum] = defaultdict(Sum)
+    for item in items:
+        sums[item.asset] += item.value
+        for row in item.rows:
+            if row.kind == "trade" and row.goods.unit == row.series:
+                sums[row.series] += Sum.of(list(row.goods.quantities.values()))
+    return sums
+
+
+def _is_ahead(row: Movement) -> bool:
+    return row.ending is not None and row.ending.kind == "not-due"

@@ -1,0 +1,55 @@
+"""The cash, the held-up payments and the connection of each party that has a client."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from chainsim.checks.money.books import Books
+from chainsim.dashboard.live_run import LiveRun
+from chainsim.dashboard.market.items import Item
+from chainsim.dashboard.probe import absence
+from chainsim.results.money.summary.values import Sum
+from chainsim.results.money.table import SettlementTable
+from consensus.types import NodeId
+
+
+class Party(NamedTuple):
+    """The position of one party, in the home currency."""
+
+    id: str
+    cash: int
+    queued: Sum
+    """The held-up value that the party has to pay, in the ledger's queue or on its way there."""
+    absence: str
+    """The reason why the party can't send anything, such as ``down``; empty if it is connected."""
+
+
+def read_parties(
+    run: LiveRun,
+    books: Books,
+    table: SettlementTable,
+    held: Iterable[Item],
+    cut_off: frozenset[NodeId],
+) -> dict[NodeId, Party]:
+    """The parties by their clients, the worst off first. ``cut_off`` are validators."""
+    home, balances, world = books.genesis.currency, run.model.money.balances, run.simulation.world
+    owed: dict[str, list[int | None]] = defaultdict(list)
+    for row in (row for item in held if item.asset == home for row in item.rows):
+        for account in row.amounts:
+            owed[table.owner(row.sides(account)[0])].append(row.value(account))
+    parties = {
+        client: Party(
+            id_,
+            sum(balances.get((account, home), 0) for account in books.accounts_of.get(id_, ())),
+            Sum.of(owed[id_]),
+            absence(world, client, cut_off),
+        )
+        for client, id_ in run.simulation.context.clients.items()
+    }
+    return dict(sorted(parties.items(), key=lambda entry: _rank(entry[1])))
+
+
+def _rank(party: Party) -> tuple[bool, int, str]:
+    return not party.absence, -party.queued.value, party.id

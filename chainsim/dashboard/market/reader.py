@@ -1,0 +1,150 @@
+"""Reads the state of the market for a frame, at a cost that doesn't grow with past payments."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Mapping
+from typing import Final
+
+import msgspec
+
+from chainsim.checks.money.books import Books
+from chainsim.dashboard.live_run import LiveRun
+from chainsim.dashboard.market.day import Day, Days
+from chainsim.dashboard.market.items import Item, of_rows, of_steps
+from chainsim.dashboard.market.parties import Party, read_parties
+from chainsim.results.money.running import RunningTable
+from chainsim.results.money.summary.value_date import value_date
+from chainsim.results.money.summary.values import Settlements
+from chainsim.results.money.table import SettlementTable
+from chainsim.results.money.valuation import Valuation
+from chainsim.results.request_log import RequestRow
+from chainsim.results.story.names import unique_roles
+from chainsim.results.tables import Tables
+from consensus.types import NodeId
+from scenarios.genesis import merged
+
+ROWS_PER_FRAME: Final = 100
+"""While a run advances, the market is read so rarely that a frame averages this many rows."""
+MIN_KEPT: Final = 100
+"""The number of finished payments that are kept for display even if they are not recent."""
+
+
+class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
+    """The state of the market at one moment."""
+
+    ended: list[Item]
+    """The latest items that settled, failed or were executed, the newest first."""
+    recent_us: int
+    """The time from which ``ended`` is complete."""
+    held: list[Item]
+    """The items that have waited longer than is normal, the largest first."""
+    upcoming: list[Item]
+    parties: Mapping[NodeId, Party]
+    day: Day
+    money: Settlements
+    table: SettlementTable
+    steps: Mapping[int, RequestRow]
+    absent: Mapping[int, NodeId]
+    """For the steps that the dispatcher has held for an absent client: that client."""
+    books: Books
+    names: Mapping[str, str]
+
+    def name(self, party: str) -> str:
+        """A party's name as in the report."""
+        return self.names.get(party, party)
+
+
+class MarketReader:
+    """Follows the market of one execution of a run."""
+
+    def __init__(self, run: LiveRun) -> None:
+        simulation, info = run.simulation, run.model.info
+        measurement = simulation.measurement
+        self.execution: Final = run.executions
+        self._run: Final = run
+        requests = measurement.requests(run.now_us)
+        self._table: Final = RunningTable(measurement.settlements, measurement.log, requests)
+        self._valuation: Final = Valuation(run.scenario, simulation.genesis)
+        day_us = info.clock.day_us if info.clock.is_real else info.duration_us + 1
+        self._days: Final = Days(day_us, self._valuation.home)
+        self._names: Final = _names(run)
+        self._finished: Final[deque[Item]] = deque()
+        self._market: Market | None = None
+        self._place: tuple[int, ...] = ()
+        self._frames_left = 0
+
+    def for_frame(self, cut_off: frozenset[NodeId], *, is_idle: bool) -> Market:
+        """The market for the next frame. Unless the run ``is_idle``, it may be a few frames old."""
+        self._frames_left -= 1
+        is_due = self._place != self._run.place and (is_idle or self._frames_left < 0)
+        if self._market is None or is_due:
+            self._market, self._place = self._read(cut_off), self._run.place
+            size = sum(len(row.amounts) for row in self._market.table.rows)
+            self._frames_left = max(size, len(self._market.steps)) // ROWS_PER_FRAME
+        return self._market
+
+    def tables(self, cut_off: frozenset[NodeId]) -> Tables:
+        """The run's tables at present, without judging its finished payments again."""
+        now_us, table = self._run.now_us, self.for_frame(cut_off, is_idle=True).table
+        rows = [*self._table.finished, *table.rows]
+        return Tables(
+            requests=self._run.simulation.measurement.requests(now_us),
+            settlements=msgspec.structs.replace(table, rows=rows),
+            value_date=value_date(rows, table.clock, now_us, table.decimals),
+        )
+
+    def _read(self, cut_off: frozenset[NodeId]) -> Market:
+        run, suite, now_us = self._run, self._run.simulation.suite, self._run.now_us
+        assert suite.audit is not None
+        suite.catch_up()
+        finished_rows, table, steps, money = self._table.read(now_us)
+        finished = list(of_rows(finished_rows, steps, self._valuation))
+        items = list(of_rows(table.rows, steps, self._valuation))
+        items += of_steps(steps, (*finished, *items))
+        recent_us = max(0, now_us // self._days.interval_us - 2) * self._days.interval_us
+        self._keep(finished, recent_us)
+        ended, held, upcoming = [], [], []
+        for item in items:
+            waited_us = 0 if item.planned_us is None else now_us - item.planned_us
+            if item.ended_us is not None:
+                ended.append(item)
+            elif item.is_overdue or waited_us > table.tolerance_us:
+                held.append(item)
+            elif not item.is_routine:
+                upcoming.append(item)
+        shown = [*self._finished, *(item for item in ended if not item.is_routine)]
+        return Market(
+            ended=sorted(shown, key=_ended_us, reverse=True),
+            recent_us=recent_us,
+            held=sorted(held, key=lambda item: -item.worth),
+            upcoming=sorted(upcoming, key=lambda item: (item.planned_us is None, item.planned_us)),
+            parties=read_parties(run, suite.audit.books, table, held, cut_off),
+            day=self._days.today(min(now_us, run.scenario.duration - 1), ended + held),
+            money=run.result.money if run.result else money,
+            table=table,
+            steps=steps,
+            absent=run.simulation.measurement.log.absent,
+            books=suite.audit.books,
+            names=self._names,
+        )
+
+    def _keep(self, finished: list[Item], recent_us: int) -> None:
+        """Counts newly finished payments, and forgets those that are too old to be shown."""
+        self._days.add(finished)
+        self._finished.extend(sorted(finished, key=_ended_us))
+        while len(self._finished) > MIN_KEPT and _ended_us(self._finished[0]) < recent_us:
+            self._finished.popleft()
+
+
+def _ended_us(item: Item) -> int:
+    return item.ended_us or 0
+
+
+def _names(run: LiveRun) -> dict[str, str]:
+    nodes, parties = run.model.info.nodes, merged(run.scenario).parties
+    return {
+        **unique_roles({party.id: party.role for party in parties}),
+        **{party.id: party.name for party in parties if party.name},
+        **{node.id: node.name for node in nodes if node.name},
+    }

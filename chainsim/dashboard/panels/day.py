@@ -1,0 +1,54 @@
+"""The panel of the day: settled against due value over time, open sales and the run's totals."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.dashboard.market.day import INTERVALS
+from chainsim.dashboard.market.wording import sales
+from chainsim.dashboard.rows import Row, row, span, wrapped
+from chainsim.dashboard.scene import Scene
+from chainsim.dashboard.wording import bar
+from chainsim.results.money.summary import wording
+
+MIN_CHART_ROWS: Final = 3
+
+
+def day(scene: Scene, width: int, height: int) -> list[Row]:
+    """Draws the day's progress, open sales, the totals of the run and, if it fits, a chart."""
+    market, money = scene.market, scene.market.money
+    due, settled = market.day.at(scene.now_us)
+    part, whole = (
+        wording.rounded(money, value, market.books.genesis.currency) for value in (settled, due)
+    )
+    gauge = span(f" {bar(settled, due, 10)}", "ok" if settled == due else "warn")
+    progress = row(gauge, f" {part} settled of {whole} due so far")
+    texts = list(sales(market))
+    for line in money.totals:
+        outcomes = (words for _, words in wording.outcomes(money, line, is_exact=False))
+        texts.append(f"whole run: {', '.join(outcomes)}")
+    notes = [row(f" {line}") for text in texts for line in wrapped(text, width - 1, 2)]
+    space = height - len(notes) - 2
+    chart = _chart(scene, width - 2, space) if due and space >= MIN_CHART_ROWS else []
+    return [progress if due else row(span(" nothing has been due yet", "dim")), *chart, *notes]
+
+
+def _chart(scene: Scene, width: int, height: int) -> list[Row]:
+    """Draws the running totals over the opening hours, and below them the axis."""
+    today, hours, clock = scene.market.day, scene.service.hours, scene.info.clock
+    from_us, until_us = today.start_us, today.start_us + INTERVALS * today.interval_us
+    if hours and clock.is_real:
+        from_us, until_us = hours.of_day_at(scene.now_us)
+    until_us = max(until_us, scene.now_us)
+    edges_us = [from_us + (until_us - from_us) * column // width for column in range(width + 1)]
+    columns = [today.at(edges_us[n + 1]) for n in range(width) if edges_us[n] <= scene.now_us]
+    rows = []
+    for level in reversed(range(height)):
+        floor = today.due[-1] * level // height
+        empty = sum(due <= floor for due, _ in columns)
+        paid = sum(settled > floor for _, settled in columns)
+        waiting = span("░" * (len(columns) - empty - paid), "warn")
+        rows.append(row(" " * (1 + empty), waiting, span("█" * paid, "spark")))
+    first, last = clock.time(from_us), clock.time(until_us)
+    legend = "█ settled  ░ due, not settled".center(width - len(first) - len(last))
+    return [*rows, row(span(f" {first}{legend}{last}", "dim"))]

@@ -1,0 +1,45 @@
+"""The automatic pace, on a wall clock that the tests advance."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+import pytest
+
+from chainsim import wall_clock
+from chainsim.dashboard.app import App
+from chainsim.dashboard.pacing import AUTOMATIC
+from scenarios.loader import load
+from tests.unit.dashboard.support import EVER_NS, live, screen, unwatched
+
+TICKS_PER_S = 10
+
+
+@pytest.mark.slow
+def test_week_passes_in_three_minutes_with_the_same_digest(monkeypatch: pytest.MonkeyPatch) -> None:
+    ticks = Counter[str]()
+    monkeypatch.setattr(wall_clock, "now_ns", lambda: ticks.total() * 10**9 // TICKS_PER_S)
+    app = App(live(load("sovereign-week")), AUTOMATIC)
+    while not app.run.over and ticks.total() < 180 * TICKS_PER_S:
+        app.tick(EVER_NS)
+        ticks[app.player.stretch] += 1
+        if ticks.total() == 3 * TICKS_PER_S:
+            assert "Bank A to Exchange  settled" in screen(app, 80, 24)
+    for event in ("an auction settles", "a coupon is paid", "a large settlement", "a fault begins"):
+        assert ticks[f"slow: {event}"] >= 3 * TICKS_PER_S
+    assert app.run.result is not None
+    assert app.run.result.digest == unwatched(app.run.scenario).digest
+
+
+def test_clock_waits_for_a_menu_until_the_user_sets_a_speed() -> None:
+    app = App(live(load("sovereign-week")), AUTOMATIC)
+    app.press("f")
+    app.tick(EVER_NS)
+    assert "00:00:00.000  ▶ waiting for you" in screen(app, 80, 24)
+    for key in ("escape", "+", "f"):
+        app.press(key)
+    assert "running x2" in screen(app, 80, 24)
+
+
+def test_compressed_days_run_at_normal_speed() -> None:
+    assert "running x1" in screen(App(live(), AUTOMATIC), 80, 24)

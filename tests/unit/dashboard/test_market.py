@@ -1,0 +1,111 @@
+"""The market view: its amounts, its keys and the cost of reading it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from chainsim.dashboard import readings, scenario_file
+from chainsim.dashboard.app import App
+from chainsim.results.money.running import LOOK_AHEAD
+from chainsim.results.money.summary.totals import condense
+from chainsim.runs.build import build
+from scenarios.loader import load
+from tests.unit.dashboard.support import (
+    EVER_NS,
+    HOUR_US,
+    arrive,
+    finish,
+    karachi_down,
+    label,
+    live,
+    screen,
+    until,
+)
+
+
+def press(app: App, *keys: str) -> None:
+    for key in keys:
+        app.press(key)
+
+
+def assert_totals_match_the_whole_table(app: App) -> None:
+    table = app.run.simulation.measurement.tables(app.run.now_us).settlements
+    assert set(app.scene().market.money.totals) == set(condense(table).totals)
+
+
+def test_running_totals_equal_the_whole_table_also_after_a_rewind() -> None:
+    app = App(live(), 1_000)
+    for at_us in (500_000, 1_200_000, 1_900_000, 3_000_000, 1_400_000):
+        app.run.go_to(at_us)
+        arrive(app.run)
+        assert_totals_match_the_whole_table(app)
+
+
+def test_finished_and_distant_payments_are_not_read() -> None:
+    app = App(live(), 1_000)
+    assert len(app.scene().market.steps) == LOOK_AHEAD
+    until(app.run, 3_800_000)
+    assert app.scene().market.money.count("on_time") > 30
+    app.run.step()
+    assert len(app.scene().market.steps) < 5
+
+
+def test_large_run_is_measured_over_several_frames(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(readings, "LARGE", 1)
+    monkeypatch.setattr(readings, "STAGE_NS", -1)
+    app = App(live(), 1_000)
+    app.scene()
+    until(app.run, 1_500_000)
+    scenes = [app.scene() for _ in range(40)]
+    assert scenes[5].reading.requests.end_us == 0
+    at_once = App(app.run, 1_000).scene()
+    assert scenes[-1].figures == at_once.figures
+    assert scenes[-1].reading.money.totals == at_once.reading.money.totals
+
+
+def test_activity_counts_the_recent_transactions_that_do_not_fit() -> None:
+    app = App(live(), 1_000)
+    press(app, "tab")
+    until(app.run, 2_200_000)
+    assert " more since " in screen(app, 80, 20)
+
+
+@pytest.mark.parametrize(("key", "state"), [("c", "down"), ("i", "cut off")])
+def test_fault_keys_act_on_the_selected_party(key: str, state: str) -> None:
+    app = App(live(), 1_000)
+    until(app.run, 50_000)
+    press(app, "tab", "down", key)
+    until(app.run, 100_000)
+    client, party = next(iter(app.scene().market.parties.items()))
+    assert (client, party.absence) == (app.scene().party, state)
+    press(app, key)
+    until(app.run, 200_000)
+    assert not any(party.absence for party in app.scene().market.parties.values())
+
+
+@pytest.mark.slow
+def test_crash_of_a_city_is_saved_with_the_same_digest_and_amounts(tmp_path: Path) -> None:
+    app = karachi_down()
+    assert label(screen(app, 80, 24), "MONEY") == (
+        "! 13.72 billion PKR held up (90.66 million PKR of it overdue)"
+    )
+    assert_totals_match_the_whole_table(app)
+    press(app, "f", "2")
+    until(app.run, 89 * HOUR_US)
+    assert_totals_match_the_whole_table(app)
+    (shown,) = app.scene().market.money.totals
+    saved = build(load(str(scenario_file.save(app.run, tmp_path)))).run()
+    assert saved.digest == finish(app.run).digest
+    (reported,) = saved.money.totals
+    assert (shown.failed, shown.delayed) == (reported.failed, reported.delayed)
+
+
+@pytest.mark.slow
+def test_next_event_stops_at_the_opening_of_an_auction() -> None:
+    app = App(live(load("sovereign-week")), 1_000)
+    press(app, "n")
+    app.tick(EVER_NS)
+    assert "auction pib-51 is open" in screen(app, 80, 24)
+    assert app.scene().footer.endswith("an auction opens")
