@@ -32,7 +32,7 @@ FRAME_NS: Final = 66_000_000
 """Minimum interval between frames."""
 SHARE: Final = 9
 """Ratio of simulation time to drawing time when running at full speed."""
-SLICE_NS: Final = 40_000_000
+SLICE_NS: Final = 15_000_000
 """Maximum interval between polls for keys and signals."""
 ESCAPE_S: Final = 0.05
 """Timeout after which an Escape byte is a key and not the start of a sequence."""
