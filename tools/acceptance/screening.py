@@ -15,7 +15,7 @@ from scenarios.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 
-FIRST, MARKETS = 1_000, 20
+FIRST, MARKETS = 2_000, 20
 NETWORKS: Final = {
     "pbft": {"protocol": "pbft"},
     "qbft": {"protocol": "qbft"},

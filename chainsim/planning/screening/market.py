@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable
 from heapq import heappop, heappush
 from itertools import count
+from sys import maxsize
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -28,14 +29,14 @@ from chainsim.trace.recorder import Recorder
 from consensus.messages import Batch, Request
 from consensus.types import NodeId
 from nodes.ledger.execution import Ledger
+from nodes.mempool import Mempool
 
 
 class _Waiting(NamedTuple):
-    """A request that no block contains yet, ordered by the first time at which one can."""
+    """A request on its way to the pool, ordered by the first time at which it can be executed."""
 
     ready_us: int
     order: int
-    client: NodeId
     request: Request
 
 
@@ -67,6 +68,10 @@ class Market:
         self._order: Final = count()
         self._events: Final[list[tuple[int, int, Event | Pace]]] = []
         self._waiting: Final[list[_Waiting]] = []
+        self._pool: Final = Mempool(per_client_limit=maxsize, total_limit=maxsize)
+        """A validator's pool, which takes turns among the clients. It has no limit, because clients
+        send again what a real one has no room for."""
+        self._clients: Final = {party: client for client, party in setup.clients.items()}
         self._numbers: Final = Counter[NodeId]()
         self._due = self._unanswered = self._block_us = self.now_us = 0
         """The numbers of due steps and open requests, and the times of the last block and event."""
@@ -89,7 +94,7 @@ class Market:
         while True:
             event_us = events[0][0] if events else NEVER_US
             step_us = steps[self._due].plan.at_us if self._due < len(steps) else NEVER_US
-            block_us = self._next_block_us() if self._waiting else NEVER_US
+            block_us = self._next_block_us() if self._waiting or self._pool else NEVER_US
             if (now_us := min(event_us, step_us, block_us)) >= until_us:
                 return
             self.now_us = now_us
@@ -141,29 +146,31 @@ class Market:
         request = self._chain.request(party, number, order.operation, order.cosigners)
         ready_us = now_us + pace.links_us[client] + pace.agreement_us
         ready_us = max(ready_us, self._schedule.served_from(client, now_us))
-        heappush(self._waiting, _Waiting(ready_us, next(self._order), client, request))
+        heappush(self._waiting, _Waiting(ready_us, next(self._order), request))
         self._unanswered += 1
         self._recorder.detail(sent := records.Submitted(now_us, client, number, request.digest))
         self._dispatch(sent)
 
     def _next_block_us(self) -> int:
         interval_us = self._pace.interval_us
-        at_us = max(self._waiting[0].ready_us, self._block_us + interval_us, self.now_us)
+        ready_us = 0 if self._pool else self._waiting[0].ready_us
+        at_us = max(ready_us, self._block_us + interval_us, self.now_us)
         return at_us + (self._block_us - at_us) % interval_us if self._is_periodic else at_us
 
     def _execute_block(self) -> None:
         now_us = self._block_us = self.now_us
-        waiting, room, served = self._waiting, self._block_room, list[_Waiting]()
-        while waiting and waiting[0].ready_us <= now_us and len(served) < room:
-            served.append(heappop(waiting))
-        batch = Batch(now_us - self._pace.agreement_us, tuple([each.request for each in served]))
+        while self._waiting and self._waiting[0].ready_us <= now_us:
+            self._pool.add(heappop(self._waiting).request)
+        batch = Batch(now_us - self._pace.agreement_us, self._pool.select(self._block_room))
+        self._pool.remove(batch.requests)
         record, results = self._chain.execute(batch, now_us)
         assert record.block is not None
         self._recorder.detail(record)
         self._bookkeeper.on_block(record, record.block)
-        for each, receipt, result in zip(served, record.block.receipts, results, strict=True):
-            final_us = now_us + self._pace.links_us[each.client]
+        for receipt, result in zip(record.block.receipts, results, strict=True):
+            client = self._clients[receipt.client]
+            final_us = now_us + self._pace.links_us[client]
             self._post(
-                records.Final(final_us, each.client, receipt.number, receipt.code, 0, result or b"")
+                records.Final(final_us, client, receipt.number, receipt.code, 0, result or b"")
             )
-        self._dispatch(Appended(now_us, record.block, len(served) == room))
+        self._dispatch(Appended(now_us, record.block, len(results) == self._block_room))
