@@ -13,7 +13,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.report.observed import Observed
-from chainsim.report.plain_words import refusal
 from chainsim.results.money.summary.obligations import Obligation
 from chainsim.results.money.summary.row_wording import LIMITS
 from chainsim.results.outcome import Outcome, outcome_of
@@ -25,6 +24,7 @@ from chainsim.results.verdict import RESOURCES
 from chainsim.runs.settings import parameters
 from chainsim.text.prose import first_few, listed, sentences, spelled
 from chainsim.text.quantities import long_duration
+from chainsim.text.refusals import refusal
 from consensus.types import max_byzantine, quorum_size
 from scenarios.schema import conduct
 

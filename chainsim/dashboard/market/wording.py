@@ -12,6 +12,7 @@ from chainsim.results.request_log import RequestRow
 from chainsim.results.story.names import party_of
 from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration, plural
+from chainsim.text.refusals import REFUSALS
 from chainsim.text.scales import spoken
 from nodes.ledger import transactions as tx
 from scenarios.plan.order import body_of
@@ -80,7 +81,10 @@ def result(market: Market, item: Item) -> tuple[str, str]:
     row = item.rows[0]
     if row.settled_us is None:
         payers = f" for {_owners(market, item, 0)}" if row.kind == "allotment" else ""
-        return f"{row_wording.LABELS[row.outcome]}{payers}: {row.reason}", "bad"
+        return (
+            f"{row_wording.LABELS[row.outcome]}{payers}: {REFUSALS.get(row.reason, row.reason)}",
+            "bad",
+        )
     if row.outcome == "late":
         return f"settled {long_duration(row.lateness.us)} late", "warn"
     if row.is_delayed:
