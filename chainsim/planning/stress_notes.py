@@ -43,7 +43,9 @@ def notes(ranking: Ranking) -> Iterator[Note]:
         yield Note("good", f"The order ignores the scenario's expectations, which {runs} missed.")
     if (seeds := len({row.seed for row in rows if row.point == ranking.rows[0].point})) > 1:
         yield Note("good", f"Each row is the worst of {seeds} seeds.")
-    impacts = (it for row in rows for it in row.money.impacts if ranking.is_money)
+    impacts = [it for row in rows for it in row.money.impacts if ranking.is_money]
+    if any(impact.is_unsettled for impact in impacts):
+        yield Note("good", "Where a payment never settled, extra liquidity is a lower bound (>=).")
     if rates := {code: rate for it in impacts for code, rate in it.per_usd_e4.items()}:
         yield Note("good", f"In all amounts, {wording.conversion(rates)}.")
     if ranking.assets[1:]:
@@ -67,8 +69,6 @@ def _gaps(ranking: Ranking) -> Iterator[str]:
             f"In {plural(bounded, 'run')}, money was still held up at the end, or unknown. "
             "Such figures are lower bounds (>=); a longer duration may rank them higher."
         )
-    elif ranking.is_money and any(it.is_unsettled for row in rows for it in row.money.impacts):
-        yield "Where a payment never settled, extra liquidity is a lower bound (>=)."
     if overflows := sum(bool(row.money.queue_overflow) for row in rows):
         yield (
             f"In {plural(overflows, 'run')}, the ledger's queue was full. What it refused counts "
@@ -99,14 +99,27 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
     ]
     runs = plural(len(confirmed), "full run")
     if differing := [it for it in confirmed if it[1]]:
+        misranked = sum(_is_misranked(ranking, row) for row in rows)
+        tone: Tone = "warning" if misranked else "good"
         yield Note(
-            "warning",
-            f"Screening differs from {len(differing):,} of {runs}; other rows may be wrong too.",
+            tone,
+            f"Screening differs from {misranked:,} of {runs}; other rows may be wrong too."
+            if misranked
+            else f"{runs} confirmed the value by which the rows are ranked, but not every amount.",
         )
         for label, errors in differing[:MAX_DIFFERENCES]:
-            yield Note("warning", f"For {label}, its estimate was {errors}.")
+            yield Note(tone, f"For {label}, its estimate was {errors}.")
     elif confirmed:
         yield Note("good", f"{runs} confirmed the screened amounts exactly.")
+
+
+def _is_misranked(ranking: Ranking, row: Row) -> bool:
+    """Whether a full run corrected the figure by which the rows are ranked."""
+    estimate = row.estimate or row.money
+    return any(
+        estimate.amount(asset, ranking.figure) != ranking.value(row, asset)
+        for asset in ranking.assets
+    )
 
 
 def _errors(estimate: Money, full: Money) -> Iterator[str]:

@@ -114,7 +114,7 @@ def test_unfunded_payment_uses_the_whole_extension_and_stays_unpaid() -> None:
     money = run([log(), log("14:30", amount=5_000_000)], [crash()], 5 * HOUR).money
     assert (money.count("on_time"), money.count("failed")) == (3, 1)
     assert (money.extension.used_us, money.extension.needed_us) == (5 * HOUR, None)
-    assert "only 1 of the 2 settlements" in describe(money.extension)
+    assert "1 of the 2 settlements" in describe(money.extension)
 
 
 def test_no_extension_is_enough_for_an_outage_past_midnight() -> None:

@@ -54,7 +54,8 @@ def describe(extension: Extension, failed: int = 0) -> str:
         return _used(extension)
     if not extension.used_us:
         return _needed(extension, failed)
-    return f"{_used(extension)}, but {_needed(extension, failed)}"
+    link = "; " if extension.kind == "impossible" else ", but "
+    return f"{_used(extension)}{link}{_needed(extension, failed)}"
 
 
 def _used(extension: Extension) -> str:
@@ -75,8 +76,8 @@ def _needed(extension: Extension, failed: int) -> str:
         return "the run ended too early to tell what extension would have been needed"
     if extension.settled:
         return (
-            f"only {extension.settled:,} of the {rows} can be saved by any extension; "
-            f"{length} is enough for that"
+            f"{extension.settled:,} of the {rows} needed an extension of {length}, and no "
+            "extension saves the rest"
         )
     return f"no extension up to midnight would have saved the {rows}"
 

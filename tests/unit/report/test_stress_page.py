@@ -103,6 +103,8 @@ def test_screened_rows_are_marked_and_an_error_below_the_rounding_is_shown(rows)
     assert "0.01 EUR too low (late)" in head
     assert "Only screened: 1 of 2 runs" in assumptions
     assert {it.tone for it in notes(ranked([replace(full, estimate=full.money)]))} == {"good"}
+    same_rank = ranked([replace(full, estimate=costing(rows[0], failed=10**14).money)])
+    assert "too low (late)" in text_of(same_rank).partition("Assumptions")[2]
 
 
 def test_page_of_an_interrupted_screening_claims_no_recovery(rows):
