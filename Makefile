@@ -157,7 +157,9 @@ pictures:
 	$(PY) -m tests.browser.pictures
 	$(PY) -m tests.live.pictures
 	$(PY) -m chainsim run sovereign-week --vary 'faults[0].node=every:party,every:city' \
-		--vary 'faults[0].at=every:2h' --chart docs/pictures/stress-test.svg
+		--vary 'faults[0].at=every:2h' --screen --chart docs/pictures/stress-test.svg
+	$(PY) -m chainsim run national-day --vary 'faults[0].node=every:party,every:city' \
+		--vary 'faults[0].at=every:2h' --screen --chart docs/pictures/national-day.svg
 
 golden-update:
 	@$(INSTALL) test

@@ -68,6 +68,10 @@ def rows() -> list[tuple[str, str, str]]:
         ),
         ("`run sovereign-day`", _rounded(took_s["start-sovereign-day"]), PERFORMANCE),
         ("`explore`, 100 seeds", _rounded(100 * took_s["explore-command"]), PERFORMANCE),
-        ("the stress test above", _rounded(took_s["stress-test"]), PERFORMANCE),
+        (
+            "180 outages of `sovereign-week`, all run in full",
+            _rounded(took_s["stress-test"]),
+            PERFORMANCE,
+        ),
         ("a ten-year bond with 1,000 holders", _rounded(took_s["ten-year-bond"]), PERFORMANCE),
     ]
