@@ -16,9 +16,10 @@ from tests.docs.pages import ROOT, Session, blocks
 from tests.docs.test_pages import shell_lines
 from tests.live.person import Person
 from tests.unit.cli.conftest import SMALL
+from tests.unit.cli.stress_market import MARKET
 
-RUN_ELSEWHERE = ("make run", "power-cut.toml", "--chart week.svg", "--live", "--real")
-"""The manual's transcripts have the first three, and ``tests/live/`` the other two."""
+RUN_ELSEWHERE = ("make run", "power-cut.toml", "--live", "--real")
+"""The manual's transcripts have the first two, and ``tests/live/`` the other two."""
 
 
 def run(command: str, session: Session) -> tuple[int, str]:
@@ -51,14 +52,17 @@ def shortened(command: str) -> str:
     """A command with two seeds, and with a small scenario in place of a shipped one."""
     if found := re.match(r"chainsim (?:run|explore) (\S+)", command):
         assert found[1] in shipped()
-        command = command.replace(found[1], "small.toml", 1)
+        small = "market.toml" if "--screen" in command else "small.toml"
+        command = command.replace(found[1], small, 1)
     return re.sub(r"--seeds \d+", "--seeds 2 --jobs 1", command)
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(sized(600, 3600))
 def test_every_readme_command_exits_0(tmp_path: Path) -> None:
     """Below full size, other tests run the commands in ``RUN_ELSEWHERE``."""
     (tmp_path / "small.toml").write_text(SMALL)
+    (tmp_path / "market.toml").write_text(MARKET)
     short = [shortened(it) for it in commands() if not any(map(it.endswith, RUN_ELSEWHERE))]
     [scenario] = (it for it in blocks((ROOT / "README.md").read_text()) if it.language == "toml")
     (tmp_path / "power-cut.toml").write_text(scenario.text)

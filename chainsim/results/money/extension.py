@@ -54,7 +54,7 @@ def describe(extension: Extension, failed: int = 0) -> str:
         return _used(extension)
     if not extension.used_us:
         return _needed(extension, failed)
-    link = "; " if extension.kind == "impossible" else ", but "
+    link = "; " if extension.kind == "impossible" and extension.settled else ", but "
     return f"{_used(extension)}{link}{_needed(extension, failed)}"
 
 
