@@ -26,7 +26,6 @@ RUN_ELSEWHERE = {
     "only-the-primary-committed": "test_classics.py",
     "overseas-retail-bond": "test_quoted_figures.py",
     "proactive-recovery": "test_membership.py",
-    "sovereign-day": "../docs/pages.py",
     "state-transfer-source-lies": "test_state_transfer.py",
     "weekly-bills-egypt": "test_weekly_bills.py",
 }
