@@ -76,7 +76,7 @@ def _effect(before: RunSummary, after: RunSummary) -> str:
     falls = [*failed.values(), *harmed.values()]
     if min(falls) < 0:
         effect = "reduced one harm and increased another" if max(falls) > 0 else "made it worse"
-        return f"The change {effect}"
+        return f"The change {effect}: with it, {_harm(after)}"
     if not any(falls):
         return f"The change did not help: with it too, {_harm(after)}"
 

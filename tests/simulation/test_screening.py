@@ -139,9 +139,9 @@ def test_a_row_that_stops_early_has_the_figures_of_one_that_runs_to_the_end(monk
 @pytest.mark.parametrize(
     ("protocol", "kind", "node", "at"),
     [
-        ("pbft", "crash", "city:karachi", "04T15"),
+        ("pbft", "pause", "city:karachi", "04T15"),
         ("qbft", "isolate", "bank-a", "03T11"),
-        ("raft", "pause", "city:islamabad", "05T15"),
+        ("raft", "crash", "city:islamabad", "05T15"),
     ],
 )
 def test_auctions_loans_and_coupons_cost_the_same_as_in_a_full_run(protocol, kind, node, at):

@@ -37,7 +37,18 @@ NOUNS: Final = {
     "nodes": "target",
     "to": "payee",
 }
-_SINGULARS: Final = {"parties": "party", "series": "series"}
+_SINGULARS: Final = {
+    "accounts": "account",
+    "bids": "bid",
+    "faults": "fault",
+    "observers": "observer",
+    "pairs": "pair",
+    "parties": "party",
+    "rows": "row",
+    "steps": "step",
+    "validators": "validator",
+}
+"""Nouns for the entries of arrays; any other array gives its own name to its entries."""
 
 
 def _field(path: str) -> str:
@@ -88,7 +99,7 @@ class Settings:
         return " of ".join(filter(None, (" ".join(map(noun, fields)), *owners)))
 
     def _entry(self, array: str, index: int, entry: Raw) -> str:
-        kind, id_ = _SINGULARS.get(array, array.removesuffix("s")), entry.get("id")
+        kind, id_ = _SINGULARS.get(array, array), entry.get("id")
         if id_ and kind in ("party", "validator"):
             return self.node(id_) + "'s validator" * (kind == "validator")
         if not id_:

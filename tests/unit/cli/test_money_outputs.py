@@ -134,7 +134,7 @@ def test_compare_leads_with_money_and_folds_its_details(chainsim, outage):
     harm = (
         "700 JPY failed to settle (1 queued payment); 950.25 EUR missed the close and settled late"
     )
-    assert f"B: {harm}" in " ".join(lines_of(done))
+    assert f"made it worse: with it, {harm}" in " ".join(lines_of(done))
     assert "≠ EUR late 0 950.25 EUR (1)" in lines_of(done)
     assert "obligations.totals" not in done.stdout
     assert "obligations.totals" in chainsim(*command, "--all").stdout

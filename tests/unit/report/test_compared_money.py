@@ -49,9 +49,9 @@ def test_an_unchanged_loss_leads_also_if_the_run_was_renamed(run):
             {"late": 1_00},
             "The change helped in part: it saved 3.00 EUR from being late.",
         ),
-        ({"late": 4_00}, {"failed": 4_00}, "The change made it worse."),
-        ({"late": 4_00}, {"failed": 1_00}, "The change reduced one harm and increased another."),
-        ({"failed": 10**14}, {"failed": 10**14 + 1}, "The change made it worse."),
+        ({"late": 4_00}, {"failed": 4_00}, "The change made it worse: with it, 4.00 EUR"),
+        ({"late": 4_00}, {"failed": 1_00}, "The change reduced one harm and increased another:"),
+        ({"failed": 10**14}, {"failed": 10**14 + 1}, "The change made it worse:"),
         ({"failed": 4_00}, {"open": 4_00}, "a: 4.00 EUR failed to settle"),
         (
             {"late": 4_00, "failed": 1_00, "failed_anyway": 1_00},
