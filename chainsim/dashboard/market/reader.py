@@ -77,9 +77,10 @@ class MarketReader:
     def for_frame(self, cut_off: frozenset[NodeId], *, is_idle: bool) -> Market:
         """The market for the next frame. Unless the run ``is_idle``, it may be a few frames old."""
         self._frames_left -= 1
-        is_due = self._place != self._run.place and (is_idle or self._frames_left < 0)
+        place = (*self._run.place, self._run.result is not None)
+        is_due = self._place != place and (is_idle or self._frames_left < 0)
         if self._market is None or is_due:
-            self._market, self._place = self._read(cut_off), self._run.place
+            self._market, self._place = self._read(cut_off), place
             size = sum(len(row.amounts) for row in self._market.table.rows)
             self._frames_left = max(size, len(self._market.steps)) // ROWS_PER_FRAME
         return self._market
@@ -98,7 +99,8 @@ class MarketReader:
         run, suite, now_us = self._run, self._run.simulation.suite, self._run.now_us
         assert suite.audit is not None
         suite.catch_up()
-        finished_rows, table, steps, money = self._table.read(now_us)
+        has_settled = run.result is not None and run.result.ended == "settled"
+        finished_rows, table, steps, money = self._table.read(now_us, is_idle=has_settled)
         finished = list(of_rows(finished_rows, steps, self._valuation))
         items = list(of_rows(table.rows, steps, self._valuation))
         items += of_steps(steps, (*finished, *items))

@@ -264,7 +264,8 @@ def _out(scene: Scene, width: int) -> Row:
             name = node.id if node.id in scene.committee else f"{node.id} (observer)"
             found.setdefault(labels, []).append(name)
     if not found:
-        return _answer("OUT", "calm", "none: all nodes are up and connected")
+        nodes = "validators" if scene.shows_market else "nodes"  # a party may still be down
+        return _answer("OUT", "calm", f"none: all {nodes} are up and connected")
     groups = [(ids, f" {what}; ") for what, ids in found.items()]
     return _answer("OUT", "warn", *fitted("", groups, width - LABEL - 2, 1))
 

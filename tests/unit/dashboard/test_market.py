@@ -11,7 +11,8 @@ from chainsim.dashboard.app import App
 from chainsim.results.money.running import LOOK_AHEAD
 from chainsim.results.money.summary.totals import condense
 from chainsim.runs.build import build
-from scenarios.loader import load
+from scenarios.loader import load, load_text
+from tests.simulation.test_screening import DAY
 from tests.unit.dashboard.support import (
     EVER_NS,
     HOUR_US,
@@ -41,6 +42,15 @@ def test_running_totals_equal_the_whole_table_also_after_a_rewind() -> None:
         app.run.go_to(at_us)
         arrive(app.run)
         assert_totals_match_the_whole_table(app)
+
+
+@pytest.mark.slow
+def test_an_unfunded_last_payment_is_overdue_when_the_run_ends_before_the_close() -> None:
+    app = App(live(load_text(DAY.replace('"1.00 EUR"', '"5000.00 EUR"'))), 1_000)
+    finish(app.run)
+    market = app.scene().market
+    assert [(item.value.value, item.is_overdue) for item in market.held] == [(5000_00, True)]
+    assert not market.upcoming
 
 
 def test_finished_and_distant_payments_are_not_read() -> None:
