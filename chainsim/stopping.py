@@ -44,6 +44,11 @@ def time_limit(limit_s: float | None) -> AbstractContextManager[None]:
     return _set(_limit_s, min(own_s, _limit_s.get()))
 
 
+def shorten_limit(by_s: float) -> None:
+    """Bring the deadline forward until the innermost ``time_limit`` block ends."""
+    _limit_s.set(_limit_s.get() - by_s)
+
+
 def grace() -> AbstractContextManager[None]:
     """Let a block run until ``GRACE_S`` after the deadline."""
     return _set(_grace_s, GRACE_S)

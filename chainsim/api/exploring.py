@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Sequence
 from concurrent.futures import Executor
 from contextlib import closing, suppress
@@ -25,13 +26,15 @@ from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.runs.baseline import SHARED
-from chainsim.stopping import Abandoned, is_interrupted, left_s, time_limit
+from chainsim.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
 from scenarios.schema import Scenario
 
 SAVED: Final = 10
 """Maximum number of failure groups that are saved as runs after a sweep."""
 SHRINK_S: Final = 60.0
 """The time limit for shrinking one failure."""
+SHRINK_SHARE: Final = 0.5
+"""The largest share of its time limit that a sweep gives up for shrinking its failures."""
 UNDECIDED_SAVED: Final = 3
 """Maximum number of runs without a verdict that are saved after a sweep."""
 SEARCH_SHARE: Final = 0.8
@@ -52,15 +55,25 @@ def explore(
         ]
         require_importable((job.base for job in jobs), plan.jobs)
         done: list[tuple[Job, SweepReport, Sweep]] = []
+        reserved_s = 0.0
         with workers(plan.jobs, plan.where, twice=plan.twice, say=observer.note) as pool:
             for job, (row, _) in zip(jobs, bases, strict=True):
                 run = _search if job.goal else _sweep
-                with time_limit(left_s() / (len(jobs) - len(done))):
+                share_s = (left_s() - reserved_s) / (len(jobs) - len(done))
+                with time_limit(share_s):
                     result, found = run(job, row, plan, *pool, observer)
+                reserved_s += _shrinking_time_s(found, plan, share_s)
                 done.append((job, result, found))
                 if found.interrupted or (found.failures and plan.stop_on_failure):
                     break
+        _save_failures([(job, result) for job, result, _ in done], plan, observer)
         return [(job, _saved(job, result, found, plan, observer)) for job, result, found in done]
+
+
+def _shrinking_time_s(so_far: Sweep, plan: Plan, limit_s: float) -> float:
+    """The part of a sweep's time limit that is reserved for shrinking the failures so far."""
+    groups = len(so_far.findings.groups[:SAVED]) if plan.shrink else 0
+    return min(groups * SHRINK_S, max(0, limit_s) * SHRINK_SHARE)
 
 
 def _explorable(loaded: Scenario, observer: Observer) -> Scenario:
@@ -109,13 +122,18 @@ def _sweep(
     journal = Journal(folder_of(out, job), job, resume=plan.resume)
     if plan.resume and (notice := _resumption_notice(journal, job, plan, title)):
         observer.note(notice)
+    limit_s, reserved_s = left_s(), 0.0
     with closing(journal), observer.watching_sweep(title, last - first) as show:
 
         def tell(found: Sweep) -> None:
+            nonlocal reserved_s
             show(found)
             if plan.limit_s is not None:  # no time may be left after the sweep
-                for group in found.findings.representatives:
+                for group in found.findings.groups:
                     Saver(job, out, observer).record(group)
+                needed_s = _shrinking_time_s(found, plan, limit_s)
+                shorten_limit(needed_s - reserved_s)
+                reserved_s = needed_s
 
         found = sweep(
             job, first, last, executor, jobs=jobs, journal=journal, tell=tell, search=search
@@ -144,24 +162,35 @@ def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> st
     return f"Nothing to resume for {title}: {reason}. The sweep starts from its first seed."
 
 
+def _save_failures(
+    reports: Sequence[tuple[Job, SweepReport]], plan: Plan, observer: Observer
+) -> None:
+    """Saves the first run of each failure group, and shrinks it if ``plan`` asks for that. The
+    groups share the remaining time evenly, and each passes on what it doesn't use."""
+    waiting: deque[tuple[Saver, Group]] = deque()
+    for job, done in reports:
+        saver = Saver(job, plan.out, observer)
+        for group in done.groups[:SAVED]:
+            saver.record(group)
+            if plan.shrink and not done.interrupted:
+                waiting.append((saver, group))
+    while waiting:
+        limit_s = min(SHRINK_S, left_s() / len(waiting))
+        saver, group = waiting.popleft()
+        try:
+            saver.shrink(group, limit_s)
+        except Abandoned:
+            observer.note(f"No time is left to shrink the violation of {group.check}.")
+
+
 def _saved(
     job: Job, done: SweepReport, found: Sweep, plan: Plan, observer: Observer
 ) -> SweepReport:
-    """Saves a sweep's first run of each failure group, and its first runs without a verdict. If
-    ``plan`` asks for it, also shrinks one failure per class and saves it as a regression."""
+    """Saves a sweep's first runs without a verdict and, if ``plan`` asks for it, one regression
+    for each failure group."""
     saver = Saver(job, plan.out, observer)
-    classes: dict[tuple[str, str], Group] = {}
-    for group in done.groups[:SAVED]:
-        is_first = classes.setdefault((group.check, group.category), group) is group
-        if is_first or left_s() > 0:
-            saver.record(group)
-    for group in classes.values():
-        if plan.shrink and not done.interrupted:
-            try:
-                saver.shrink(group, min(SHRINK_S, left_s()))
-            except Abandoned:
-                observer.note(f"No time is left to shrink the violation of {group.check}.")
-        if plan.regressions:
+    if plan.regressions:
+        for group in done.groups[:SAVED]:
             small = load(group.shrunk) if group.shrunk else saver.scenario_of(group)
             how = f"--worst {job.goal.metric}" if job.goal else f"--strategy {job.strategy}"
             origin = f"explore {job.base.name} {how}, seed {group.seed}"

@@ -92,7 +92,7 @@ class StrategyChoice(click.Choice[str]):
 )
 @click.option("--no-evidence", is_flag=True, help="With --worst: only attacks that leave no proof.")
 @click.option(
-    "--shrink/--no-shrink", default=True, help="Shrink the first run of each class of failure."
+    "--shrink/--no-shrink", default=True, help="Shrink the first run of each group of failures."
 )
 @click.option(
     "--spec/--no-spec",

@@ -4,25 +4,20 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable
-from typing import Final
 
 import msgspec
 
 from chainsim.explore.sweep.outcome import SEVERITY, Outcome
 
-GROUPS: Final = 64
-"""Beyond this number of groups, only a new failure class opens another; the rest are counted."""
-
-Key = tuple[str, str, str, tuple[str, ...]]
-
 
 class Group(msgspec.Struct, kw_only=True):
-    """Failing runs that share their worst violation (check and category) and their fault kinds."""
+    """Failing runs that share the check and category of their worst violation."""
 
     check: str
     kind: str
     """The violation's kind: safety, money, liveness or error."""
     faults: tuple[str, ...]
+    """The kinds of fault in its first failure."""
     count: int
     seed: int
     """The first failing seed."""
@@ -35,7 +30,7 @@ class Group(msgspec.Struct, kw_only=True):
     scenario: str = ""
     """The scenario of its first failure as TOML, if the seed alone doesn't determine it."""
     category: str = ""
-    """The failure's category, if its check has several."""
+    """The broken claim or the kind of finding, if its check has several."""
     ledger_only: bool = False
     """Whether its first failure occurred on a ledger without a network."""
     repeat: str = ""
@@ -46,12 +41,9 @@ class Findings:
     """Counts and groups the failing runs of a sweep."""
 
     def __init__(self) -> None:
-        self._groups: dict[Key, Group] = {}
-        self._classes: dict[tuple[str, ...], Group] = {}
+        self._groups: dict[tuple[str, str, str], Group] = {}
         self.kinds: Counter[str] = Counter()
         """The number of runs with a violation of each kind."""
-        self.ungrouped = 0
-        """Failures beyond the maximum number of groups."""
 
     @property
     def groups(self) -> tuple[Group, ...]:
@@ -59,28 +51,18 @@ class Findings:
         return tuple(self._groups.values())
 
     @property
-    def representatives(self) -> tuple[Group, ...]:
-        """The first group of each failure class (kind, check and category)."""
-        return tuple(self._classes.values())
-
-    @property
     def ranked(self) -> tuple[Group, ...]:
-        """All groups of failing runs: one per distinct violation, then the rest, by severity."""
-        first = self.representatives
-        return tuple(sorted(self.groups, key=lambda g: (g not in first, -SEVERITY[g.kind])))
+        """All failure groups, the most severe first."""
+        return tuple(sorted(self.groups, key=lambda group: -SEVERITY[group.kind]))
 
     def add(self, outcomes: Iterable[Outcome]) -> None:
         """Count and group failing runs, which must arrive in seed order."""
         for outcome in outcomes:
             self.kinds.update({found.kind for found in outcome.found})
-            group = self._groups.get(outcome.key)
-            if group is not None:
+            if group := self._groups.get(outcome.key):
                 group.count += 1
-            elif len(self._groups) < GROUPS or outcome.key[:-1] not in self._classes:
-                self._groups[outcome.key] = group = _group(outcome)
-                self._classes.setdefault(outcome.key[:-1], group)
             else:
-                self.ungrouped += 1
+                self._groups[outcome.key] = _group(outcome)
 
 
 def _group(outcome: Outcome) -> Group:

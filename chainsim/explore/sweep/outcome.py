@@ -122,11 +122,10 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
         return max(self.found, key=lambda it: (SEVERITY[it.kind], it.check == Claims.name))
 
     @property
-    def key(self) -> tuple[str, str, str, tuple[str, ...]]:
-        """The grouping key: the worst violation's kind, check and category, and the fault kinds
-        (omitted for an exception)."""
+    def key(self) -> tuple[str, str, str]:
+        """The grouping key: the worst violation's kind, check and category."""
         first = self.worst
-        return first.kind, first.check, first.category, () if first.kind == "error" else self.kinds
+        return first.kind, first.check, first.category
 
     def failure(self, check: str = "") -> Found:
         """Return the violation of ``check``, by default the worst one. Raises ``NothingFails``."""

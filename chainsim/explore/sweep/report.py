@@ -47,7 +47,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     digest: str
     """A hash of all run digests, in seed order."""
     groups: tuple[Group, ...]
-    ungrouped: int
+    ungrouped: int = 0
+    """A released field that is always 0, because every failure has a group."""
     coverage: dict[str, int]
     """Event -> in how many runs it happened."""
     never_seen: tuple[str, ...]
@@ -130,7 +131,6 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         exit_code=int(exit_code(found)),
         digest=found.digest,
         groups=found.findings.ranked,
-        ungrouped=found.findings.ungrouped,
         coverage=dict(sorted(found.coverage.items())),
         never_seen=() if job.goal else never_seen(job, found.coverage),
         median_deliveries=found.median_deliveries,
@@ -371,7 +371,7 @@ def _verdict(one: SweepReport) -> Text:
 
 
 def _groups(one: SweepReport) -> Table:
-    table = grid("violated", ">runs", ">seed", "faults", "first message")
+    table = grid("violated", ">runs", ">seed", "its faults", "its message")
     for group in one.groups[:GROUPS_SHOWN]:
         faults = "ledger alone" if group.ledger_only else ", ".join(group.faults)
         what = group.check
@@ -383,8 +383,6 @@ def _groups(one: SweepReport) -> Table:
     more = len(one.groups) - GROUPS_SHOWN
     if more > 0:
         table.add_row("…", "", "", f"and {more} more groups", "")
-    if one.ungrouped:
-        table.add_row("…", str(one.ungrouped), "", "other combinations of faults", "")
     return table
 
 

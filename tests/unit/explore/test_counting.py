@@ -6,8 +6,11 @@ from contextlib import closing
 import pytest
 
 from chainsim import wall_clock
+from chainsim.api.exploring import explore
+from chainsim.api.findings import Observer, Saver
+from chainsim.api.sweep_plan import Plan
 from chainsim.checks.base import CheckResult, Finding
-from chainsim.explore.sweep import chunks, failures, outcome, strategies
+from chainsim.explore.sweep import chunks, outcome, strategies
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Found, Outcome
 from chainsim.explore.sweep.pools import Here
@@ -43,13 +46,42 @@ def swept(folder, seeds, limit_s=None, **settings):
         return report(job, 0, {}, sweep(job, 0, seeds, Here(), journal=journal, limit_s=limit_s))
 
 
-def test_a_fork_after_many_stalls_is_listed_first_and_exits_3(scripted, tmp_path, monkeypatch):
-    monkeypatch.setattr(failures, "GROUPS", 2)
+def test_a_fork_after_many_stalls_is_listed_first_and_exits_3(scripted, tmp_path):
     scripted |= dict.fromkeys(range(6), (STALL,)) | {6: (STALL, FORK)}
     for resumed in (0, 7):
         done = swept(tmp_path, 7)
         assert (done.exit_code, done.groups[0].check, done.resumed) == (3, "agreement", resumed)
         assert done.failures_by_kind == {"liveness": 7, "safety": 1}
+
+
+def test_each_broken_claim_is_one_group_whatever_the_faults(scripted, tmp_path):
+    lock, vote = (Found("claims", "safety", "broken", name) for name in ("lock", "vote"))
+    scripted |= {1: (lock,), 2: (FORK, lock), 3: (vote,), 5: (lock, STALL)}
+    rows = [(each.category, each.count, each.faults) for each in swept(tmp_path, 6).groups]
+    assert rows == [("lock", 3, ("1",)), ("vote", 1, ("3",))]
+
+
+@pytest.mark.parametrize(
+    ("failing", "limit_s", "rows", "runs", "limits_s"),
+    [
+        ({}, 20, 1, [20], []),
+        ({2: (FORK,), 3: (FORK,)}, 20, 1, [10], [10]),
+        ({2: (FORK,), 3: (STALL,)}, 20, 1, [10], [5, 10]),
+        ({15: (FORK,)}, 20, 1, [16], [4]),
+        ({2: (FORK,)}, 130, 1, [70], [60]),
+        ({2: (FORK,)}, 20, 2, [5, 5], [5, 10]),
+    ],
+)
+def test_a_timed_sweep_leaves_time_to_shrink_one_failure_of_each_group(
+    scripted, tmp_path, monkeypatch, failing, limit_s, rows, runs, limits_s
+):
+    scripted |= failing
+    granted_s = []
+    monkeypatch.setattr(Saver, "record", lambda *_: None)
+    monkeypatch.setattr(Saver, "shrink", lambda _saver, _group, time_s: granted_s.append(time_s))
+    plan = Plan(strategy="swarm", first=0, last=200, jobs=1, out=tmp_path, limit_s=limit_s)
+    done = explore([({}, quick_base())] * rows, plan, Observer())
+    assert ([one.runs for _, one in done], granted_s) == (runs, limits_s)
 
 
 def test_resuming_an_old_journal_reruns_only_chunks_with_failures(scripted, tmp_path):

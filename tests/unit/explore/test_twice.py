@@ -42,7 +42,7 @@ def test_determinism_check_detects_dependence_on_set_order() -> None:
     found = elsewhere(suspect(2))
     (group,) = found.findings.groups
     assert (group.check, group.kind) == (CHECK, "error")
-    assert found.failures == group.count + found.findings.ungrouped
+    assert found.failures == group.count
     assert report(suspect(2), 0, {}, found).exit_code == 70
 
 
