@@ -26,7 +26,7 @@ from chainsim.runs.setup import MakeWorld, Setup
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.simulation.status import Progress
+from chainsim.simulation.status import Progress, awaits_election
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
@@ -182,8 +182,12 @@ class Simulation(Setup):
         return result
 
     def settled(self) -> bool:
-        """Whether all requests are final, all nodes have caught up and no fault is pending."""
-        return self.world.settled() and not self.suite.is_waiting()
+        """Whether all requests are final, all nodes have caught up, and neither a fault nor an
+        election is pending."""
+        if not self.world.settled() or self.suite.is_waiting():
+            return False
+        connectivity = self.suite.cluster.connectivity
+        return not (awaits_election(self.world, connectivity.is_cut) and connectivity.quorums())
 
     def conclude(self) -> RunResult:
         """Ends the measured run and returns its result. While a verdict is undecided, the run

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Literal
 
 import msgspec
@@ -10,7 +11,7 @@ import msgspec
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.host import Host
 from consensus.messages import Message
-from consensus.types import Committee, max_faulty, quorum_size
+from consensus.types import Committee, NodeId, max_faulty, quorum_size
 
 WorldKind = Literal["simulated", "processes"]
 """Where the nodes run: in a simulated world, or as processes of a machine."""
@@ -111,6 +112,23 @@ def settled(world: Cluster) -> bool:
     enough = min(len(members), quorum_size(n, world.fault_model))
     caught_up = len(heights) <= 1 or (endless and _differ_by_empty_blocks(honest, min(heights)))
     return caught_up and few and len(members) - changing >= enough
+
+
+def awaits_election(world: Cluster, is_cut: Callable[[NodeId, NodeId], bool]) -> bool:
+    """Whether no leader reaches a quorum of its followers, in a protocol that elects one even
+    without requests. The replicas of such a protocol name their ``established_leader``."""
+    leaders: dict[NodeId, NodeId] = {}
+    for host in _running(world):
+        replica: Any = getattr(host.node, "replica", None)
+        if hasattr(replica, "established_leader") and not host.paused:
+            leaders[host.id] = replica.established_leader
+    followers = Counter(
+        leader
+        for node, leader in leaders.items()
+        if leaders.get(leader) == leader and not is_cut(node, leader)
+    )
+    needed = quorum_size(world.seats, world.fault_model)
+    return bool(leaders) and max(followers.values(), default=0) < needed
 
 
 def _differ_by_empty_blocks(hosts: Sequence[Host], lowest: int) -> bool:

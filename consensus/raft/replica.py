@@ -71,6 +71,12 @@ class Replica:
         return self.core.log.term
 
     @property
+    def established_leader(self) -> NodeId:
+        """The present leader, once its first entry is executed here; otherwise empty."""
+        log = self.core.log
+        return self.core.leader if log.entries[self.executed].term == log.term else ""
+
+    @property
     def ignores_repeats(self) -> bool:
         """Nothing is sent when a client retransmits a request that is in the pool."""
         return True

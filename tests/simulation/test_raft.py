@@ -18,6 +18,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Skipped
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
+from tests.properties.generated import run
 
 RAFT = ("consensus.protocol=raft", "consensus.signatures=fast")
 QUIET = """
@@ -120,3 +121,25 @@ def test_deployment_is_refused_before_anything_is_written(tmp_path: Path) -> Non
 def test_model_checker_refuses_raft() -> None:
     with pytest.raises(NotExplorable, match='only pbft and qbft can be explored, not "raft"'):
         bound_of(quiet(), views=1, timeouts=1, requests=1, plain=False, symmetry=True)
+
+
+@pytest.mark.parametrize(
+    ("fault", "elections"),
+    [
+        ('kind = "crash", node = "primary"', 1),
+        ('kind = "crash", node = "primary", for = "10ms"', 1),
+        ('kind = "isolate", node = "primary"', 1),
+        ('kind = "isolate", nodes = ["v1", "v2"], for = "5s"', 1),
+        ('kind = "crash", node = "v2"', 0),
+        ('kind = "isolate", nodes = ["v1", "v2"]', 0),
+    ],
+)
+def test_a_run_ends_after_the_election_that_its_last_fault_causes(fault, elections) -> None:
+    idle = '{ kind = "mangle", sequence = 999, drop = true, at = "15s", for = "1ms" }'
+    short = "duration=20s", "workload[0].rate=5/s", "workload[0].stop=2s"
+    plain, prolonged = (
+        run(quiet(*short, f'faults=[{{ {fault}, at = "3s" }}, {more}]')).figures
+        for more in ("", idle)
+    )
+    assert plain["height"] == prolonged["height"]
+    assert plain["view_changes"] == prolonged["view_changes"] == str(elections)

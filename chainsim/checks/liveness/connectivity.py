@@ -100,8 +100,7 @@ class Connectivity:
     def is_reachable(self, node: NodeId) -> bool:
         """Whether the node is running and has uncut links to enough running members."""
         peers = sum(
-            peer != node and self._cut.isdisjoint(((node, peer), (peer, node)))
-            for peer in self._running_members()
+            peer != node and not self.is_cut(node, peer) for peer in self._running_members()
         )
         needed = min(self._peers_needed(node), self.committee.n - (node in self.committee))
         return node in self.running and peers >= needed
@@ -135,10 +134,13 @@ class Connectivity:
             self._quorums = tuple(self._find_quorums()) or tuple(self._relayed_quorum())
         return self._quorums
 
+    def is_cut(self, one: NodeId, other: NodeId) -> bool:
+        """Whether a fault cuts the link between two nodes, in either direction."""
+        return not self._cut.isdisjoint(((one, other), (other, one)))
+
     def is_clear(self, one: NodeId, other: NodeId) -> bool:
         """Whether no fault cuts or impairs the link between two nodes, in either direction."""
-        is_cut = not self._cut.isdisjoint(((one, other), (other, one)))
-        return not is_cut and _link(one, other) not in self._impaired
+        return not self.is_cut(one, other) and _link(one, other) not in self._impaired
 
     def clear_group(self) -> frozenset[NodeId]:
         """The largest group of honest, healthy validators with no impaired link among them."""
