@@ -38,11 +38,12 @@ class Refused(Exception):
 
 @contextmanager
 def writing(target: object) -> Iterator[None]:
-    """Turns an ``OSError`` into ``Refused``: "can't write ``target``", and why."""
+    """Turns an ``OSError`` into ``Refused``: "can't write" its file or else ``target``, and why."""
     try:
         yield
     except OSError as error:
-        raise Refused(f"can't write {target}: {error.strerror}") from None
+        remedy = ". Free some space, or write elsewhere." if error.errno in DISK_FULL else ""
+        raise Refused(f"can't write {error.filename or target}: {error.strerror}{remedy}") from None
 
 
 class Interrupted(Exception):

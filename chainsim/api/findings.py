@@ -25,6 +25,7 @@ from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.external.commands import flag
+from chainsim.output_files import write_or_refuse
 from chainsim.results.run_folder import as_argument
 from chainsim.runs import regressions
 from chainsim.runs.build import Simulation
@@ -100,8 +101,7 @@ class Saver:
                 group.run_dir = self.run_folder(scenario)
                 return
         file = self._file(group, scenario, ".toml")
-        with writing(file):
-            file.write_text(brief_toml(scenario), encoding="utf-8")
+        write_or_refuse(file, brief_toml(scenario))
         group.repeat = self._command(group, file, scenario)
 
     def shrink(self, group: Group, limit_s: float) -> None:
@@ -190,8 +190,7 @@ def write_shrunk(small: Shrunk, target: Path, observer: Observer) -> None:
 def _write(small: Shrunk, target: Path, continuation: str) -> None:
     lines = ["Unfinished: shrinking ran out of time. Continue with:", *continuation.splitlines()]
     header = "" if small.complete else "".join(f"# {line}\n" for line in lines) + "\n"
-    with writing(target):
-        target.write_text(header + brief_toml(small.described()), encoding="utf-8")
+    write_or_refuse(target, header + brief_toml(small.described()))
 
 
 def _continuation(small: Shrunk, target: Path, observer: Observer) -> str:

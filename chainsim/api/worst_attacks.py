@@ -13,7 +13,6 @@ from msgspec.structs import replace
 
 from chainsim import wall_clock
 from chainsim.api.findings import Observer
-from chainsim.exit_codes import writing
 from chainsim.explore.generate.attacks import Attack
 from chainsim.explore.shrink.listing import fault_lines
 from chainsim.explore.shrink.passes import PASSES, Pass
@@ -22,6 +21,7 @@ from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.search import Search, Trial
 from chainsim.explore.sweep.worst import Worst, WorstAttack
+from chainsim.output_files import write_or_refuse
 from chainsim.results.run_folder import as_argument
 from chainsim.text.quantities import seconds
 from nodes.byzantine import BEHAVIOURS, twins
@@ -109,8 +109,7 @@ def _saved(search: Search, trial: Trial, folder: Path, *, shrunk: bool) -> Worst
     title = f"An attack on {scenario.name}: {metric} is {trial.effect.text}"
     text = brief_toml(replace(scenario, title=title, description="\n".join(sentences)))
     file = folder / f"attack-{sha256(text.encode()).hexdigest()[:8]}.toml"
-    with writing(file):
-        file.write_text(text, encoding="utf-8")
+    write_or_refuse(file, text)
     return WorstAttack(
         attackers=attackers,
         effect=trial.effect,

@@ -9,6 +9,7 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.installation import run_from_checkout
 from chainsim.exit_codes import ExitCode
+from chainsim.output_files import write_or_refuse
 from scenarios.errors import did_you_mean
 
 
@@ -85,8 +86,7 @@ def command(
         if not as_json:
             output.write(table.line(row, before.get(name)) + "\n")
         if save is not None:  # Save after each row, so that an interrupt loses only one.
-            with output.writing(save):
-                save.write_bytes(runner.encoded(tuple(found)))
+            write_or_refuse(save, runner.encoded(tuple(found)))
     if as_json:
         output.write(runner.encoded(tuple(found)).decode())
         return ExitCode.OK

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from pathlib import Path
 
 import rich_click as click
@@ -10,6 +9,7 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.options import FOLDER, duration, refusing
 from chainsim.cli.run_output import show
+from chainsim.output_files import write_file
 from chainsim.results.run_folder import GENESIS
 
 
@@ -37,7 +37,7 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
     with refusing():
         found = Collection(folders, error_us)
         summary = run_recorded(found.scenario, out, "milestones", player=found.play)
-        shutil.copyfile(found.folder.path / GENESIS, Path(summary.run_dir) / GENESIS)
+        write_file(Path(summary.run_dir) / GENESIS, (found.folder.path / GENESIS).read_bytes())
     show(summary, found.scenario, as_json=as_json)
     if (real := found.real_calendar) is None:
         output.note("Lateness follows the ledger's days, because its dates are historical.")

@@ -12,6 +12,7 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.report import needs_extra
 from chainsim.exit_codes import ExitCode, Refused
+from chainsim.output_files import write_or_refuse
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
@@ -63,6 +64,7 @@ def command(
     if len(set(labels)) < len(labels):
         raise Refused("two runs have the same --label")
     if target is not None:
+        options.refuse_other_format(target, ".html")
         needs_extra("HTML")
         needs_extra("HTML", "Matplotlib")
     from chainsim.report.differences import compare
@@ -93,11 +95,11 @@ def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
     drawn, missing = [], ""
     try:
         runs = [read_run(*pair) for pair in zip(folders, compared.runs, strict=True)]
-        drawn = [(chart.sentence, svg(chart.figure)) for chart in charts(runs)]
+        with output.drawing():
+            drawn = [(chart.sentence, svg(chart.figure)) for chart in charts(runs)]
     except NoSummary as error:
         missing = str(error)
-    with output.writing(target):
-        target.write_text(comparison(compared, drawn, missing), encoding="utf-8")
+    write_or_refuse(target, comparison(compared, drawn, missing))
 
 
 def _fields(compared: Comparison) -> dict[str, object]:

@@ -13,7 +13,8 @@ import rich_click as click
 
 from chainsim.cli import output
 from chainsim.cli.options import refusing
-from chainsim.exit_codes import ExitCode, Refused
+from chainsim.exit_codes import ExitCode
+from chainsim.output_files import write_or_refuse
 from chainsim.text.amounts import amount
 from chainsim.text.quantities import plural
 
@@ -50,10 +51,7 @@ def show(
         height, found = reading.due(folder, date and date.date(), timeout_us, settles=bool(out))
     ready, today = found.ready_for(folder.id), routine.calendar_date(folder, found.business_day)
     if out is not None:
-        try:
-            out.write_text(routine.file_text(ready, height), "utf-8")
-        except OSError as error:
-            raise Refused(f"--out: can't write {out}: {error.strerror}") from None
+        write_or_refuse(out, routine.file_text(ready, height))
         if early := [it.due for it in ready if it.due > routine.local_date()]:
             output.note(
                 f"Warning: {out} has {plural(len(early), 'step')} dated after today, up to "

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, NoReturn
 
 from chainsim.cli import installation, output, own_protocol
 from chainsim.exit_codes import DISK_FULL, ExitCode, Interrupted
+from chainsim.output_files import write_file
 
 if TYPE_CHECKING:
     from click import ClickException
@@ -107,11 +108,14 @@ def disk_full_message(error: Exception) -> str:
     """The message for an error caused by a full disk; empty for any other error."""
     cause = error.__cause__ or error
     number, name = getattr(cause, "errno", None), getattr(cause, "sqlite_errorname", None)
-    if number not in DISK_FULL and name != "SQLITE_FULL":
+    # SQLite reports a quota or a file-size limit only as a failed write.
+    if number not in DISK_FULL and name not in ("SQLITE_FULL", "SQLITE_IOERR_WRITE"):
         return ""
     folder = getattr(error, "folder", None)  # set by RunFailed
     kept = f" Partial output is in {folder}." if folder is not None else ""
-    return f"Error: no space is left on the disk.{kept} Free some space, or write elsewhere."
+    file = getattr(cause, "filename", None)
+    which = f" for {file}" if file and folder is None else ""
+    return f"Error: no space is left on the disk{which}.{kept} Free some space, or write elsewhere."
 
 
 def internal_error(error: Exception) -> str:
@@ -135,7 +139,7 @@ def keep_traceback(folder: Path, trace: str) -> str:
     """Writes a traceback into ``folder``; returns a message with the file's path."""
     target = folder / "traceback.txt"
     try:
-        target.write_text(trace, encoding="utf-8")
+        write_file(target, trace)
     except OSError:
         return "The traceback could not be written."
     return f"The traceback is in {target}."

@@ -12,6 +12,7 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load_recorded
 from chainsim.exit_codes import Refused
+from chainsim.output_files import write_file
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
@@ -53,12 +54,12 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
     """
     if settings is not None and format_ != "goaml":
         raise Refused("--settings requires --format goaml")
+    if target is not None:
+        options.refuse_other_format(target, ".xml" if format_ == "goaml" else f".{format_}")
     is_deployed = (Path(run) / "settings.toml").is_file()
-    with _of_validator(Path(run), format_) if is_deployed else _of_run(run) as source:
-        try:
-            written = _write(format_, source, target, settings)
-        except OSError as error:
-            raise Refused(f"can't write {error.filename}: {error.strerror}") from None
+    opened = _of_validator(Path(run), format_) if is_deployed else _of_run(run)
+    with opened as source, output.writing(target or source.folder):
+        written = _write(format_, source, target, settings)
     for path in written:
         click.echo(path)
     if not written:
@@ -141,7 +142,7 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
     text = beancount.journal(chain, folder.name, start, genesis.currencies, decimals)
     path = target or exports / "journal.beancount"
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(text, encoding="utf-8")
+    write_file(path, text)
     return [path]
 
 

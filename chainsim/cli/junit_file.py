@@ -9,6 +9,7 @@ from pathlib import Path
 from chainsim.api import junit
 from chainsim.cli import options, output
 from chainsim.exit_codes import Refused
+from chainsim.output_files import write_file, write_or_refuse
 
 
 @contextmanager
@@ -25,7 +26,7 @@ def collecting(target: Path | None, name: str) -> Iterator[list[junit.Suite]]:
         target.parent.mkdir(parents=True, exist_ok=True)
         options.refuse_unwritable(target)
         if target.is_file():
-            target.write_bytes(b"")
+            write_file(target, b"")
     try:
         yield suites
     except BaseException as error:
@@ -34,5 +35,4 @@ def collecting(target: Path | None, name: str) -> Iterator[list[junit.Suite]]:
         suites.append(junit.unfinished(name, "error", message))
         raise
     finally:
-        with output.writing(target):
-            target.write_bytes(junit.to_xml(suites))
+        write_or_refuse(target, junit.to_xml(suites))

@@ -9,6 +9,7 @@ import rich_click as click
 from chainsim.cli import output
 from chainsim.cli.scenario_argument import as_argument
 from chainsim.exit_codes import Refused
+from chainsim.output_files import write_new
 
 TEMPLATE = """\
 # A scenario defines the validators, the workload, the faults and the expected outcome.
@@ -107,8 +108,7 @@ def command(name: str) -> None:
 
         raise Refused(listed(errors)) from None
     try:
-        with target.open("x", encoding="utf-8") as file:
-            file.write(text)
+        write_new(target, text)
     except FileExistsError:
         raise Refused(f"{target} exists already and was not overwritten") from None
     except (OSError, ValueError) as error:

@@ -24,6 +24,12 @@ Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 FILE: Final = click.Path(dir_okay=False, path_type=Path)
 FOLDER: Final = click.Path(file_okay=False, path_type=Path)
 
+_DOCUMENT_SUFFIXES: Final = {
+    *(".html", ".pdf", ".docx", ".pptx", ".png", ".svg", ".jpg", ".jpeg", ".gif", ".eps"),
+    *(".json", ".xml", ".csv", ".xlsx", ".xls", ".ods", ".zip", ".gz"),
+}
+"""The extensions by which other programs decide how to open a file."""
+
 
 def complete_run(_: click.Context, __: click.Parameter, typed: str) -> list[CompletionItem]:
     """Shell completion for RUN: recorded runs, falling back to paths."""
@@ -110,7 +116,16 @@ def refuse_unwritable(target: Path) -> None:
         with target.open("ab"):
             pass
         if new:
-            target.unlink()
+            target.resolve().unlink()  # a link to a new file stays
+
+
+def refuse_other_format(target: Path, suffix: str) -> None:
+    """Raises ``Refused`` if the name ``target`` promises another format than that of ``suffix``."""
+    if target.suffix.lower() in _DOCUMENT_SUFFIXES - {suffix}:
+        raise Refused(
+            f"-o {target}: the output would be in the format {suffix}, not {target.suffix}; "
+            "choose another name"
+        )
 
 
 def split_values(text: str) -> list[str]:

@@ -15,6 +15,7 @@ from chainsim.text.foreign import harmless
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
+    from contextlib import AbstractContextManager
 
     from rich.console import Console, ConsoleOptions, RenderableType
     from rich.segment import Segment
@@ -113,6 +114,13 @@ def note(text: str) -> None:
         sys.stderr.flush()
     except OSError:  # a closed pipe, a terminal that is gone, a full disk
         discard(sys.stderr)
+
+
+def drawing() -> AbstractContextManager[None]:
+    """Context for drawing charts: notes once which characters no installed font has."""
+    from chainsim.report.chart_fonts import reporting_missing
+
+    return reporting_missing(note)
 
 
 def invocation() -> str:

@@ -14,6 +14,7 @@ from click.exceptions import Exit
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load_recorded
 from chainsim.exit_codes import ExitCode, Refused
+from chainsim.output_files import write_or_refuse
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
@@ -41,12 +42,11 @@ def needs_extra(purpose: str, library: str = "Bokeh") -> None:
     "--format",
     "format_",
     type=click.Choice(list(FORMATS)),
-    default="html",
     help="A page that opens offline, a trace for ui.perfetto.dev, or charts for slides.  "
-    "[default: html]",
+    "[default: by the extension of -o, or html]",
 )
 @options.external
-def command(run: str, target: Path | None, format_: str) -> None:
+def command(run: str, target: Path | None, format_: str | None) -> None:
     """Render a recorded run as an offline HTML page, a Perfetto trace, or charts.
 
     RUN is a path, a unique prefix of a name in runs/, or @last. The run is replayed to trace its
@@ -55,6 +55,7 @@ def command(run: str, target: Path | None, format_: str) -> None:
 
     Charts are drawn from the recording: one PDF page, PNG file or SVG file per chart.
     """
+    format_ = _format_of(target, format_)
     if format_ in SLIDES:
         needs_extra("A chart", "Matplotlib")
     if format_ != "perfetto":
@@ -63,12 +64,11 @@ def command(run: str, target: Path | None, format_: str) -> None:
     target = target or folder / FORMATS[format_]
     options.refuse_unwritable(target)
     if format_ in SLIDES:
-        _slides(folder, target, format_)
+        _slides(folder, target)
         return
     observed = _observed(folder, slices=format_ == "perfetto")
     text = _render(observed, format_)
-    with output.writing(target):
-        target.write_text(text, encoding="utf-8")
+    write_or_refuse(target, text)
     recording = observed.recording
     if recording is None:
         output.note(str(observed.messages.thinning))
@@ -77,12 +77,23 @@ def command(run: str, target: Path | None, format_: str) -> None:
     output.write(f"{target}\n")
 
 
-def _slides(folder: Path, target: Path, format_: str) -> None:
+def _format_of(target: Path | None, stated: str | None) -> str:
+    """The stated format, or else that of the extension. Raises ``Refused`` if they disagree."""
+    if target is None:
+        return stated or "html"
+    by_suffix = {Path(file).suffix: name for name, file in FORMATS.items()}
+    implied = by_suffix.get(target.suffix.lower(), "html")
+    format_ = stated or implied
+    if format_ in SLIDES and format_ != implied:
+        raise Refused(f"-o {target}: expected a name that ends in .{format_}")
+    options.refuse_other_format(target, Path(FORMATS[format_]).suffix)
+    return format_
+
+
+def _slides(folder: Path, target: Path) -> None:
     from chainsim.report.slides import read_run, write
 
-    if target.suffix.lower() != f".{format_}":
-        raise Refused(f"-o {target}: expected a name that ends in .{format_}")
-    with output.writing(target):
+    with output.writing(target), output.drawing():
         found = write([read_run(folder, folder.name)], target)
     output.write("".join(f"{path}\n" for path in found))
 

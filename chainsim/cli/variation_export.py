@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import io
+import re
 from collections.abc import Sequence
 
 import msgspec
@@ -13,7 +14,7 @@ from chainsim.api.capacity import Capacity
 from chainsim.api.varying import csv_lines
 from chainsim.planning.capacity import Capacity as OneSeed
 from chainsim.planning.variation import Row
-from chainsim.text.foreign import harmless
+from chainsim.text.foreign import as_cell
 
 Further = Sequence[dict[str, object]]
 """The cells that a ranking adds to each run; empty if the runs are not ranked."""
@@ -30,9 +31,14 @@ def as_csv(rows: Sequence[Row], answer: Capacity | None, further: Further = ()) 
             line.update(failure=trial.failure, holds_up_to=capacities[trial.row.seed])
     written = io.StringIO()
     writer = csv.DictWriter(written, list(lines[0]), lineterminator="\n")
-    writer.writeheader()
-    writer.writerows(lines)
-    return harmless(written.getvalue())
+    writer.writerow({heading: as_cell(heading) for heading in lines[0]})
+    writer.writerows({heading: _cell(value) for heading, value in line.items()} for line in lines)
+    return written.getvalue()
+
+
+def _cell(value: object) -> object:
+    """Escapes a formula. Settings are text as typed, so a signed number among them is exempt."""
+    return value if re.fullmatch(r"[-+][0-9]+(\.[0-9]+)?", str(value)) else as_cell(value)
 
 
 def as_json(

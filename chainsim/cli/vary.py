@@ -35,6 +35,7 @@ from chainsim.cli.variation_table import (
     verdict_of,
 )
 from chainsim.exit_codes import ExitCode, Refused, decisive
+from chainsim.output_files import write_or_refuse
 from chainsim.planning.medians import by_point
 from chainsim.planning.money import PHRASES
 from chainsim.planning.ranges import START_PATH, is_range
@@ -157,7 +158,8 @@ def _print_in_order(
     if request.chart is not None:
         from chainsim.report.variation_chart import draw
 
-        draw(rows, request.chart)
+        with output.drawing():
+            draw(rows, request.chart)
         output.note(f"{request.chart}")
 
 
@@ -181,13 +183,14 @@ def _print_ranked(
         if request.chart.suffix.lower() == PAGE:
             from chainsim.report.stress_page import stress_page
 
-            page = stress_page(ranking, variants.scenarios, repeat)
-            with output.writing(request.chart):
-                request.chart.write_text(page, encoding="utf-8")
+            with output.drawing():
+                page = stress_page(ranking, variants.scenarios, repeat)
+            write_or_refuse(request.chart, page)
         else:
             from chainsim.report.heat_map import draw
 
-            draw(ranking, request.chart)
+            with output.drawing():
+                draw(ranking, request.chart)
         output.note(f"{request.chart}")
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from chainsim.dashboard.facts import planned
 from chainsim.dashboard.live_run import LiveRun
+from chainsim.output_files import write_new
 from scenarios.loader import resolved_toml
 
 
@@ -18,8 +19,7 @@ def save(run: LiveRun, folder: Path) -> Path:
         suffix = "" if count == 1 else f"-{count}"
         path = folder / f"{run.scenario.name}-live{suffix}.toml"
         try:
-            with path.open("x", encoding="utf-8") as file:
-                file.write(text)
+            write_new(path, text)
         except FileExistsError:
             count += 1
             continue

@@ -18,6 +18,7 @@ from chainsim.exhaust.host import Host, clash
 from chainsim.exhaust.labels import Labels, description
 from chainsim.exhaust.search import Counterexample, Search, is_dead
 from chainsim.exit_codes import Refused
+from chainsim.output_files import write_new
 from chainsim.text.json_input import decode_json
 from consensus.messages import Message
 from scenarios.errors import ScenarioErrors
@@ -75,8 +76,7 @@ def write(folder: Path, name: str, schedule: Schedule) -> Path:
         middle = "" if number == 1 else f".{number}"
         path = folder / f"exhaust-{name}{middle}.json"
         try:
-            with path.open("xb") as file:
-                file.write(msgspec.json.format(msgspec.json.encode(schedule), indent=1) + b"\n")
+            write_new(path, msgspec.json.format(msgspec.json.encode(schedule), indent=1) + b"\n")
             return path
         except FileExistsError:
             number += 1

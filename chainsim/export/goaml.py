@@ -12,7 +12,6 @@ the format is goAML's (``goaml_xml``).
 
 from __future__ import annotations
 
-import os
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
@@ -25,6 +24,7 @@ import msgspec
 from chainsim.exit_codes import Refused
 from chainsim.export.chain import Chain, Entry
 from chainsim.export.goaml_settings import Settings, decimals
+from chainsim.output_files import write_private
 from nodes.ledger.calendar import ONE_DAY
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import UNKNOWN_COUNTRY
@@ -180,9 +180,6 @@ def write_reports(
         store = folder / quote(report.firm, safe="")  # a party may be called "a/../b"
         store.mkdir(parents=True, exist_ok=True, mode=0o700)
         path = store / report.name
-        path.unlink(missing_ok=True)
-        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-        with os.fdopen(descriptor, "wb") as file:
-            file.write(as_xml(report))
+        write_private(path, as_xml(report))
         written.append(path)
     return written

@@ -5,11 +5,13 @@ from __future__ import annotations
 import csv
 import sqlite3
 from collections.abc import Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
 from chainsim.export.chain import opened
 from chainsim.export.sqlite import RUN_TABLES
+from chainsim.output_files import replacing
 from chainsim.text.foreign import as_cell
 
 TABLES: Final = (
@@ -46,13 +48,14 @@ def write_tables(chain: Path, folder: Path) -> list[Path]:
     column's name. So only files with non-ASCII characters get the mark.
     """
     written = []
-    with opened(chain) as connection:
+    with opened(chain) as connection, ExitStack() as drafts:
         plain = {name for name, _, rows in tables(connection) if all(map(_is_ascii, rows))}
         folder.mkdir(parents=True, exist_ok=True)
         for name, header, rows in tables(connection):
             path = folder / f"{name}.csv"
             encoding = "utf-8" if name in plain else "utf-8-sig"
-            with path.open("w", encoding=encoding, newline="") as file:
+            draft = drafts.enter_context(replacing(path))
+            with draft.open("w", encoding=encoding, newline="") as file:
                 writer = csv.writer(file)
                 writer.writerow(header)
                 writer.writerows(map(as_cell, row) for row in rows)

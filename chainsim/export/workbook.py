@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from chainsim.export.chain import opened
 from chainsim.export.tables import tables
+from chainsim.output_files import replacing
 from chainsim.text.foreign import harmless
 
 MAX_ROWS: Final = 1 << 20
@@ -28,13 +29,22 @@ _CREATED: Final = datetime.datetime(2000, 1, 1, tzinfo=datetime.UTC)
 """A fixed creation time, so that one run always exports the same bytes."""
 
 
+class _OpenBuffer(BytesIO):
+    """A buffer that stays open. After an error, XlsxWriter leaves its archive to the garbage
+    collector, which would print a traceback if it had closed the buffer first."""
+
+    def close(self) -> None:
+        pass
+
+
 def write_workbook(source: Path, path: Path) -> list[Path]:
     """Export a chain's tables as one Excel workbook. Raises ``Unreadable`` and ``OSError``."""
     from xlsxwriter import Workbook
     from xlsxwriter.exceptions import FileCreateError
 
-    packed = BytesIO()
-    with opened(source) as connection, TemporaryDirectory() as scratch:
+    packed = _OpenBuffer()
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with opened(source) as connection, replacing(path) as draft, TemporaryDirectory() as scratch:
         options = {"constant_memory": True, "use_zip64": True, "tmpdir": scratch}
         try:
             with Workbook(packed, options) as book:
@@ -45,8 +55,7 @@ def write_workbook(source: Path, path: Path) -> list[Path]:
                         _write_sheet(sheet, chain([header], some))
         except FileCreateError as error:
             raise error.args[0] from None  # the OSError that it wraps
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(packed.getbuffer())
+        draft.write_bytes(packed.getbuffer())
     return [path]
 
 

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import AbstractContextManager
-from io import StringIO
+from io import BytesIO
 from pathlib import Path
 from typing import Final
 
@@ -12,6 +11,8 @@ import matplotlib
 from matplotlib.backends.backend_pdf import PdfPages
 from matplotlib.figure import Figure
 
+from chainsim.output_files import write_file
+from chainsim.report.chart_fonts import add_fallbacks
 from chainsim.text.foreign import harmless
 
 DPI: Final = 150
@@ -27,29 +28,31 @@ def literal(text: str) -> str:
     return ("\u200b" if text.startswith("_") else "") + text.replace("$", r"\$")
 
 
-def _stable_svg_ids() -> AbstractContextManager[None]:
-    """Makes the element ids in SVG output deterministic."""
-    return matplotlib.rc_context({"svg.hashsalt": "chainsim"})
-
-
 def write(figure: Figure, target: Path) -> None:
-    """Saves a figure in the format given by the file's extension."""
-    kind = target.suffix.lower().removeprefix(".")
-    stamp = {"svg": {"Date": None}, "pdf": {"CreationDate": None}}.get(kind, {})
-    with _stable_svg_ids():
-        figure.savefig(target, format=kind, dpi=DPI, metadata=stamp)
+    """Saves a figure in the format given by the file's extension. Raises ``OSError``."""
+    write_file(target, _render(figure, target.suffix.lower().removeprefix(".")))
 
 
 def write_pages(figures: Sequence[Figure], target: Path) -> None:
-    """Saves the figures as one PDF, with a page for each."""
-    with PdfPages(target, metadata={"CreationDate": None}) as pages:
+    """Saves the figures as one PDF, with a page for each. Raises ``OSError``."""
+    content = BytesIO()
+    with PdfPages(content, metadata={"CreationDate": None}) as pages:
         for figure in figures:
+            add_fallbacks(figure)
             pages.savefig(figure)
+    write_file(target, content.getvalue())
 
 
 def svg(figure: Figure) -> str:
     """Renders a figure as SVG text, for embedding in HTML."""
-    text = StringIO()
-    with _stable_svg_ids():
-        figure.savefig(text, format="svg", metadata={"Date": None})
-    return text.getvalue()
+    return _render(figure, "svg", figure.dpi).decode()
+
+
+def _render(figure: Figure, kind: str, dpi: float = DPI) -> bytes:
+    """Renders a figure in memory, because Matplotlib doesn't recover from a failed write."""
+    add_fallbacks(figure)
+    content = BytesIO()
+    stamp = {"svg": {"Date": None}, "pdf": {"CreationDate": None}}.get(kind, {})
+    with matplotlib.rc_context({"svg.hashsalt": "chainsim"}):  # or element ids would be random
+        figure.savefig(content, format=kind, dpi=dpi, metadata=stamp)
+    return content.getvalue()

@@ -15,6 +15,7 @@ from typing import Final, Generic, Literal, Self
 import msgspec
 
 from chainsim.exit_codes import Refused
+from chainsim.output_files import write_file
 from chainsim.results.run_folder import EVIDENCE
 from chainsim.results.summary import MisbehaviourLine
 from consensus.crypto import Scheme
@@ -129,7 +130,7 @@ def write_evidence(
         name = ""
         if content is not None:
             name = f"{number:02d}-{culprit}-{kind}.json"
-            (place / name).write_bytes(_text(content))
+            write_file(place / name, _text(content))
         lines.append(
             MisbehaviourLine(node=culprit, kind=kind, evidence=f"{EVIDENCE}/{name}" if name else "")
         )
@@ -145,7 +146,7 @@ def write_found(folder: Path, found: Iterable[Misbehaviour], origin: Origin) -> 
         content = evidence_file(proof, origin)
         assert content is not None, "forensics returns only valid proofs"
         path = place / f"forensics-{number:02d}-{proof.culprit}-{proof.kind}.json"
-        path.write_bytes(_text(content))
+        write_file(path, _text(content))
         paths.append(path)
     return tuple(paths)
 

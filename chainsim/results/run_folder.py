@@ -17,6 +17,7 @@ from typing import Final
 
 from chainsim import __version__
 from chainsim.exit_codes import Refused
+from chainsim.output_files import write_file
 
 RUNS: Final = Path("runs")
 """The default folder for runs, relative to the working directory."""
@@ -62,7 +63,8 @@ def unfinished(parent: Path, scenario: str, seed: int) -> Iterator[Path]:
     """
     try:
         parent.mkdir(parents=True, exist_ok=True)
-        folder = Path(tempfile.mkdtemp(prefix=f".{scenario}-{seed}-", dir=parent))
+        created = tempfile.mkdtemp(prefix=f".{scenario}-{seed}-", dir=parent)
+        folder = parent / Path(created).name  # from Python 3.12 on, ``created`` is absolute
         folder.chmod(0o755)
     except OSError as error:
         raise Unwritable(f"can't write runs to {parent}: {error.strerror}") from error
@@ -92,9 +94,9 @@ def keep_inputs(folder: Path, files: Iterable[Path]) -> None:
     for number, file in enumerate(files, start=1):
         target = folder / INPUTS / file.name
         target.parent.mkdir(exist_ok=True)
-        shutil.copyfile(
-            file, target if not target.exists() else target.with_stem(f"{number}-{file.stem}")
-        )
+        if target.exists():
+            target = target.with_stem(f"{number}-{file.stem}")
+        write_file(target, file.read_bytes())
 
 
 def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path:
@@ -114,6 +116,11 @@ def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path
 def as_argument(file: Path) -> str:
     """Formats ``file`` with a slash, so that it can't be mistaken for a shipped scenario's name."""
     return file.as_posix() if "/" in file.as_posix() else f"./{file}"
+
+
+def portable(folder: Path) -> str:
+    """A run folder's path for the files in it, which may be shared: if absolute, only its name."""
+    return folder.name if folder.is_absolute() else str(folder)
 
 
 def rules_version(folder: Path) -> int | None:

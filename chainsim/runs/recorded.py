@@ -15,6 +15,7 @@ from chainsim import __version__, wall_clock
 from chainsim.checks import CheckResult
 from chainsim.exit_codes import Interrupted
 from chainsim.export.sqlite import write_chain, write_table
+from chainsim.output_files import write_file
 from chainsim.results import run_folder, seats
 from chainsim.results.evidence import write_evidence
 from chainsim.results.fault_lines import fault_lines
@@ -125,7 +126,7 @@ def record(
             return recorder
 
         try:
-            (folder / run_folder.SCENARIO).write_text(resolved_toml(scenario), encoding="utf-8")
+            write_file(folder / run_folder.SCENARIO, resolved_toml(scenario))
             new_recorder()
         except OSError as error:
             raise run_folder.Unwritable(f"can't write to {folder}: {error.strerror}") from error
@@ -146,7 +147,7 @@ def record(
                 collector.save(folder / run_folder.TIMELINE)
             if played.scenario is not scenario:  # the player added faults
                 text = resolved_toml(played.scenario)
-                (folder / run_folder.SCENARIO).write_text(text, encoding="utf-8")
+                write_file(folder / run_folder.SCENARIO, text)
             with gc_disabled():
                 summary = _save(folder, played, wall_s)
         except RunFailed:
@@ -227,7 +228,8 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     try:
         with _removed_if_cut(final):
             summary = summarise(scenario, result, wall_s, os.fspath(final), misbehaviour)
-            (final / run_folder.SUMMARY).write_text(to_json(summary, indent=2), encoding="utf-8")
+            stored = msgspec.structs.replace(summary, run_dir=run_folder.portable(final))
+            write_file(final / run_folder.SUMMARY, to_json(stored, indent=2))
     except Exception as error:
         raise RunFailed(final) from error
     return summary

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim import __version__
+from chainsim.output_files import write_file
 from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
 
@@ -27,5 +28,5 @@ def keep(scenario: Scenario, check: str, origin: str, folder: Path = FOLDER) -> 
     path = folder / f"{scenario.name}-{check}-{digest}.toml"
     folder.mkdir(parents=True, exist_ok=True)
     header = f"# Violated {check}, version {__version__}.\n# {' '.join(origin.split())}\n\n"
-    path.write_text(header + text, encoding="utf-8")
+    write_file(path, header + text)
     return path

@@ -14,6 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.checks.safety.agreement import Agreement
+from chainsim.output_files import write_file
 from chainsim.results.evidence import Origin, evidence_file
 from chainsim.results.run_folder import FORENSICS
 from chainsim.results.run_result import RunResult
@@ -64,7 +65,7 @@ def store_forks(folder: Path, scenario: Scenario, result: RunResult) -> None:
         proofs=found.findings.proofs,
     )
     if forks:
-        (folder / FORENSICS).write_bytes(msgspec.json.encode(content))
+        write_file(folder / FORENSICS, msgspec.json.encode(content))
 
 
 def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:

@@ -13,6 +13,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from chainsim.checks import CHECKS, ELECTIONS
+from chainsim.output_files import write_file
 from chainsim.results.complaints import complaints
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
@@ -312,7 +313,7 @@ class Cluster(Readings):
 
     def save(self, path: Path) -> None:
         """Writes ``scenario`` to a file for ``chainsim run``."""
-        path.write_text(resolved_toml(self.scenario), encoding="utf-8")
+        write_file(path, resolved_toml(self.scenario))
 
     # -- internals--------------------------------------------------------------------
 

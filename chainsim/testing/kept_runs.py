@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 from chainsim import wall_clock
 from chainsim.exit_codes import Interrupted
 from chainsim.external.commands import flag
+from chainsim.output_files import write_file
 from chainsim.results import run_folder
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
@@ -49,7 +50,7 @@ def kept(cluster: Savable) -> str:
 def cut_short(scenario: Scenario, code: str) -> str:
     """Save an interrupted test's scenario without running it, because it might hang."""
     with run_folder.unfinished(run_folder.RUNS, scenario.name, scenario.seed) as folder:
-        (folder / run_folder.SCENARIO).write_text(resolved_toml(scenario), encoding="utf-8")
+        write_file(folder / run_folder.SCENARIO, resolved_toml(scenario))
         kept = run_folder.finish(folder, f"{scenario.name}-{scenario.seed}-cut-short")
     command = _replay_command(kept, scenario, code)
     return f"{command}\nSeed {scenario.seed}: cut short, so nothing was judged."

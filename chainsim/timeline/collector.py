@@ -16,6 +16,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.external import wire
+from chainsim.output_files import write_file
 from chainsim.timeline import steps
 from chainsim.timeline.steps import ALTERED, UNSENT, Item, Step, Timeline
 from chainsim.trace.recorder import Recorder
@@ -72,7 +73,7 @@ class Collector:
     def save(self, path: Path) -> None:
         """Write the timeline, unless it is empty. Raises ``OSError``."""
         if self.timeline.steps:
-            path.write_bytes(gzip.compress(msgspec.json.encode(self.timeline), 3, mtime=0))
+            write_file(path, gzip.compress(msgspec.json.encode(self.timeline), 3, mtime=0))
 
     def _add(self, at_us: int, lane: str, event: Item, effects: list[Item]) -> Step:
         kept = self.timeline.steps

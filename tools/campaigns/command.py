@@ -24,6 +24,7 @@ from chainsim.explore.sweep.outcome import BROKEN
 from chainsim.explore.sweep.pools import executor_for
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.external.commands import require_internal
+from chainsim.output_files import write_or_refuse
 from chainsim.text.json_input import decode_json
 from tools.campaigns.campaign import (
     NAME,
@@ -98,8 +99,7 @@ def run(
         _shrink(plan, chosen, journal)
     table = table_of(plan, chosen, journal)
     if save is not None:
-        with output.writing(save):
-            save.write_bytes(encoded(table))
+        write_or_refuse(save, encoded(table))
     code = _show(table.without(off), as_json=as_json, texts=bool(shrink))
     return ExitCode.INTERRUPTED if interrupted else code
 

@@ -14,6 +14,7 @@ import msgspec
 from chainsim import __version__
 from chainsim.cli import output
 from chainsim.exit_codes import ExitCode, Refused
+from chainsim.output_files import write_or_refuse
 from scenarios.errors import did_you_mean
 from tools.growth.measure import Growth
 from tools.growth.rows import ROWS, SUPERLINEAR
@@ -51,8 +52,7 @@ def run(rows: tuple[str, ...], save: Path | None, *, listing: bool, as_json: boo
         if not as_json:
             output.write(line(found[-1]) + "\n")
         if save is not None:
-            with output.writing(save):
-                save.write_bytes(_encoded(found))
+            write_or_refuse(save, _encoded(found))
     if as_json:
         output.write(_encoded(found).decode())
     is_met = len(found) == len(wanted) and not any(map(misses_goal, found))

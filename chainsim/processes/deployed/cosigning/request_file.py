@@ -6,7 +6,6 @@ no description, and every field is covered by each signature.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated, Final, Literal, Self
@@ -15,6 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim import wall_clock
+from chainsim.output_files import write_file
 from chainsim.processes.deployed.cosigning import signers_needed
 from chainsim.processes.deployed.cosigning.request_text import block_time, describe, printable
 from chainsim.processes.deployed.folder import NEXT_KEY, PARTY_KEY, Folder, Unusable
@@ -177,10 +177,8 @@ class RequestFile:
     def _save(self) -> None:
         chain, signatures = self.folder.spec.genesis.hash, tuple(self.valid.values())
         stored = _Stored(1, chain, self.sender, self.transaction.encode(), signatures)
-        new = self.path.with_name(f".{self.path.name}-{os.getpid()}")
         try:
-            new.write_bytes(msgspec.json.format(msgspec.json.encode(stored)) + b"\n")
-            new.rename(self.path)
+            write_file(self.path, msgspec.json.format(msgspec.json.encode(stored)) + b"\n")
         except OSError as error:
             raise Unusable(f"can't write {self.path}: {error.strerror}") from None
 

@@ -1,0 +1,94 @@
+"""The files that commands write: full disks, extensions, formulas and machine paths."""
+
+import csv
+import gc
+import tempfile
+from pathlib import Path
+
+import pytest
+
+from chainsim.results import run_folder
+from chainsim.runs.recorded import run_recorded
+from scenarios.loader import load_text
+from tests.unit.cli.conftest import SMALL
+from tests.unit.test_output_files import contents, size_limit
+
+LEAKS_SCRATCH_FILES = pytest.mark.filterwarnings("ignore::ResourceWarning")
+
+
+@pytest.fixture(scope="module")
+def run(tmp_path_factory):
+    return run_recorded(load_text(SMALL), tmp_path_factory.mktemp("runs"), "milestones").run_dir
+
+
+@pytest.mark.parametrize(
+    ("command", "format_", "name"),
+    [
+        ("report", "perfetto", "a.json"),
+        pytest.param("report", "pdf", "a.pdf", marks=pytest.mark.slow),
+        pytest.param("export", "xlsx", "a.xlsx", marks=LEAKS_SCRATCH_FILES),
+        ("export", "beancount", "a.txt"),
+    ],
+)
+def test_full_disk_keeps_the_earlier_file_and_names_it(chainsim, run, command, format_, name):
+    arguments = (command, run, "--format", format_, "-o", name)
+    assert chainsim(*arguments).returncode == 0  # also imports all modules before the limit
+    size = Path(name).stat().st_size
+    Path(name).write_text("earlier")
+    with size_limit(size // 2):
+        done = chainsim(*arguments)
+    gc.collect()
+    assert (done.returncode, contents(Path())) == (2, {name: "earlier"})
+    assert f"can't write {name}: File too large. Free some space" in done.stderr
+
+
+def test_csv_export_replaces_no_table_unless_all_are_written(chainsim, run):
+    Path("tables/votes.csv").mkdir(parents=True)
+    Path("tables/blocks.csv").write_text("earlier")
+    done = chainsim("export", run, "--format", "csv", "-o", "tables")
+    assert "can't write tables/votes.csv" in done.stderr
+    assert {path.name for path in Path("tables").iterdir()} == {"blocks.csv", "votes.csv"}
+    assert Path("tables/blocks.csv").read_text() == "earlier"
+
+
+@pytest.mark.parametrize(
+    ("name", "start"), [("a.json", b"{"), pytest.param("a.PDF", b"%PDF", marks=pytest.mark.slow)]
+)
+def test_report_follows_the_extension_and_a_link_to_a_new_file(chainsim, run, name, start):
+    Path(name).symlink_to("linked")
+    assert chainsim("report", run, "-o", name).returncode == 0
+    assert Path("linked").read_bytes().startswith(start)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "report @last -o a.docx",
+        "report @last --format html -o a.pdf",
+        "compare @last @last -o a.pdf",
+        "export @last --format xlsx -o a.csv",
+    ],
+)
+def test_name_of_another_format_is_refused(chainsim, command):
+    done = chainsim(*command.split())
+    assert (done.returncode, contents(Path())) == (2, {})
+    assert "choose another name" in done.stderr
+
+
+def test_csv_of_variations_escapes_formulas_but_not_numbers(chainsim, small):
+    done = chainsim("run", small, "--vary", "title==1+1,-05", "--csv", "--jobs", "1")
+    assert [row["title"] for row in csv.DictReader(done.stdout.splitlines())] == ["'=1+1", "-05"]
+
+
+def test_run_folder_at_an_absolute_path_does_not_name_it(run):
+    files = [path for path in Path(run).rglob("*") if path.is_file()]
+    assert files
+    assert [path for path in files if bytes(Path(run).parent) in path.read_bytes()] == []
+
+
+def test_relative_run_folder_stays_relative_as_of_python_3_12(tmp_path, monkeypatch):
+    make = tempfile.mkdtemp
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(tempfile, "mkdtemp", lambda **options: str(tmp_path / make(**options)))
+    with run_folder.unfinished(Path("runs"), "quick", 1) as folder:
+        assert run_folder.finish(folder, "done") == Path("runs/done")
