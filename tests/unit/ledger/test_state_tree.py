@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from hashlib import sha256
+from itertools import count
 
 import pytest
 from hypothesis import given
@@ -157,3 +158,18 @@ def test_empty_tree_has_a_zero_root_and_proves_absence() -> None:
     assert StateTree().root == bytes(32)
     assert verify(bytes(32), b"anything", None, StateTree().prove(b"anything"))
     assert tree_of({b"a": b"1"}).update([(b"a", None)]).root == bytes(32)
+
+
+def test_absence_proof_that_shifts_a_sibling_into_the_keys_place_is_rejected() -> None:
+    """A branch hashes its children end to end, so hashes of other lengths could move them."""
+
+    def key_at(prefix: str) -> bytes:
+        candidates = (b"key-%d" % n for n in count())
+        return next(key for key in candidates if sha256(key).hexdigest().startswith(prefix))
+
+    tree = tree_of({key_at(prefix): b"v" for prefix in ("00", "01", "1f", "2")})
+    assert isinstance(tree.top, state_tree.Branch)
+    _, own, last = tree.top.hashes
+    top, sibling = tree.prove(key_at("0f")).levels
+    forged = Proof((replace(top, others=(b"", own + last)), sibling))
+    assert not verify(tree.root, key_at("1f"), None, forged)

@@ -273,3 +273,16 @@ def test_netting_only_the_candidate_payments_equals_netting_the_whole_queue() ->
                 ledger.woken.clear()
                 audit.changed.clear()
     assert nettings > 100
+
+
+def test_payment_is_not_retried_once_the_payment_that_would_fund_it_is_cancelled() -> None:
+    there, back = (
+        Payment(id=lot.source, payer="", lot=lot, arrival=Arrival(number, 0), deadline_us=None)
+        for number, lot in enumerate([Lot("a", "b", "PKR", 10), Lot("b", "a", "PKR", 10)])
+    )
+    lines = payment_lines.PaymentLines()
+    lines.add(there, free=0)
+    lines.add(back, free=0)
+    assert lines.candidates() == [there, back]
+    lines.remove(there)
+    assert lines.candidates() == []

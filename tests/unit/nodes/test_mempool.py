@@ -11,7 +11,8 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, 
 
 from consensus.limits import BATCH_BYTES
 from consensus.messages import Request
-from nodes.mempool import Mempool
+from consensus.parameters import Parameters
+from nodes.mempool import Mempool, limit_reached
 from tests.cases import sized
 
 
@@ -266,3 +267,9 @@ TestMempoolModel = MempoolModel.TestCase
 TestMempoolModel.settings = settings(
     max_examples=sized(50, 150), stateful_step_count=30, deadline=None
 )
+
+
+@pytest.mark.parametrize(("count", "limit"), [(2, ""), (3, "block_max_txs")])
+def test_block_is_full_once_it_has_the_maximum_number_of_requests(count: int, limit: str) -> None:
+    requests = [request("a", number) for number in range(count)]
+    assert limit_reached(Parameters(block_max_txs=3), requests) == limit

@@ -138,3 +138,40 @@ def test_rule_22_state_transfer_raises_its_parallel_requests_unless_answers_slow
         core.now_us += delay_us
     sources.ask(2, paths[FIRST_DEPTH:])
     assert len(sources.open) == depth
+
+
+def test_rule_22_state_transfer_reports_progress_only_when_new_pieces_have_arrived() -> None:
+    bench = fetching()
+    bench.run_for(2 * SECOND)
+    assert len(bench["r3"].reached("state-pieces-fetched")) == 1
+    bench.run_for(3 * SECOND)
+    assert bench["r3"].replica.fetching
+    assert len(bench["r3"].reached("state-pieces-fetched")) == 1
+
+
+def test_rule_22_state_piece_in_answer_to_a_request_for_a_block_is_ignored() -> None:
+    bench = fetching()
+    bench.without("r3")
+    bench.blocks(21, 26)
+    asked: list[str] = []
+
+    def answer_wrongly(_from: str, to: str, message: Message) -> bool:
+        if isinstance(message, FetchState) and message.path == "block/21":
+            asked.append(to)
+            piece = State(bench.genesis.hash, 0, to, message.sequence, message.path, b"junk")
+            assert not bench["r3"].receive(signed(piece, bench.signers[to]))
+        return True
+
+    bench.rule = answer_wrongly
+    bench.run_for(4 * SECOND)
+    assert asked
+    assert bench["r3"].roots == bench["r0"].roots
+
+
+def test_rule_22_replica_that_has_installed_the_newest_state_asks_for_the_blocks_after_it() -> None:
+    bench = fetching()
+    bench.without("r3")
+    bench.blocks(21, 21)
+    bench.rule = lambda _from, _to, m: isinstance(m, FetchState | State | CertifiedBatch)
+    bench.run_for(4 * SECOND)
+    assert bench["r3"].height == 21

@@ -358,3 +358,12 @@ def test_rule_28_spoofed_unsigned_status_does_not_stop_a_joiner_from_catching_up
         bench.run_for(2 * bench.parameters.status_interval_us)
     assert joiner.replica.executed == 6
     assert joiner.replica.core.votes
+
+
+def test_rule_32_replayed_state_proof_costs_no_signature_check(bench: Bench) -> None:
+    order(bench, *old(bench)[::-1])
+    states = bench["r0"].replica.states_since(0)
+    assert [state.sequence for state in states] == [bench["r1"].replica.stable]
+    assert (
+        bench["r1"].receive(signed(StateProof(CHAIN, 1, "r0", states), bench.signers["r0"])) == []
+    )

@@ -91,3 +91,29 @@ def test_rule_15_a_certificate_that_contradicts_what_was_decided_stops_a_replica
     decided = {vote.sender for vote in host.blocks[0].certificate.commits}
     assert {report.culprit for report in host.reports} == decided & {"r0", "r1", "r2"}
     assert {report.kind for report in host.reports} == {"conflicting-commit"}
+
+
+def in_round_one_without_its_proposal() -> Bench:
+    """The proposer of round 0 is down, and r3 has lost the proposal of round 1."""
+    bench = Bench(4, request_timeout_us=8 * SECOND)
+    bench.crash("r0")
+    bench.rule = lambda _from, to, message: (to, message.TYPE) != ("r3", "proposal")
+    bench.submit(1)
+    bench.run_for(9 * SECOND)
+    assert (bench["r3"].replica.view, bench["r3"].blocks) == (1, [])
+    return bench
+
+
+def test_rule_16_lost_proposal_of_a_later_round_is_resent_within_that_round() -> None:
+    bench = in_round_one_without_its_proposal()
+    bench.rule = lambda _from, _to, _message: True
+    bench.run_for(3 * SECOND)
+    assert [block.certificate.view for block in bench["r3"].blocks] == [1]
+
+
+def test_rule_16_round_changes_that_a_peer_has_received_are_not_resent() -> None:
+    bench = in_round_one_without_its_proposal()
+    bench.sent.clear()
+    bench.run_for(3 * SECOND)
+    assert bench.sent["status"]
+    assert not bench.sent["round-change"]
