@@ -10,7 +10,7 @@ import inspect
 import re
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, get_args, get_type_hints
+from typing import Any, Union, get_args, get_origin, get_type_hints
 
 import click
 import msgspec
@@ -128,6 +128,8 @@ def _module(name: str) -> Iterator[str]:
 
 def _parameters(path: str, value: Any) -> Iterator[str]:
     """Yields a callable's parameter names, with the index of each positional one."""
+    if get_origin(value) is Union and not callable(value):  # callable before Python 3.14
+        yield from (f"{path}(args 0)", f"{path}(kwargs 1)")
     try:
         parameters = inspect.signature(value).parameters.values()
     except (TypeError, ValueError):
