@@ -18,6 +18,7 @@ from typing import Any, Final
 import msgspec
 
 from nodes.ledger.versions import RULES_V1
+from scenarios.calendar_gaps import warn_of_calendar_gaps
 from scenarios.data_files import shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, printable
 from scenarios.faults import FAULTS, Fault
@@ -186,6 +187,7 @@ def load_text(
     assert isinstance(scenario, Scenario)
     if report is not None:
         _add_remarks(scenario, read)
+        warn_of_calendar_gaps(scenario, read)
         found = earlier.warning(), _loss_warning(document, scenario), _idle_warning(scenario)
         read += filter(None, found)
         imported = [it.field for it in read if isinstance(it, FileSummary)]
@@ -204,9 +206,16 @@ def load_text(
     calendar = msgspec.structs.replace(scenario.calendar, start=first)
     protocol = declared(scenario)
     faults = tuple(fault.meant_for(protocol) for fault in scenario.faults)
-    doubts = [f"{it.file}: {w}" for it in read if isinstance(it, FileSummary) for w in it.warnings]
+    doubts = [text for item in read if isinstance(item, FileSummary) for text in _doubts(item)]
     warnings = (*(scenario.warnings or ()), *map(printable, doubts)) or None
     return msgspec.structs.replace(scenario, calendar=calendar, faults=faults, warnings=warnings)
+
+
+def _doubts(summary: FileSummary) -> list[str]:
+    """A data file's warnings as a run folder stores them: without an absolute path."""
+    path = Path(summary.file)
+    name = path.name if path.is_absolute() else summary.file
+    return [f"{name}: {warning}" for warning in summary.warnings]
 
 
 def _loss_warning(document: dict[str, Any], scenario: Scenario) -> str:

@@ -86,6 +86,12 @@ def test_run_folder_at_an_absolute_path_does_not_name_it(run):
     assert [path for path in files if bytes(Path(run).parent) in path.read_bytes()] == []
 
 
+def test_stored_warning_names_a_data_file_without_its_absolute_path(tmp_path):
+    (file := tmp_path / "days.csv").write_text("Date,State\n2021-12-23,Hesse\n2021-12-24,Berlin\n")
+    [warning] = load_text(SMALL, overrides=["schema=1", f"genesis.calendar={file}"]).warnings
+    assert warning.startswith("days.csv: ")
+
+
 def test_relative_run_folder_stays_relative_as_of_python_3_12(tmp_path, monkeypatch):
     make = tempfile.mkdtemp
     monkeypatch.chdir(tmp_path)
