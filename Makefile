@@ -151,15 +151,12 @@ bench:
 	@$(INSTALL) run
 	@$(PY) -m chainsim bench $(ARGS)
 
-# Needs Chromium (Debian's package of that name).
+# Needs Chromium (Debian's package of that name). The last step also times the README's commands.
 pictures:
 	@$(INSTALL) dev
 	$(PY) -m tests.browser.pictures
 	$(PY) -m tests.live.pictures
-	$(PY) -m chainsim run sovereign-week --vary 'faults[0].node=every:party,every:city' \
-		--vary 'faults[0].at=every:2h' --screen --chart docs/pictures/stress-test.svg
-	$(PY) -m chainsim run national-day --vary 'faults[0].node=every:party,every:city' \
-		--vary 'faults[0].at=every:2h' --screen --chart docs/pictures/national-day.svg
+	$(PY) -m tests.docs.wall_times
 
 golden-update:
 	@$(INSTALL) test
