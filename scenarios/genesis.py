@@ -37,7 +37,7 @@ from nodes.ledger.records import (
     Series,
 )
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.terms import CountryRate, Fixing, HolderRate, Tax, Terms
+from nodes.ledger.terms import COUPON_TERMS, CountryRate, Fixing, HolderRate, Tax, Terms
 from nodes.ledger.versions import RULES_V4, RULES_V5
 from scenarios.cash_accounts import usual_cash_accounts
 from scenarios.data_files import data_names, data_text, shipped_holidays
@@ -275,12 +275,19 @@ def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
 
 def rules_version(scenario: Scenario) -> int:
     """The version of the ledger's rules with which the scenario's chain starts. The version is part
-    of the chain id, so older schemas get version 5 only if they need it, and keep their digests."""
+    of the chain id, so a scenario gets a later one than its schema's only if it needs it."""
     genesis = scenario.genesis
+    if any(_has_coupon_terms(spec) for _, spec in entries("series", genesis.series, SeriesSpec)):
+        return genesis.rules_version or RuleSet.coupon_terms.since
     is_new = scenario.meanings.rules_v5 or weekend_of(genesis.weekend) != USUAL_WEEKEND
     accounts = entries("accounts", genesis.accounts, AccountSpec)
     is_new |= any(it.cash_account not in (None, it.id) for _, it in accounts)
     return genesis.rules_version or (RULES_V5 if is_new else RULES_V4)
+
+
+def _has_coupon_terms(spec: SeriesSpec) -> bool:
+    """Whether a series, which may still have errors, uses a term of rules version 6."""
+    return any(getattr(table, name, None) for table in (spec, spec.terms) for name in COUPON_TERMS)
 
 
 def has_new_defaults(scenario: Scenario) -> bool:
@@ -443,12 +450,14 @@ def _series(spec: SeriesSpec, home: str) -> Series:
         underlying=spec.underlying or "",
         sealed=bool(spec.sealed),
         metal=spec.metal or "",
-        terms=msgspec.UNSET if spec.terms is None else _terms(spec.terms),
+        terms=_terms(terms) if (terms := spec.all_terms()) else msgspec.UNSET,
     )
 
 
 def _terms(spec: TermsSpec) -> Terms:
     fields = _written(spec)
+    if spec.equal_coupons is False:
+        del fields["equal_coupons"]  # confirms the default, and so keeps the rules and the chain id
     if "spread" in fields:
         fields["spread_e4"] = ten_thousandths(fields.pop("spread"))
     if spec.fixings is not None:

@@ -233,6 +233,12 @@ class TermsSpec(Table, frozen=True, kw_only=True):
     """The decimals of a price per 100 that follows from a yield bid."""
     tax: TaxSpec | None = None
     """The tax that is withheld from the series' income."""
+    equal_coupons: bool | None = None
+    """Whether each regular coupon is the rate divided by the frequency, whatever the day count."""
+    last_period_yield: terms.LastPeriodYield | None = None
+    """The basis of the yield for settlement in the last period; simple is the street convention."""
+    first_coupon_date: datetime.date | None = None
+    """The unadjusted date of the first coupon. The first and last period may both be irregular."""
 
 
 class SeriesSpec(Table, frozen=True, kw_only=True):
@@ -273,6 +279,15 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     """As ``pkr_per_usd``, in the series' own currency."""
     terms: TermsSpec | None = None
     """The conventions that differ from the instrument's."""
+    first_coupon_date: datetime.date | None = None
+    """As ``terms.first_coupon_date``, beside the other dates."""
+
+    def all_terms(self) -> TermsSpec | None:
+        """The series' ``terms``, including a first coupon date that stands beside them."""
+        if self.first_coupon_date is None:
+            return self.terms
+        stated = self.terms or TermsSpec()
+        return msgspec.structs.replace(stated, first_coupon_date=self.first_coupon_date)
 
 
 class AssetSpec(Table, frozen=True, kw_only=True):
@@ -374,8 +389,8 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     balances: Annotated[tuple[BalanceSpec, ...], takes_file("balances")] = ()
     """Opening balances, as a list or a file."""
     rules_version: Annotated[int, msgspec.Meta(ge=RULES_V1, le=LATEST_RULES)] | None = None
-    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: 5 under schema 3
-    or if the genesis needs it, otherwise 4."""
+    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: 5 under schema 3,
+    otherwise 4, or a later one if the genesis needs it."""
     decimals: dict[str, int] | None = None
     """The decimal places of tokens among ``currencies``, from 0 to 6, like ``{ USDC = 2 }``. Left
     out: a token is counted in whole units."""

@@ -29,6 +29,7 @@ from scenarios.genesis import (
 from scenarios.implied import uncounted_series
 from scenarios.plan.submissions import context_of, workload_name
 from scenarios.schema import Scenario
+from scenarios.unequal_coupons import unequal_coupon_warnings
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.planned_issues import issues, outline
 from scenarios.workload.base import Context
@@ -48,6 +49,7 @@ def market_warnings(scenario: Scenario) -> Iterator[str]:
             f"{listed(uncounted, 3)}; to count them, set schema = 3, or give each series per_usd"
         )
     yield from _stranded_income(scenario, context)
+    yield from unequal_coupon_warnings(scenario, context)
     if scenario.genesis.include == NOTHING and not has_new_defaults(scenario):
         neutral = make_genesis(under_rules(replace(scenario, schema=3), RULES_V5), keys)
         for find in (_cap, _auction_policies, _countries):

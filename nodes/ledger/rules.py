@@ -74,3 +74,5 @@ class RuleSet:
     any_weekend = Rule(5)  # Genesis can close other weekdays than Saturday and Sunday.
     optional_cap = Rule(5)  # Genesis can have no programme cap; issues then need no fixing.
     cash_accounts = Rule(5)  # Genesis can direct an account's income to another account.
+
+    coupon_terms = Rule(6)  # A series may state the terms in ``terms.COUPON_TERMS``.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from typing import Annotated, Final, Literal, TypeAlias
 
 import msgspec
@@ -17,6 +18,7 @@ BusinessDay: TypeAlias = Literal[
 ]
 Rounding: TypeAlias = Literal["half-up", "half-even", "down"]
 YieldBasis: TypeAlias = Literal["compound", "simple", "discount"]
+LastPeriodYield: TypeAlias = Literal["compound", "simple"]
 Bids: TypeAlias = Literal["price", "yield", "coupon"]
 Pricing: TypeAlias = Literal["multiple", "uniform"]
 
@@ -72,6 +74,10 @@ class Tax(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """The rates that take precedence over those of the holders' countries."""
 
 
+COUPON_TERMS: Final = ("equal_coupons", "last_period_yield", "first_coupon_date")
+"""The terms of rules version 6. They can't be null, because earlier releases refuse their names."""
+
+
 class Terms(
     msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True
 ):
@@ -94,3 +100,10 @@ class Terms(
     pricing: Pricing | None = None
     price_decimals: PriceDecimals | None = None
     tax: Tax | msgspec.UnsetType = msgspec.UNSET
+    equal_coupons: bool | msgspec.UnsetType = msgspec.UNSET
+    last_period_yield: LastPeriodYield | msgspec.UnsetType = msgspec.UNSET
+    first_coupon_date: date | msgspec.UnsetType = msgspec.UNSET
+
+    def coupon_terms(self) -> list[str]:
+        """The names in ``COUPON_TERMS`` that are stated."""
+        return [name for name in COUPON_TERMS if getattr(self, name) is not msgspec.UNSET]

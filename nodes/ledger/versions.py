@@ -17,5 +17,7 @@ RULES_V4: Final = 4
 """The rules of release 0.5.0."""
 RULES_V5: Final = 5
 """Version 4, with any weekend, markets without a cap, and cash accounts for income."""
-LATEST_RULES: Final = RULES_V5
+RULES_V6: Final = 6
+"""Version 5, with equal coupons, a simple yield in the last period, and a first coupon date."""
+LATEST_RULES: Final = RULES_V6
 """The highest version that this release executes."""

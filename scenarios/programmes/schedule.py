@@ -14,6 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger.calendar import add_months, business_days_before, next_business_day
+from nodes.ledger.instruments.periods import shift_months
 from nodes.ledger.instruments.schedule import payment_day
 from scenarios.business_days import Timetable
 from scenarios.genesis import RULE_AMOUNTS
@@ -96,6 +97,14 @@ class Schedule(msgspec.Struct, frozen=True):
             issue, maturity = payment_day(issue, closed), payment_day(maturity, closed, rule)
         elif series.instrument != "mtb" and add_months(start, months) == end:
             maturity = add_months(issue, months)
+        if (terms := series.all_terms()) and (first := terms.first_coupon_date):
+            lead = 12 * (first.year - end.year) + first.month - end.month
+            if shift_months(end, lead, bool(terms.month_end)) == first:  # no last stub may arise
+                first = shift_months(maturity, lead, bool(terms.month_end))
+            else:
+                first += self._shift(number)
+            terms = replace(terms, first_coupon_date=first)
+            series = replace(series, terms=terms, first_coupon_date=None)
         return replace(series, issue_date=issue, maturity_date=maturity)
 
     def _shift(self, number: int) -> timedelta:

@@ -258,8 +258,8 @@ def _scalar_problem(type_: inspect.Type, value: Any) -> str:
     hint = ""
     if _is_scalar(type_, remedies.unquoted(value)):
         hint = _UNQUOTE
-    elif isinstance(type_, inspect.LiteralType) and isinstance(value, str):
-        hint = nearest(value, map(str, type_.values))
+    elif isinstance(type_, inspect.LiteralType):
+        hint = remedies.for_choice(type_.values, value)
     return f"expected {wanted(type_)}, got {quoted(value)}{hint}"
 
 

@@ -8,10 +8,11 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping
 from decimal import Decimal
-from typing import Any
+from typing import Any, get_args
 
 from msgspec import inspect
 
+from nodes.ledger.terms import Frequency
 from scenarios.errors import join, nearest, quoted
 
 Homes = Mapping[str, list[str]]
@@ -63,6 +64,16 @@ def for_string(value: Any) -> str:
     if isinstance(value, list):
         return "; give one value, without brackets"
     return "" if isinstance(value, dict) else f'; put it in quotes: "{quoted(value)}"'
+
+
+def for_choice(choices: Collection[Any], value: Any) -> str:
+    """Name the nearest of the ``choices``, or the limit behind those of a coupon frequency."""
+    if set(choices) == set(get_args(Frequency)):
+        return (
+            "; give the number of coupons in a year. Periods of a number of days, such as 182, "
+            "are not supported"
+        )
+    return nearest(value, map(str, choices)) if isinstance(value, str) else ""
 
 
 def unquoted(value: Any) -> bool | int | Decimal | None:

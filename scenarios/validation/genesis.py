@@ -90,6 +90,9 @@ def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
                     place, f'duplicate id "{name}"; genesis.{field}[{seen[name]}] also has it'
                 )
             seen.setdefault(name, index)
+    for path, series in entries("genesis.series", spec.series, SeriesSpec):
+        if series.first_coupon_date and getattr(series.terms, "first_coupon_date", None):
+            yield ScenarioError(f"{path}.first_coupon_date", "terms also has it; remove one")
     if whole(spec.weekend) and set(spec.weekend or ()) == set(WEEKDAYS):
         yield ScenarioError("genesis.weekend", "expected at most six days, so that one is open")
     yield from _number_problems(spec)

@@ -26,6 +26,8 @@ from nodes.ledger.transactions import BODIES, Body, Money, Pause, Transaction, b
 from scenarios.errors import did_you_mean, join, kind_of, quoted
 from scenarios.keys import Keys
 from scenarios.syntax.conversion import date_of, struct_type
+from scenarios.syntax.field_remedies import for_choice
+from scenarios.syntax.type_names import wanted
 from scenarios.units import (
     Amount,
     Decimals,
@@ -282,6 +284,10 @@ def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report
         raise UnitError("expected a string")
     if isinstance(core, inspect.BoolType) and not isinstance(value, bool):
         raise UnitError("expected true or false")
+    if isinstance(core, inspect.LiteralType) and name == "frequency" and value not in core.values:
+        report(
+            path, f"expected {wanted(core)}, got {quoted(value)}{for_choice(core.values, value)}"
+        )
     if isinstance(core, inspect.DateType) and type(value) is not datetime.date:
         raise UnitError("expected a date without a time, like 2026-01-05")
     return value

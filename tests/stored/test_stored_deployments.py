@@ -26,6 +26,11 @@ DEPLOYMENTS = [
     for commit in releases_with(f"deployment-{sample}.tar.xz")
 ]
 PAYMENT = 'source = "bank-a/cash", target = "bank-b/cash", amount = "1.00 PKR"'
+BOND_OF_RULES_6 = (
+    'id = "EQUAL", instrument = "bond", denomination = "100 PKR", issuer_account = "mof/cash", '
+    "issue_date = 2040-01-05, maturity_date = 2045-01-05, coupon = 5, terms = { "
+    'equal_coupons = true, last_period_yield = "simple", first_coupon_date = 2040-03-01 }'
+)
 V3_IS_DOWN = "warning: it doesn't reach v3\n"
 """Ends the output of ``/health`` that releases since 835668c recorded."""
 
@@ -126,12 +131,15 @@ async def upgrade_to_the_latest_rules(network: Network, rules: int) -> None:
     upgrade = operation_of("RULES_UPGRADE", f"version = {LATEST_RULES}")
     before = "E_SCHEMA" if rules < 3 else "E_TERMS"
     assert (await network.submit("mof", offer, "sbp")).code == before
+    bond = operation_of("SERIES_DEFINE", BOND_OF_RULES_6)
+    assert (await network.submit("mof", bond, "sbp")).code == "E_SCHEMA"
     assert (await network.submit("v0", upgrade, "v1")).code == "E_SCHEMA"
     assert (await network.submit("v0", upgrade, "v1", "v2")).code == "OK"
     await network.stop(*VALIDATORS)
     await network.start()
     assert {it.validator.ledger.rules_version for it in network.services.values()} == {LATEST_RULES}
     assert (await network.submit("mof", offer, "sbp")).code == "E_TERMS"
+    assert (await network.submit("mof", bond, "sbp")).code == "OK"
     order = order_of(network.folders["bank-a"], "TRANSFER", PAYMENT, "after the upgrade")
     first = await network.submit("bank-a", [order])
     (network.root / "bank-a" / INTENTS).unlink()
@@ -141,7 +149,8 @@ async def upgrade_to_the_latest_rules(network: Network, rules: int) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("commit", "rules"), [("f4a4dff", 1), ("8c7a066", 2), ("835668c", 3), ("560c052", 4)]
+    ("commit", "rules"),
+    [("f4a4dff", 1), ("8c7a066", 2), ("835668c", 3), ("560c052", 4), ("4401baa", 5)],
 )
 def test_a_released_deployment_upgrades_to_the_latest_rules_and_pays_a_reference_once(
     chainsim, tmp_path: Path, commit: str, rules: int

@@ -16,6 +16,8 @@ from functools import lru_cache
 from itertools import pairwise, takewhile
 from typing import Any, Final
 
+from msgspec import UNSET
+
 from chainsim.checks.money.versions import AuditRules
 from nodes.ledger.closed_days import Closed, ClosedDays
 from nodes.ledger.records import OPEN_ENDED, Series
@@ -36,6 +38,7 @@ DEFAULTS: Final[dict[str, Any]] = {
     "month_end": False, "business_day": "following", "record_days": 1, "rounding": "half-up",
     "round_per_unit": False, "spread_e4": 0, "fixings": (), "yield_basis": "compound",
     "yield_day_count": None, "bids": "price", "pricing": "multiple", "price_decimals": 6,
+    "equal_coupons": False, "last_period_yield": "compound", "first_coupon_date": None,
 }  # fmt: skip
 PRESETS: Final[dict[str, dict[str, Any]]] = {
     "bill": {"coupon_type": "zero", "day_count": "ACT/360", "yield_basis": "simple"},
@@ -50,7 +53,7 @@ PRESETS: Final[dict[str, dict[str, Any]]] = {
 
 def term(series: Series, name: str) -> Any:
     """The series' value of convention ``name``, or else the default for its instrument type."""
-    if (own := getattr(series.terms, name, None)) is not None:
+    if (own := getattr(series.terms, name, None)) is not None and own is not UNSET:
         return own
     if getattr(series.terms, "bids", None) == "coupon":
         if name == "pricing":
@@ -137,25 +140,52 @@ def _months_later(day: date, months: int, month_end: bool = False) -> date:
 
 
 def _has_whole_tenor(series: Series) -> bool:
-    return series.instrument in ("pib", "sukuk", "mtb") and not getattr(series.terms, "stub", None)
+    is_free = getattr(series.terms, "stub", None) or term(series, "first_coupon_date")
+    return series.instrument in ("pib", "sukuk", "mtb") and not is_free
+
+
+def _step(series: Series, day: date, count: int) -> date:
+    """The date ``count`` regular periods after ``day``, or before it if negative."""
+    return _months_later(day, count * 12 // term(series, "frequency"), term(series, "month_end"))
+
+
+def _grid(series: Series, start: date, sign: int) -> set[date]:
+    """Enough regular dates from ``start``, in the direction ``sign``, to span the series' life."""
+    years = series.maturity_date.year - series.issue_date.year + 1
+    return {_step(series, start, sign * n) for n in range(years * term(series, "frequency"))}
 
 
 @lru_cache(maxsize=1 << 10)
-def _bounds(series: Series) -> tuple[tuple[date, ...], int]:
-    """The dates that delimit the coupon periods, and the number of the irregular period or 0."""
+def _bounds(series: Series) -> tuple[tuple[date, ...], dict[int, int]]:
+    """The dates that delimit the coupon periods, and for the number of each irregular period the
+    direction in which its notional dates are counted."""
     issue, maturity, stub = series.issue_date, series.maturity_date, term(series, "stub")
-    step, at_end = 12 // term(series, "frequency"), "last" in stub
-    span = range(0, 12 * (maturity.year - issue.year + 1), step)
-    start, sign = (issue, 1) if at_end else (maturity, -1)
-    grid = {_months_later(start, sign * months, term(series, "month_end")) for months in span}
-    inner = sorted(day for day in grid if issue < day < maturity)
-    nearest = [start, *inner[::sign]][-1]
-    grid.add(_months_later(nearest, sign * step, term(series, "month_end")))
-    if {issue, maturity} <= grid or (_has_whole_tenor(series) and series.instrument != "mtb"):
-        return (issue, *inner, maturity), 0
-    if "long" in stub:
+    first = term(series, "first_coupon_date")
+    begin = first or issue
+    at_end = "last" in stub or (first and first not in _grid(series, maturity, -1))
+    start, end, sign = (begin, maturity, 1) if at_end else (maturity, begin, -1)
+    grid = _grid(series, start, sign)
+    inner = sorted(day for day in grid if begin < day < maturity)
+    is_whole = _has_whole_tenor(series) and series.instrument != "mtb"
+    is_regular = is_whole or end in (*grid, _step(series, [start, *inner[::sign]][-1], sign))
+    if not is_regular and stub == ("long-last" if at_end else "long-first"):
         inner = inner[:-1] if at_end else inner[1:]
-    return (issue, *inner, maturity), len(inner) + 1 if at_end else 1
+    dates = tuple(sorted({issue, begin, *inner, maturity}))
+    irregular = {} if is_regular else {len(dates) - 1 if at_end else 1: sign}
+    if first and issue != _step(series, start, -1 if at_end else 1 - len(dates)):
+        irregular[1] = -1
+    return dates, irregular
+
+
+def _notional(series: Series, number: int) -> list[tuple[date, date]]:
+    """The regular periods that cover coupon period ``number``."""
+    bounds, irregular = _bounds(series)
+    low, high = days = list(bounds[number - 1 : number + 1])
+    if sign := irregular.get(number):
+        days = [low if sign > 0 else high]
+        while len(days) < 2 or low < days[-1] < high:
+            days.append(_step(series, days[-1], sign))
+    return list(pairwise(sorted(days)))
 
 
 def periods(series: Series) -> tuple[date, ...]:
@@ -174,31 +204,31 @@ def _years(series: Series, basis: str, number: int, start: date, end: date) -> F
     if basis == "ACT/ACT-ISDA":
         gone = [Fraction(d.timetuple().tm_yday - 1, 365 + isleap(d.year)) for d in (start, end)]
         return end.year - start.year + gone[1] - gone[0]
-    (bounds, stub), frequency = _bounds(series), term(series, "frequency")
-    low, high = notional = list(bounds[number - 1 : number + 1])
-    if number == stub:
-        sign = 1 if "last" in term(series, "stub") else -1
-        notional = [low if sign > 0 else high]
-        while len(notional) < 2 or low < notional[-1] < high:
-            day = _months_later(notional[-1], sign * 12 // frequency, term(series, "month_end"))
-            notional.append(day)
     shares = (
         Fraction((min(end, last) - max(start, first)).days, (last - first).days)
-        for first, last in pairwise(sorted(notional))
+        for first, last in _notional(series, number)
     )
-    return Fraction(sum(share for share in shares if share > 0), frequency)
+    return Fraction(sum(share for share in shares if share > 0), term(series, "frequency"))
 
 
-def _interest(series: Series, number: int, start: date, end: date) -> Fraction:
+def _interest(series: Series, number: int, start: date, end: date, basis: str = "") -> Fraction:
     fixed = {it.number: it.rate_e4 for it in term(series, "fixings") if it.number <= number}
     rate = max(fixed[max(fixed)] + term(series, "spread_e4"), 0) if fixed else series.coupon_e4
-    return _years(series, term(series, "day_count"), number, start, end) * Fraction(rate, PAR_E4)
+    years = _years(series, basis or term(series, "day_count"), number, start, end)
+    return years * Fraction(rate, PAR_E4)
 
 
 @lru_cache(maxsize=1 << 12)
 def coupon_rate(series: Series, number: int) -> Fraction:
     """The share of face value that coupon ``number`` pays."""
-    return _interest(series, number, *periods(series)[number - 1 : number + 1])
+    start, end = periods(series)[number - 1 : number + 1]
+    if not term(series, "equal_coupons"):
+        return _interest(series, number, start, end)
+    share = Fraction(0)
+    for regular in _notional(series, number):
+        part = max(start, regular[0]), min(end, regular[1])
+        share += _interest(series, number, *part, "ACT/ACT-ICMA" if part == regular else "")
+    return share
 
 
 def accrued(series: Series, day: date, skipped: int = 0) -> Fraction:
@@ -223,7 +253,9 @@ class Pricer:
         self._tick: Final = Fraction(10_000, 10 ** term(series, "price_decimals"))
         is_stated = getattr(series.terms, "price_decimals", None) is not None
         self._is_exact: Final = exact and self._basis == "simple" and not is_stated
-        self._accrued: Final = float(accrued(series, day, skipped))
+        self._accrued: Final = accrued(series, day, skipped)
+        self._last_payment = Fraction(1)
+        """The share of face value that a simple yield discounts."""
         self._flows: Final[list[tuple[float, float]]] = []
         """(years from the day, share of face value); empty unless the yield is compounded."""
         count = term(series, "yield_day_count") or term(series, "day_count")
@@ -237,18 +269,23 @@ class Pricer:
             self._years += _years(series, count, number, dates[number - 1], dates[number])
             if first + skipped <= number < len(periods(series)):
                 self._flows.append((float(self._years), float(coupon_rate(series, number))))
-        self._flows.append((float(self._years), 1.0))
+        if first < len(dates) - 1 or term(series, "last_period_yield") == "compound":
+            self._flows.append((float(self._years), 1.0))
+        elif self._flows:
+            self._flows.clear()
+            self._last_payment += coupon_rate(series, first)
 
     def _simple(self, rate: Fraction) -> Fraction:
         interest = rate * self._years
-        return PAR_E4 * (1 - interest if self._basis == "discount" else 1 / (1 + interest))
+        factor = 1 - interest if self._basis == "discount" else 1 / (1 + interest)
+        return PAR_E4 * (self._last_payment * factor - self._accrued)
 
     def price(self, rate: float) -> float:
         if not self._flows:
             return float(self._simple(Fraction(rate)))
         growth = 1 + rate / self._frequency
         dirty: float = sum(flow * growth ** (-wait * self._frequency) for wait, flow in self._flows)
-        return PAR_E4 * (dirty - self._accrued)
+        return PAR_E4 * (dirty - float(self._accrued))
 
     def quoted_price(self, rate_e4: int) -> Fraction:
         """The rounded price of a yield bid."""
@@ -260,15 +297,18 @@ class Pricer:
 
     def has_yield(self, price_e4: int) -> bool:
         low, high = YIELDS
-        if price_e4 <= 0 or not self._flows:
-            return price_e4 > 0 and self._years > 0
-        return self.price(low) >= price_e4 >= self.price(high)
+        if self._flows:
+            return price_e4 > 0 and self.price(low) >= price_e4 >= self.price(high)
+        if price_e4 <= 0 or price_e4 + PAR_E4 * self._accrued <= 0 or self._years <= 0:
+            return False
+        return self._basis != "compound" or low <= self.yield_at(price_e4) <= high
 
     def yield_at(self, price_e4: int) -> float:
         if self._basis == "discount":
             return float((1 - Fraction(price_e4, PAR_E4)) / self._years)
         if not self._flows:
-            return float((Fraction(PAR_E4, max(price_e4, 1)) - 1) / self._years)
+            dirty = Fraction(max(price_e4, 1), PAR_E4) + self._accrued
+            return float((self._last_payment / dirty - 1) / self._years)
         low, high = YIELDS
         for _ in range(64):
             middle = (low + high) / 2
@@ -300,8 +340,11 @@ def _are_valid_conventions(series: Series) -> bool:
     kind, numbers = term(series, "coupon_type"), [it.number for it in term(series, "fixings")]
     count = term(series, "yield_day_count") or term(series, "day_count")
     is_set_by_bids = kind == "fixed" and term(series, "bids") == "coupon" and not series.coupon_e4
+    first = term(series, "first_coupon_date")
     return (
         series.instrument != "commodity"
+        and not (kind == "zero" and (first or term(series, "equal_coupons")))
+        and "compound" in (term(series, "yield_basis"), term(series, "last_period_yield"))
         and (kind == "floating" or not (numbers or term(series, "spread_e4")))
         and numbers == [number for number in range(len(periods(series))) if number in numbers]
         and (term(series, "yield_basis") == "compound" or (kind == "zero" and "ICMA" not in count))
@@ -314,7 +357,8 @@ def invalid_terms(series: Series, in_force: AuditRules) -> Iterator[str]:
     kind, rules = series.instrument, series.rules
     issue, maturity = series.issue_date, series.maturity_date
     days, months = (maturity - issue).days, 12 * (maturity.year - issue.year)
-    if not date(1900, 1, 1) <= issue < maturity <= OPEN_ENDED:
+    first = term(series, "first_coupon_date") or maturity
+    if not date(1900, 1, 1) <= issue < first <= maturity <= OPEN_ENDED:
         tenor = False
     elif kind == "commodity":
         tenor = maturity == OPEN_ENDED

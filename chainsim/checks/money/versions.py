@@ -5,6 +5,7 @@ This is written from nodes/ledger/README.md, and shares nothing with the ledger'
 
 from __future__ import annotations
 
+from datetime import date
 from functools import cache
 from typing import Final
 
@@ -19,7 +20,7 @@ from nodes.ledger.transactions import (
     Transaction,
     decode,
 )
-from nodes.ledger.versions import RULES_V1, RULES_V2, RULES_V3, RULES_V4
+from nodes.ledger.versions import RULES_V1, RULES_V2, RULES_V3, RULES_V4, RULES_V6
 
 MAX_PRICE_E4: Final = 10**9
 """The highest price in an offer of debt, and under earlier rules in any offer."""
@@ -78,6 +79,12 @@ def _version_of_fields(body: Body) -> int:
     match body:
         case RulesUpgrade():
             return body.version
+        case SeriesDefine(
+            terms=Terms(equal_coupons=bool())
+            | Terms(last_period_yield=str())
+            | Terms(first_coupon_date=date())
+        ):
+            return RULES_V6
         case SeriesDefine(terms=Terms(tax=Tax(holders=tuple()))):
             return RULES_V4
         case SeriesDefine(terms=Terms(tax=Tax())) | AuctionOpen(settlement_days=int()):

@@ -20,7 +20,7 @@ from chainsim.explore.generate.market_rules import with_latest_rules
 from chainsim.explore.generate.model import resized
 from nodes.ledger.currencies import MAX_DECIMALS
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.versions import LATEST_RULES, RULES_V1
+from nodes.ledger.versions import RULES_V1, RULES_V4
 from scenarios.expect_spec import Expect
 from scenarios.genesis import by_key, make_genesis, merged
 from scenarios.genesis_spec import (
@@ -82,7 +82,7 @@ def _with_other_genesis(scenario: Scenario, stream: Stream) -> Scenario:
         "regulations_commenced": True,
     }
     if stream.chance(PPM // 2):
-        drawn["rules_version"] = stream.between(RULES_V1, LATEST_RULES - 1)
+        drawn["rules_version"] = stream.between(RULES_V1, RULES_V4)
     elif spec.accounts:
         holder = stream.pick([it for it in spec.accounts if it.balance] or spec.accounts).owner
         tax = TaxSpec(

@@ -12,7 +12,7 @@ from chainsim.explore.generate.market_rules import with_latest_rules, without_ca
 from nodes.ledger.calendar import add_months
 from nodes.ledger.records import Rules
 from nodes.ledger.transactions import SeriesDefine
-from nodes.ledger.versions import LATEST_RULES, RULES_V1, RULES_V3
+from nodes.ledger.versions import RULES_V1, RULES_V3, RULES_V5
 from scenarios.genesis import first_business_day, merged, rules_version, under_rules
 from scenarios.genesis_spec import (
     PARTY_ROLES,
@@ -105,7 +105,7 @@ def _with_earlier_rules(scenario: Scenario) -> Scenario:
 def _if_valid(scenario: Scenario, genesis: GenesisSpec, stream: Stream) -> Scenario:
     """Give a scenario ``genesis`` with random rules, unless that is invalid."""
     small = with_latest_rules(replace(scenario, genesis=genesis))
-    if rules_version(small) == LATEST_RULES and not stream.below(5):
+    if rules_version(small) >= RULES_V5 and not stream.below(5):
         small = without_cap(small)
     return small if checked_genesis(small, cheap_keys(small))[0] else scenario
 

@@ -5,6 +5,8 @@ the yield y, f periods a year and t years to a payment, that payment is discount
 
     compound  (1 + y/f) ^ -(f t)        simple  1 / (1 + y t)        discount  1 - y t
 
+With ``last_period_yield = "simple"``, a compound yield is simple for settlement in the last period.
+
 ``ex_coupons`` is the number of coming coupons whose record date precedes settlement (see
 ``schedule.ex_coupons``). The buyer doesn't get them, and accrued interest is negative,
 except on the first day of a period, when it is always zero.
@@ -23,7 +25,9 @@ from nodes.ledger.instruments.periods import YEAR, count_days, periods
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.pricing import (
     CONTEXT,
+    HIGHEST_YIELD,
     HUNDRED,
+    LOWEST_YIELD,
     PER_100_E4,
     ROUNDINGS,
     UNIT_E4,
@@ -65,7 +69,8 @@ def coupon_e4(series: Series, number: int) -> Fraction:
     if terms.coupon_type == "zero":
         raise ValueError(f"{series.id} has no coupon {number}")
     period = periods(series)[number - 1]
-    return rate_e4(series, number) * period.years(terms.day_count, period.start, period.end)
+    years = period.coupon_years(terms.day_count, equal_coupons=terms.equal_coupons)
+    return rate_e4(series, number) * years
 
 
 def cash_value(series: Series, face: int, price_e4: Fraction | int) -> int:
@@ -117,20 +122,48 @@ def accrued_e4(series: Series, settlement: date, ex_coupons: int = 0) -> Fractio
     return -rate * period.years(terms.day_count, settlement, period.end) - later
 
 
-def _flows(series: Series, settlement: date, ex_coupons: int) -> list[tuple[Decimal, Decimal]]:
-    """The buyer's cash flows, as (periods since the previous flow, payment per 100 of face)."""
+def _payments(series: Series, settlement: date, ex_coupons: int) -> list[tuple[Fraction, Fraction]]:
+    """The buyer's coupons, as (years since the previous one, payment per 100 of face)."""
     terms, first = conventions(series), _current(series, settlement)
     day_count = terms.yield_day_count or terms.day_count
-    flows = []
+    payments = []
     for number, period in enumerate(periods(series)[first - 1 :], first):
         years = period.years(day_count, period.start, period.end)
         if number == first:
             years -= period.years(day_count, period.start, settlement)
         is_paid = terms.coupon_type != "zero" and number >= first + ex_coupons
         payment = coupon_e4(series, number) if is_paid else Fraction(0)
-        flows.append((decimal_of(years * terms.frequency), decimal_of(payment / UNIT_E4)))
+        payments.append((years, payment / UNIT_E4))
+    return payments
+
+
+def _flows(series: Series, settlement: date, ex_coupons: int) -> list[tuple[Decimal, Decimal]]:
+    """The buyer's cash flows, as (periods since the previous flow, payment per 100 of face)."""
+    frequency, payments = conventions(series).frequency, _payments(series, settlement, ex_coupons)
+    flows = [(decimal_of(years * frequency), decimal_of(payment)) for years, payment in payments]
     flows[-1] = flows[-1][0], CONTEXT.add(flows[-1][1], HUNDRED)
     return flows
+
+
+def _in_simple_last_period(series: Series, settlement: date) -> bool:
+    is_simple = conventions(series).last_period_yield == "simple"
+    return is_simple and _current(series, settlement) == len(periods(series))
+
+
+def _last_period_price(series: Series, day: date, yield_pct: Decimal, ex_coupons: int) -> Decimal:
+    ((years, coupon),) = _payments(series, day, ex_coupons)
+    dirty = (100 + coupon) / (1 + Fraction(yield_pct) / 100 * years)
+    return decimal_of(dirty - accrued_e4(series, day, ex_coupons) / UNIT_E4)
+
+
+def _last_period_yield(series: Series, day: date, price: Decimal, ex_coupons: int) -> Decimal:
+    ((years, coupon),) = _payments(series, day, ex_coupons)
+    dirty = Fraction(price) + accrued_e4(series, day, ex_coupons) / UNIT_E4
+    if price > 0 and dirty > 0 and years > 0:
+        yield_pct = decimal_of(((100 + coupon) / dirty - 1) / years * 100)
+        if LOWEST_YIELD <= yield_pct <= HIGHEST_YIELD:
+            return yield_pct
+    raise ValueError(f"no yield gives a price of {price}")
 
 
 def _time_to_maturity(series: Series, settlement: date) -> tuple[int, int]:
@@ -145,6 +178,8 @@ def clean_price(
     series: Series, settlement: date, yield_pct: Decimal, ex_coupons: int = 0
 ) -> Decimal:
     """Clean price per 100 of face at a yield in percent, to 50 significant digits."""
+    if _in_simple_last_period(series, settlement):
+        return _last_period_price(series, settlement, yield_pct, ex_coupons)
     terms = conventions(series)
     with localcontext(CONTEXT):
         if terms.yield_basis == "compound":
@@ -161,6 +196,8 @@ def clean_price(
 @lru_cache(maxsize=1 << 12)
 def yield_of(series: Series, settlement: date, price: Decimal, ex_coupons: int = 0) -> Decimal:
     """Yield in percent at a clean price per 100 of face; ``ValueError`` if no yield gives it."""
+    if _in_simple_last_period(series, settlement):
+        return _last_period_yield(series, settlement, price, ex_coupons)
     terms = conventions(series)
     with localcontext(CONTEXT):
         if terms.yield_basis == "compound":

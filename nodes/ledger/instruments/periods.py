@@ -1,7 +1,8 @@
 """Interest periods and day counts, on unadjusted dates.
 
-Dates are counted back from maturity, or forward from issue if the stub is last. The day counts are
-those of the ISDA 2006 definitions, section 4.16; ``30/360`` is the bond basis.
+Dates are counted back from maturity, or forward from issue if the stub is last. With a first coupon
+date, they are counted forward from it if the stub is last, or if counting back would miss it. The
+day counts are those of the ISDA 2006 definitions, section 4.16; ``30/360`` is the bond basis.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from nodes.ledger.calendar import ONE_DAY, add_months
-from nodes.ledger.instruments.presets import PRESETS, conventions
+from nodes.ledger.instruments.presets import PRESETS, Conventions, conventions
 from nodes.ledger.records import Series
 from nodes.ledger.terms import DayCount
 
@@ -64,6 +65,19 @@ class Period(NamedTuple):
             total += Fraction(days, (last - first).days * self.frequency)
         return total
 
+    def coupon_years(self, day_count: DayCount, *, equal_coupons: bool) -> Fraction:
+        """The year fraction that the period's coupon pays for. With equal coupons, the day count
+        measures only the days outside whole regular periods."""
+        if not equal_coupons:
+            return self.years(day_count, self.start, self.end)
+        total = Fraction(0)
+        for first, last in pairwise(self.regular):
+            if self.start <= first and last <= self.end:
+                total += Fraction(1, self.frequency)
+            else:
+                total += self.years(day_count, max(self.start, first), min(self.end, last))
+        return total
+
 
 def runs_whole_years(series: Series) -> bool:
     """Whether a series matures on an anniversary of its issue; 29 February matches the 28th."""
@@ -72,7 +86,8 @@ def runs_whole_years(series: Series) -> bool:
     return add_months(issue, months) == maturity or add_months(maturity, -months) == issue
 
 
-def _shift(day: date, months: int, month_end: bool) -> date:
+def shift_months(day: date, months: int, month_end: bool) -> date:
+    """Add months to a date; with ``month_end``, the last day of a month gives a last day."""
     if month_end and (day + ONE_DAY).day == 1:
         return add_months(day + ONE_DAY, months) - ONE_DAY
     return add_months(day, months)
@@ -82,26 +97,57 @@ def _shift(day: date, months: int, month_end: bool) -> date:
 def periods(series: Series) -> tuple[Period, ...]:
     """The interest periods from issue to maturity; notional ones for a zero coupon."""
     terms = conventions(series)
-    sign = 1 if terms.stub.endswith("last") else -1
-    anchor, limit = (series.issue_date, series.maturity_date)[::sign]
-    months = sign * 12 // terms.frequency
+    issue, first, maturity = series.issue_date, terms.first_coupon_date, series.maturity_date
+    is_forward = terms.stub.endswith("last")
+    if first is None:
+        anchor, limit = (issue, maturity) if is_forward else (maturity, issue)
+        is_regular = PRESETS[series.instrument].tenor == "years" and not states_stub(series)
+        days = _regular_dates(terms, anchor, limit)
+        is_long = terms.stub.startswith("long")
+        return _periods_to(terms, days, limit, is_long=is_long, is_regular=is_regular)
+    days = _regular_dates(terms, maturity, first - ONE_DAY)
+    if first == maturity or (first in days and not is_forward):
+        return _periods_to(terms, days, issue)
+    opening = _periods_to(terms, _regular_dates(terms, first, first - ONE_DAY), issue)
+    days = _regular_dates(terms, first, maturity)
+    return opening + _periods_to(terms, days, maturity, is_long=terms.stub == "long-last")
+
+
+def _regular_dates(terms: Conventions, anchor: date, limit: date) -> list[date]:
+    """The regular dates from ``anchor`` towards ``limit``, up to the first at or beyond it."""
+    sign = 1 if anchor < limit else -1
     days = [anchor]
     while sign * (limit - days[-1]).days > 0:
-        days.append(_shift(anchor, months * len(days), terms.month_end))
-    regular_ends = days.pop(), _shift(days[-1], months, terms.month_end)
-    has_stub = limit not in regular_ends and not _is_regular_by_preset(series)
-    if has_stub and terms.stub.startswith("long") and len(days) > 1:
+        days.append(shift_months(anchor, sign * 12 // terms.frequency * len(days), terms.month_end))
+    return days
+
+
+def _periods_to(
+    terms: Conventions,
+    regular_dates: list[date],
+    limit: date,
+    *,
+    is_long: bool = False,
+    is_regular: bool = False,
+) -> tuple[Period, ...]:
+    """The periods between ``regular_dates``, in date order, with ``limit`` in place of the final
+    date. That makes a stub, unless ``is_regular``; with ``is_long``, it joins its neighbour."""
+    *days, replaced = regular_dates
+    sign = 1 if days[0] < limit else -1
+    months = sign * 12 // terms.frequency
+    regular_ends = replaced, shift_months(days[-1], months, terms.month_end)
+    has_stub = not is_regular and limit not in regular_ends
+    if has_stub and is_long and len(days) > 1:
         days.pop()
     covering = [days[-1]]
     while sign * (limit - covering[-1]).days > 0:
-        covering.append(_shift(covering[-1], months, terms.month_end) if has_stub else limit)
+        covering.append(shift_months(covering[-1], months, terms.month_end) if has_stub else limit)
     bounds = [sorted(pair) for pair in pairwise([*days, limit])]
-    found = [Period(start, end, (start, end), terms.frequency) for start, end in bounds]
-    found[-1] = found[-1]._replace(regular=tuple(sorted(covering)))
-    return tuple(found[::sign])
+    counted = [Period(start, end, (start, end), terms.frequency) for start, end in bounds]
+    counted[-1] = counted[-1]._replace(regular=tuple(sorted(covering)))
+    return tuple(counted[::sign])
 
 
-def _is_regular_by_preset(series: Series) -> bool:
-    """Whether the instrument's defaults make the first coupon a full one: whole years, no stub."""
-    has_stub_rule = bool(series.terms and series.terms.stub)
-    return PRESETS[series.instrument].tenor == "years" and not has_stub_rule
+def states_stub(series: Series) -> bool:
+    """Whether a series places its own irregular period, which frees it from its preset's tenor."""
+    return bool(series.terms and (series.terms.stub or series.terms.first_coupon_date))

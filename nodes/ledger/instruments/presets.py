@@ -6,6 +6,7 @@ Market Treasury Bill (``mtb``), the fixed-rental Ijara sukuk, and tokenised meta
 
 from __future__ import annotations
 
+from datetime import date
 from functools import lru_cache
 from typing import Final, Literal
 
@@ -47,6 +48,12 @@ class Conventions(msgspec.Struct, frozen=True, kw_only=True):
     pricing: terms.Pricing = "multiple"
     price_decimals: int = 6
     """The precision of a price per 100 that follows from a yield bid."""
+    equal_coupons: bool = False
+    """Whether each regular period pays the rate divided by the frequency, whatever its days."""
+    last_period_yield: terms.LastPeriodYield = "compound"
+    """The basis of a compound yield for settlement in the last period."""
+    first_coupon_date: date | None = None
+    """The unadjusted end of the first period; None means that it follows from ``stub``."""
 
 
 class Preset(msgspec.Struct, frozen=True, kw_only=True):
@@ -95,7 +102,8 @@ PRESETS: Final[dict[InstrumentName, Preset]] = {
 def conventions(series: Series) -> Conventions:
     """The conventions of a series: its preset's, overridden by its own terms."""
     own = asdict(series.terms) if series.terms else {}
-    stated = {name: value for name, value in own.items() if value is not None and name != "tax"}
+    stated = {name: value for name, value in own.items() if value not in (None, msgspec.UNSET)}
+    stated.pop("tax", None)
     if stated.get("bids") == "coupon":
         stated.setdefault("pricing", "uniform")
     elif series.instrument == "bond" and not series.coupon_e4:

@@ -13,7 +13,7 @@ from typing import Final
 from nodes.ledger.currencies import PKR
 from nodes.ledger.identifiers import valid_isin
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4, coupon_dates
-from nodes.ledger.instruments.periods import YEAR, runs_whole_years
+from nodes.ledger.instruments.periods import YEAR, runs_whole_years, states_stub
 from nodes.ledger.instruments.presets import PRESETS, conventions
 from nodes.ledger.records import MAX_AMOUNT, OPEN_ENDED, Series
 from nodes.ledger.rules import RuleSet
@@ -40,11 +40,16 @@ def term_problems(series: Series, rules_version: int = LATEST_RULES) -> list[str
         return ["terms.tax: this needs rules version 3"]
     if series.holder_rates and not rules.holder_rates:
         return ["terms.tax.holders: this needs rules version 4"]
+    if series.terms and not rules.coupon_terms and (stated := series.terms.coupon_terms()):
+        return [f"terms.{name}: this needs rules version 6" for name in stated]
     for field, day in (("issue_date", series.issue_date), ("maturity_date", series.maturity_date)):
         if not EARLIEST_YEAR <= day.year <= LATEST_YEAR:
             return [f"{field}: the year must be from {EARLIEST_YEAR} to {LATEST_YEAR}"]
     if series.issue_date >= series.maturity_date:
         return ["maturity_date: must be after issue_date"]
+    first = conventions(series).first_coupon_date
+    if first and not series.issue_date < first <= series.maturity_date:
+        return ["first_coupon_date: must be after issue_date, and not after maturity_date"]
     if preset.backing == "metal":
         found = list(_metal_problems(series))
     else:
@@ -100,7 +105,7 @@ def _tenor_problems(series: Series) -> Iterator[str]:
     preset = PRESETS[series.instrument]
     years = series.maturity_date.year - series.issue_date.year
     weeks, rest = divmod((series.maturity_date - series.issue_date).days, 7)
-    if preset.tenor == "any" or (series.terms and series.terms.stub):
+    if preset.tenor == "any" or states_stub(series):
         if years > MAX_YEARS or len(coupon_dates(series)) > MAX_COUPONS:
             yield f"maturity_date: at most {MAX_YEARS} years and {MAX_COUPONS} coupons after issue"
     elif preset.tenor == "weeks":
@@ -138,6 +143,12 @@ def _convention_problems(series: Series) -> Iterator[str]:
             yield f"terms.yield_basis: {terms.yield_basis} is for series without coupons"
         if (terms.yield_day_count or terms.day_count) not in YEAR:
             yield f"terms.day_count: ACT/ACT-ICMA can't be used with {terms.yield_basis} yields"
+        if terms.last_period_yield == "simple":
+            yield 'terms.last_period_yield: this needs yield_basis = "compound"'
+    if terms.coupon_type == "zero" and terms.equal_coupons:
+        yield "terms.equal_coupons: the series has no coupons"
+    if terms.coupon_type == "zero" and terms.first_coupon_date:
+        yield "first_coupon_date: the series has no coupons"
     is_unset = terms.coupon_type == "fixed" and not series.coupon_e4
     if is_unset and (terms.bids, terms.pricing) == ("coupon", "multiple"):
         yield "terms.pricing: bids that set the coupon all pay par, so it must be uniform"

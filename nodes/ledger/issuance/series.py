@@ -48,6 +48,8 @@ class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
     """The conventions that differ from the instrument's."""
 
     def rules_needed(self) -> int:
+        if self.terms and self.terms.coupon_terms():
+            return RuleSet.coupon_terms.since
         if self.terms and self.terms.tax:
             by_holder = self.terms.tax.holders is not msgspec.UNSET
             return (RuleSet.holder_rates if by_holder else RuleSet.withholding_tax).since

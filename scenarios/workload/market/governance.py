@@ -15,7 +15,7 @@ from consensus.encoding import encode
 from consensus.messages import Checkpoint
 from consensus.misbehaviour import Misbehaviour
 from nodes.ledger import transactions as tx
-from nodes.ledger.versions import LATEST_RULES, RULES_V2
+from nodes.ledger.versions import LATEST_RULES, RULES_V2, RULES_V5
 from scenarios.workload.evidence import EvidenceDesk
 from scenarios.workload.market.cycle import Cycle, Feature
 from scenarios.workload.market.plan import UNKNOWN
@@ -51,7 +51,8 @@ def upgrades(cycle: Cycle) -> None:
     members = [seat.id for seat in plan.genesis.validators if seat.id in plan.participants.parties]
     if members:
         *others, proposer = members
-        body = tx.RulesUpgrade(version=plan.stream.between(RULES_V2, LATEST_RULES))
+        highest = max(RULES_V5, plan.genesis.rules_version)  # released scenarios keep their draws
+        body = tx.RulesUpgrade(version=plan.stream.between(RULES_V2, highest))
         cycle.wrong_first(proposer, [body], *others[:1])
         cycle.wrong_first(proposer, [replace(body, version=LATEST_RULES + 1)], *others)
         cycle.add(proposer, body, *others)

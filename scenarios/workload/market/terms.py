@@ -6,6 +6,7 @@ from collections.abc import Callable
 from datetime import date, timedelta
 from typing import Final, get_args
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from nodes.ledger import terms as terms_
@@ -18,6 +19,7 @@ from nodes.ledger.instruments.validation import MAX_WEEKS, MAX_WHOLE_YEARS, MAX_
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.records import OPEN_ENDED, InstrumentName, Rules, Series
 from nodes.ledger.rules import RuleSet
+from scenarios.rng import Stream
 from scenarios.workload.market import taxes
 from scenarios.workload.market.cycle import Cycle
 from scenarios.workload.market.plan import UNKNOWN
@@ -116,6 +118,22 @@ def _any_bond(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDe
     return _generic(cycle, terms, own)
 
 
+def _with_coupon_terms(terms: tx.SeriesDefine) -> tx.SeriesDefine:
+    """Randomly add the terms of rules version 6 to a bond. The draws are keyed by its random ISIN,
+    so that they don't shift those of the plan."""
+    stream, dates = Stream(0, f"market/terms/{terms.isin}"), coupon_dates(from_body(terms))
+    if not terms.terms or not dates:
+        return terms
+    first = max(dates[0], stream.pick(dates[:2]) - timedelta(days=stream.pick((0, 1))))
+    own = replace(
+        terms.terms,
+        equal_coupons=stream.pick((UNSET, False, True, True)),
+        last_period_yield=stream.pick((UNSET, *get_args(terms_.LastPeriodYield))),
+        first_coupon_date=first if stream.below(2) else UNSET,
+    )
+    return replace(terms, terms=own)
+
+
 def _fix_rates(cycle: Cycle, series: Series) -> None:
     """Fix the current coupon of a floating series, and perhaps the next."""
     plan, sbp = cycle.plan, cycle.plan.participants.sbp
@@ -164,6 +182,8 @@ def define(cycle: Cycle, instrument: InstrumentName) -> Series:
     if terms.maturity_date != OPEN_ENDED and plan.one_in(4):  # issued around its first auction
         issue = plan.date_of(cycle.day + plan.pick(1, 1, 2))
         terms = replace(terms, issue_date=issue, maturity_date=_after(terms, issue, 1))
+    if RuleSet(plan.genesis.rules_version).coupon_terms:
+        terms = _with_coupon_terms(terms)
     if not terms.metal and plan.allows(RuleSet.withholding_tax) and plan.one_in(3):
         terms = replace(terms, terms=replace(terms.terms or terms_.Terms(), tax=taxes.draw(cycle)))
     cycle.send(participants.mof, terms, participants.sbp)

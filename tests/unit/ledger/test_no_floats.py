@@ -19,7 +19,13 @@ MODULES = [
 
 MAY_DIVIDE = {
     "pricing.py": {"solve_yield", "_narrow", "present_value"},
-    "bonds.py": {"clean_price", "yield_of", "_flows"},
+    "bonds.py": {
+        "clean_price",
+        "yield_of",
+        "_payments",
+        "_last_period_price",
+        "_last_period_yield",
+    },
     "auction_outcome.py": {"_allotments"},
     "auction_report.py": {"_millions"},
 }
