@@ -78,6 +78,11 @@ class Packet(Message, frozen=True, dict=True, tag="packet"):
         return ()
 
     @lazy
+    def ranges(self) -> Mapping[str, tuple[int, int]]:
+        """For a Byzantine sender: the declared minimum and maximum of mutable numbers, by name."""
+        return {}
+
+    @lazy
     def rivals(self) -> Mapping[str, str]:
         """For a Byzantine sender: a valid new token for each token in ``data``."""
         return {}

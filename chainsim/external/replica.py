@@ -253,6 +253,7 @@ class ExternalReplica:
                 return self._fail("misuse", f'declared "{missing}" mutable, but its data lacks it')
             if env.id in session.altering:
                 packet.__dict__["rivals"] = session.rivals_in(packet)
+                packet.__dict__["ranges"] = session.child.greeting.ranges
         return [do.Send(to, packet), SIGNATURE]
 
     def _claim(self, claim: wire.Claim) -> Effects:

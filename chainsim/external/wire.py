@@ -41,6 +41,12 @@ class Greeting(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     features: tuple[Literal["leader", "reset", "mempool"], ...] = ()
     progress_us: Micros = 0
     signers: tuple[Name | Count, ...] = ("signer",)
+    ranges: dict[Kind, tuple[int, int]] = {}
+
+    def __post_init__(self) -> None:
+        for name, (low, high) in self.ranges.items():
+            if low > high:
+                raise ValueError(f'the range of "{name}" is empty; write [{high}, {low}]')
 
 
 class Reset(Line, frozen=True, tag="reset"):

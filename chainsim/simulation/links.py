@@ -7,7 +7,7 @@ from typing import Any, Final, Literal
 import msgspec
 
 from chainsim.simulation.latency import LinkLatency
-from chainsim.simulation.mangling import Clogged, Flapping, Mangler, Ranks
+from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Ranks
 from nodes.touched import Touched
 from scenarios.rng import PPM
 
@@ -37,6 +37,8 @@ class LinkRule(msgspec.Struct, frozen=True, kw_only=True):
     corrupt: int = 0
     clog: Clogged | None = None
     mangler: Mangler | None = None
+    holding: Holding | None = None
+    """The buffer for the messages that ``mangler`` matches, if the fault holds them."""
     ranks: Ranks | None = None
 
 

@@ -22,6 +22,33 @@ class Clogged:
         self.held: list[Arrival] = []
 
 
+class Holding(Clogged):
+    """The messages that a ``mangle`` fault holds until their receivers reach a later view."""
+
+    __slots__ = ("_types", "_views")
+
+    def __init__(self, types: tuple[str, ...]) -> None:
+        super().__init__()
+        self._types: Final = types
+        self._views: Final[dict[int, int]] = {}
+        """By host index: the view of its last message of these types since the fault began."""
+
+    def holds(self, receiver: int, message: Message) -> bool:
+        """Whether ``message`` must still wait for its receiver."""
+        return self._views.get(receiver, 0) <= message.slot()[0]
+
+    def released_by(self, sender: int, sent: Message) -> list[Arrival]:
+        """Note a message that a host sends; remove and return those that waited for it."""
+        if not sent.is_of(self._types):
+            return []
+        self._views[sender] = sent.slot()[0]
+        waiting, self.held, released = self.held, [], list[Arrival]()
+        for arrival in waiting:
+            _, _, target, message = arrival
+            (self.held if self.holds(target.instance, message) else released).append(arrival)
+        return released
+
+
 class Flapping(msgspec.Struct, frozen=True):
     """The schedule of a link that alternates between down and up, starting down at ``since_us``."""
 

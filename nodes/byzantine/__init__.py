@@ -39,6 +39,7 @@ from nodes.byzantine.reorder_transactions import ReorderTransactions
 from nodes.byzantine.replay_proofs import ReplayProofs
 from nodes.byzantine.silent import Silent
 from nodes.byzantine.stale_replay import StaleReplay
+from nodes.byzantine.stall_view import StallView
 from nodes.byzantine.twins import Twins
 from nodes.byzantine.usurp_view import UsurpView
 from nodes.byzantine.withhold import Withhold
@@ -74,6 +75,7 @@ BEHAVIOURS: Final[dict[str, type[Behaviour]]] = {
     "wrong-field": WrongField,
     "replay-proofs": ReplayProofs,
     "alter-messages": AlterMessages,
+    "stall-view": StallView,
 }
 """Behaviour classes by scenario name. ``twins`` wraps two nodes and is built separately."""
 

@@ -1,16 +1,16 @@
 """Alters and repeats the messages of an external protocol, without understanding them.
 
 After the small-scope mutations of ByzzFuzz (Winter et al., OOPSLA 2023). Each ``send`` declares the
-fields that are the sender's own claims, and only those change. A field gets a nearby number, a
-rearrangement of its own list, or a value that some validator has sent in a field of that name. A
-leader may also propose a batch of its own. A certificate is rebuilt from true votes and the
-attacker's own. So no request, signer or vote of another validator is ever invented.
+fields that are the sender's own claims, and only those change. A field gets a nearby number, an end
+of its range, a rearrangement of its own list, or a value that some validator has sent in a field of
+that name. A leader may also propose a batch of its own. A certificate is rebuilt from true votes
+and the attacker's own. So no request, signer or vote of another validator is ever invented.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final
@@ -22,7 +22,7 @@ from consensus.effects import Effect, Milestone, Send
 from consensus.external import NOTE, TOKEN, Packet, field_at
 from consensus.messages import Message
 from consensus.types import NodeId, View
-from nodes.byzantine.alteration_plan import EXTRA, FAR, PPM, Plan
+from nodes.byzantine.alteration_plan import DEFAULT_RANGE, EXTRA, FAR, PPM, Plan
 from nodes.byzantine.base import Attacker, Behaviour, T
 from nodes.byzantine.false_certificates import Certificates, Recipe
 from nodes.byzantine.signed_parts import Key, Layout, differences
@@ -47,7 +47,7 @@ class AlterMessages(Behaviour):
     """Sends chosen peers altered messages, replays of its own earlier messages, and copies of its
     own last message that carry the field values which a peer has just sent."""
 
-    IDLE = "no message had a mutable field to alter, and no replay was drawn"
+    IDLE = "its changes altered no mutable field, and it replayed no message"
     NEEDS = (Packet,)
 
     def __init__(self, attacker: Attacker) -> None:
@@ -65,6 +65,7 @@ class AlterMessages(Behaviour):
         self._latest: Final[dict[str, Packet]] = {}
         """The attacker's last message with mutable fields, by kind."""
         self._values: Final[dict[str, deque[Any]]] = {}
+        self._ranges: Mapping[str, tuple[int, int]] = {}
         self._names: Final[dict[Key, str]] = {}
         """The name of the mutable field that a key stands for inside a vote or certificate."""
         self._certificates: Certificates | None = None
@@ -220,7 +221,7 @@ class AlterMessages(Behaviour):
 
     def _learn(self, packet: Packet) -> dict[str, Any]:
         """Return the values of a packet's mutable fields, and remember them."""
-        values = packet.mutable_values()
+        values, self._ranges = packet.mutable_values(), packet.ranges or self._ranges
         self._certificates_of(packet)
         for name, value in values.items():
             if not isinstance(value, dict | list | None):
@@ -231,13 +232,13 @@ class AlterMessages(Behaviour):
         return values
 
     def _altered(self, plan: Plan, name: str, value: Any) -> Any:
-        match plan.operation(name, value):
-            case "next":
-                return value + 1
-            case "previous":  # a negative number might not even parse
-                return value - 1 if value > min([0, *self._numbers(name)]) else value
-            case "far":
-                return value + plan.offset
+        match operation := plan.operation(name, value, has_range=name in self._ranges):
+            case "next" | "far":
+                return self._shifted(name, value, 1 if operation == "next" else plan.offset)
+            case "previous":
+                return self._shifted(name, value, -1)
+            case "min" | "max":
+                return self._ranges.get(name, DEFAULT_RANGE)[operation == "max"]
             case "shorter":
                 return value[:-1]
             case "repeated":
@@ -247,6 +248,12 @@ class AlterMessages(Behaviour):
             case "another":
                 return self._substitute(plan, name, value)
         return value
+
+    def _shifted(self, name: str, value: int, step: int) -> int:
+        """Add ``step`` within the field's range. Without one, a negative number might not parse."""
+        lowest_seen = min(0, value, *self._numbers(name))
+        low, high = self._ranges.get(name, (lowest_seen, value + step))
+        return max(low, min(high, value + step))
 
     def _numbers(self, name: str) -> list[int]:
         return [value for value in self._values[name] if type(value) is int]

@@ -18,6 +18,10 @@ OPERATIONS: Final[dict[type, tuple[str, ...]]] = {
     list: ("shorter", "repeated", "empty", ANOTHER),
 }
 """The changes that suit a type of JSON value; any other value can only become ``another``."""
+ENDS: Final = ("min", "max")
+"""Further changes of a number. They are drawn only for a field whose range is declared."""
+DEFAULT_RANGE: Final = (-1, 2**31 - 1)
+"""The ends that a fault's ``changes`` get for a field without a declared range."""
 FAR: Final = 1000
 """The approximate amount that the change ``far`` adds to a number."""
 PPM: Final = 1_000_000
@@ -75,9 +79,11 @@ class Plan:
             self._kinds[kind] = self._is_given or self._draws.chance(AFFECTED)
         return self._kinds[kind]
 
-    def operation(self, name: str, value: Any) -> str:
+    def operation(self, name: str, value: Any, *, has_range: bool) -> str:
         """The name of the alteration to apply to the field ``name``; empty to leave it alone."""
         suitable = OPERATIONS.get(type(value), (ANOTHER,))
+        if type(value) is int and (has_range or self._is_given):
+            suitable += ENDS
         if name in self._fields and name not in self._operations:
             self._operations[name] = self._draws.pick(suitable)
         operation = self._operations.get(name, "")

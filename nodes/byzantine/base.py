@@ -186,6 +186,8 @@ class Behaviour:
 
     def __init__(self, attacker: Attacker) -> None:
         self.attacker = attacker
+        self.is_leader = False
+        """With ``AS_PRIMARY``: whether the node leads, after the event that it has just handled."""
 
     def inbound(self, event: Event) -> Iterable[Event]:
         """Return the events that the wrapped node receives in place of ``event``."""
@@ -276,12 +278,16 @@ class Byzantine:
             behaviour.attacker = msgspec.structs.replace(behaviour.attacker, proposer=proposer)
         if self._armed and isinstance(event, TimerFired) and event.key == behaviour.alarm_key:
             self._armed = False
-            return self._track_alarm(behaviour.woken(event.now_us))
+            due = behaviour.woken(event.now_us)
+            if not self.touched.counts:  # else they may be messages that were counted as withheld
+                self._count(True, [], due)
+            return self._track_alarm(due)
         effects: list[Effect] = []
         heard = False
         for passed in behaviour.inbound(event):
             heard = heard or passed is event
             effects.extend(self.inner.handle(passed))
+        behaviour.is_leader = behaviour.AS_PRIMARY and self._leads()
         done = behaviour.outbound(event.now_us, effects)
         self._count(heard, effects, done)
         return self._track_alarm(done)
@@ -290,7 +296,7 @@ class Byzantine:
         """Add the events ignored and messages altered by the behaviour to the fault's counters."""
         touched = self.touched
         if not touched.chances or not heard:
-            leads = not self.behaviour.AS_PRIMARY or self._leads()
+            leads = not self.behaviour.AS_PRIMARY or self.behaviour.is_leader
             touched.chances += leads
             if leads and not heard:
                 touched.add(IGNORED)
@@ -300,11 +306,10 @@ class Byzantine:
                 touched.add(DISTORTED, distorted)
 
     def _leads(self) -> bool:
-        status = getattr(self.inner, "status", None)
-        if status is None:
-            return False
-        view, active = status()[:2]
-        return active and self.behaviour.attacker.leader(view) == self.id
+        node: Any = self.inner
+        while hasattr(node, "inner"):  # the wrappers of other faults
+            node = node.inner
+        return getattr(node, "leader", "") == self.id and bool(node.status()[1])
 
     def _track_alarm(self, effects: list[Effect]) -> list[Effect]:
         for effect in effects:

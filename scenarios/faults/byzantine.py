@@ -9,7 +9,7 @@ import msgspec
 
 from consensus.declaration import Declaration
 from nodes.byzantine import BEHAVIOURS, COALITION
-from nodes.byzantine.alteration_plan import ECHO, OPERATIONS, REPLAY
+from nodes.byzantine.alteration_plan import ECHO, ENDS, OPERATIONS, REPLAY
 from nodes.byzantine.false_certificates import BUILDS
 from nodes.byzantine.mutate_round import MUTABLE
 from nodes.byzantine.one_change import changes_in
@@ -21,12 +21,13 @@ from scenarios.genesis_spec import PartyId
 from scenarios.units import Duration, Probability
 
 ALTER = "alter-messages"
-_NEWER = ("replay-proofs", ALTER)
+STALL = "stall-view"
+_NEWER = ("replay-proofs", ALTER, STALL)
 NAMES = (*sorted(BEHAVIOURS.keys() - _NEWER), "twins", *_NEWER)
 """All behaviours. The dashboard's keys follow this order, so new ones come last."""
 IN_ROUND = "mutate-round"
 ONE_FIELD = "wrong-field"
-ON_OPAQUE = ("silent", "withhold", "delay-proposals", "false-reply", "twins", ALTER)
+ON_OPAQUE = ("silent", "withhold", "delay-proposals", "false-reply", "twins", ALTER, STALL)
 """The behaviours that needn't understand the messages between validators."""
 
 
@@ -45,7 +46,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     conflicting-votes, stale-replay, future-flood, delay-proposals, censor, reorder-transactions,
     bogus-view-change, bogus-new-view, bogus-checkpoint, bogus-state, false-reply, false-proofs,
     bad-block-time, wrong-allotment, random-mutation, mutate-round, wrong-field, usurp-view, twins,
-    collude, replay-proofs, alter-messages."""
+    collude, replay-proofs, alter-messages, stall-view."""
     groups: tuple[tuple[Selector, ...], ...] = ()
     """The two groups of peers that get different messages (equivocate, wrong-digest, collude,
     twins). Left out: two halves; for twins, new ones over time. For twins also several pairs,
@@ -55,12 +56,12 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     """The peers affected (withhold, future-flood, mutate-round, wrong-field, usurp-view,
     alter-messages). Left out: all."""
     types: tuple[str, ...] = ()
-    """The message types affected (silent, withhold, false-proofs, mutate-round, alter-messages).
-    Left out: the behaviour's own choice."""
+    """The message types affected (silent, withhold, false-proofs, mutate-round, alter-messages,
+    stall-view). Left out: the behaviour's own choice."""
     chance: Probability = 250_000
     """The probability of acting (stale-replay, bogus-view-change, bogus-checkpoint, bogus-state,
-    false-proofs, random-mutation, wrong-field, replay-proofs), or of one of two wrong times
-    (bad-block-time)."""
+    false-proofs, random-mutation, wrong-field, replay-proofs, stall-view), or of one of two wrong
+    times (bad-block-time)."""
     clients: tuple[PartyId, ...] = ()
     """Parties whose transactions are left out (censor), put first (reorder-transactions) or
     answered falsely (false-reply). Left out: the first client that sends one, none, all."""
@@ -68,7 +69,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     """Transaction types that are affected for every party, in addition to all of ``clients``."""
     delay: Duration | None = None
     """The delay of proposals (delay-proposals; left out: three quarters of the request time-out),
-    or the offset of their timestamps (bad-block-time)."""
+    the offset of their timestamps (bad-block-time), or the time between repetitions (stall-view;
+    left out: three quarters of the shorter time-out)."""
 
     changes: tuple[str, ...] = ()
     """The parts of messages to alter. For equivocate: order, time or request of the second group's
@@ -78,8 +80,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     Values are next, previous, far, reversed, repeated, empty, another (from a peer's latest
     message) and older (from the validator's own). For alter-messages: replay, echo, or
     field=value for a mutable field, like "round=far"; by default random ones. Values are next,
-    previous, far, shorter, repeated, empty and another; for a certificate also own-repeated,
-    own-alone, own-added, own-first, below-quorum, reversed, borrowed and mixed."""
+    previous, far, min, max, shorter, repeated, empty and another; for a certificate also
+    own-repeated, own-alone, own-added, own-first, below-quorum, reversed, borrowed and mixed."""
 
     view: Whole | None = None
     """Only messages that name this view (mutate-round, alter-messages)."""
@@ -111,7 +113,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
             return  # which fields there are depends on the protocol
         if self.behaviour == ALTER:  # only the protocol's messages name their fields
             for change in (it for it in self.changes if it not in (REPLAY, ECHO)):
-                name, values = change.partition("=")[0], chain(*OPERATIONS.values(), BUILDS)
+                name, values = change.partition("=")[0], chain(*OPERATIONS.values(), ENDS, BUILDS)
                 _check_known((change,), (REPLAY, ECHO, *(f"{name}={it}" for it in values)))
             return
         known = BEHAVIOURS[self.behaviour].CHANGES if self.behaviour in BEHAVIOURS else ()

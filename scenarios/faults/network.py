@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from consensus.declaration import Declaration
 from scenarios.faults import primitives
@@ -13,7 +13,7 @@ from scenarios.faults.primitives import EVERYBODY, Cut, Flap, Primitive
 from scenarios.units import PPM, Bandwidth, Duration, Probability
 
 _CHANGES = ("loss", "latency", "bandwidth", "duplicate", "reorder", "corrupt")
-_ACTIONS = ("drop", "delay", "duplicate", "replay", "corrupt")
+_ACTIONS = ("drop", "delay", "duplicate", "replay", "corrupt", "hold_until")
 _MAX_COPIES = 8
 
 
@@ -186,6 +186,9 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
     """The message arrives, and a second time this much later."""
     corrupt: str | None = None
     """The name of a field to corrupt in transit; the signature is left unchanged."""
+    hold_until: Ends | None = None
+    """Message types, such as a vote. The message is held until its receiver has sent one of them in
+    a later view than the message's own, or until the fault ends."""
 
     def _may_be_everywhere(self) -> bool:
         return True
@@ -194,6 +197,8 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
         given = [name for name in _ACTIONS if getattr(self, name) not in (None, False)]
         if len(given) != 1:
             raise ValueError(f"expected exactly one of the fields {', '.join(_ACTIONS)}")
+        if self.hold_until == ():
+            raise ValueError("the field `hold_until` needs at least one message type")
         if self.nth == 0:
             raise ValueError("the field `nth` must be at least 1")
         if self.duplicate is not None and not 1 <= self.duplicate <= _MAX_COPIES:
@@ -203,14 +208,18 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
 
     def is_outage(self) -> bool:
         always = self.probability == PPM and self.nth is None and self.view is None
-        return always and bool(self.drop or self.corrupt)
+        return always and bool(self.drop or self.corrupt or self.hold_until)
 
     def meant_for(self, protocol: Declaration) -> Mangle:
-        own = tuple(map(protocol.own_type, several(self.type)))
-        return self if own == several(self.type) else replace(self, type=own)
+        def translated(types: Ends) -> Ends:
+            own = tuple(map(protocol.own_type, several(types)))
+            return types if own == several(types) else own
+
+        hold_until = self.hold_until and translated(self.hold_until)
+        return replace(self, type=translated(self.type), hold_until=hold_until)
 
     def check_messages(self, protocol: Declaration) -> None:
-        protocol.check_types(several(self.type))
+        protocol.check_types((*several(self.type), *several(self.hold_until or ())))
         if self.corrupt is None:
             return
         kinds = [name.partition(":")[0] for name in several(self.type) or protocol.types]
@@ -219,22 +228,23 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
             raise ValueError(f'no field "{self.corrupt}" to corrupt; one of {", ".join(fields)}')
 
     def primitives(self) -> tuple[Primitive, ...]:
-        return (
-            primitives.Mangle(
-                sources=self.sources(),
-                targets=self.targets(),
-                types=several(self.type),
-                view=self.view,
-                sequence=self.sequence,
-                nth=self.nth,
-                ppm=self.probability,
-                drop=self.drop,
-                delay_us=self.delay or 0,
-                copies=self.duplicate or 0,
-                replay_us=self.replay,
-                field=self.corrupt,
-            ),
+        action = primitives.Mangle(
+            sources=self.sources(),
+            targets=self.targets(),
+            types=several(self.type),
+            view=self.view,
+            sequence=self.sequence,
+            nth=self.nth,
+            ppm=self.probability,
+            drop=self.drop,
+            delay_us=self.delay or 0,
+            copies=self.duplicate or 0,
+            replay_us=self.replay,
+            field=self.corrupt,
         )
+        if self.hold_until is None:
+            return (action,)
+        return (primitives.Hold(**asdict(action), until_types=several(self.hold_until)),)
 
 
 class Priorities(Fault, frozen=True, kw_only=True, tag="priorities"):

@@ -166,6 +166,18 @@ class Mangle(OnLinks, frozen=True, kw_only=True):
         return _COUNTS_ALL if self.nth else ""
 
 
+class Hold(Mangle, frozen=True, kw_only=True):
+    """Holds each matching message until its receiver has sent one of ``until_types`` in a later
+    view, or the fault ends. None of the actions of ``Mangle`` is set."""
+
+    IDLE = "no message matched before its receiver had reached a later view"
+
+    until_types: tuple[str, ...]
+
+    def simulated_only(self) -> str:
+        return "a sender doesn't see what the receiver sends to others"
+
+
 class Freeze(Primitive, frozen=True, kw_only=True):
     """Suspends the processes of ``nodes`` until the fault ends."""
 

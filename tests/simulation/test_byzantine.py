@@ -316,6 +316,11 @@ DAMAGE = {
 
 
 ELSEWHERE = {
+    "stall-view": (
+        "each copy of a proposal restarts the time-out",
+        "liveness",
+        "tests/unit/external/test_stalled_views.py",
+    ),
     ALTER: (
         "external protocols only: the rule for skipping rounds counts messages, not signers",
         "liveness",

@@ -15,14 +15,14 @@ from consensus.protocol import declaration_of
 from consensus.types import max_faulty
 from nodes.byzantine import BEHAVIOURS, IN_COMPANY
 from scenarios.explore_spec import Explore
-from scenarios.faults.byzantine import ALTER, ON_OPAQUE
+from scenarios.faults.byzantine import ALTER, ON_OPAQUE, STALL
 from scenarios.genesis import has_assets, merged
 from scenarios.genesis_spec import PARTY_ROLES
 from scenarios.schema import Scenario, UniformLatency, Validator, declared
 
 BYZANTINE: Final = "byzantine"
-BY_ROUND: Final = ("mutate-round",)
-"""Behaviours that only the strategy ``byzzfuzz`` draws, because they act in single rounds."""
+BY_ROUND: Final = ("mutate-round", STALL)
+"""Behaviours that only ``byzzfuzz`` or ``stale`` draws, because they act in single rounds."""
 RARE: Final = ("future-flood",)
 """Behaviours that are drawn rarely, because floods make a run slow."""
 

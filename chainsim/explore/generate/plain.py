@@ -1,6 +1,7 @@
 """Builds the cluster for short runs: a base's validators, plain requests and no CPU costs.
 
-The strategies ``stages``, ``aimed`` and ``locks`` use it, to spend all their time on the protocol.
+The strategies ``stages``, ``aimed``, ``locks`` and ``stale`` use it, to spend all their time on the
+protocol.
 """
 
 from __future__ import annotations

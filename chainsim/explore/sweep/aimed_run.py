@@ -1,4 +1,4 @@
-"""Runs a seed of ``aimed`` or ``locks``: shows each message to an ``Aimer``, and adds its faults.
+"""Runs ``aimed``, ``locks`` or ``stale``: shows each message to an ``Aimer``, and adds its faults.
 
 A run that doesn't pass within its duration is repeated from its scenario alone, with those faults.
 Only the outcome of that second run counts, so every reported failure replays.

@@ -12,7 +12,8 @@ from chainsim.explore.generate.aimed import aimed_kinds
 from chainsim.explore.generate.declared import excluded_kinds
 from chainsim.explore.generate.drawing import drawn_kinds
 from chainsim.explore.generate.ledger import LEDGER, has_market
-from chainsim.explore.generate.model import BYZANTINE
+from chainsim.explore.generate.model import BYZANTINE, FaultModel
+from chainsim.explore.generate.stale import stale_kinds
 from chainsim.explore.sweep.job import Job
 from scenarios.genesis import has_assets
 from scenarios.schema import Scenario, declared
@@ -23,25 +24,26 @@ AIMED: Final = "aimed"
 TWINS: Final = "twins"
 STAGES: Final = "stages"
 LOCKS: Final = "locks"
+STALE: Final = "stale"
 BYZZFUZZ: Final = "byzzfuzz"
 
 # fmt: off
 TURNS: Final = {
     "crash": (
         TIMED, AIMED, AIMED, AIMED, AIMED, TIMED, AIMED, STAGES, AIMED, AIMED,
-        TIMED, AIMED, AIMED, AIMED, AIMED, TIMED, AIMED, AIMED, AIMED, AIMED,
+        TIMED, AIMED, AIMED, AIMED, AIMED, TIMED, AIMED, AIMED, STALE, AIMED,
     ),
     "byzantine": (
-        TIMED, AIMED, LOCKS, TWINS, LOCKS, AIMED, LOCKS, BYZZFUZZ, LOCKS, AIMED,
-        TIMED, LOCKS, AIMED, TWINS, LOCKS, AIMED, LOCKS, BYZZFUZZ, LOCKS, STAGES,
-        TIMED, AIMED, LOCKS, TWINS, LOCKS, AIMED, LOCKS, BYZZFUZZ, LOCKS, AIMED,
-        TIMED, LOCKS, AIMED, LOCKS, LOCKS, AIMED, LOCKS, BYZZFUZZ, LOCKS, AIMED,
+        TIMED, AIMED, LOCKS, TWINS, LOCKS, AIMED, LOCKS, BYZZFUZZ, STALE, AIMED,
+        TIMED, LOCKS, STALE, TWINS, LOCKS, AIMED, LOCKS, BYZZFUZZ, STALE, STAGES,
+        TIMED, AIMED, LOCKS, TWINS, LOCKS, AIMED, LOCKS, BYZZFUZZ, STALE, AIMED,
+        TIMED, LOCKS, AIMED, LOCKS, LOCKS, AIMED, LOCKS, BYZZFUZZ, STALE, AIMED,
     ),
 }
 # fmt: on
 """By fault model: the strategies of consecutive seeds, if timed faults can't name the protocol's
 rounds. A search among stages has several long runs, so it gets few turns."""
-PERIODS: Final = {STAGES: 256, BYZZFUZZ: 19, LOCKS: 17, TWINS: 16, AIMED: 4}
+PERIODS: Final = {STAGES: 256, STALE: 37, BYZZFUZZ: 19, LOCKS: 17, TWINS: 16, AIMED: 4}
 """For other protocols, one seed in this many adds a run of the strategy."""
 LEDGER_SEEDS: Final = 5
 """The seeds of the strategy ``ledger`` that each seed of a market adds. They take about four fifths
@@ -74,7 +76,8 @@ def parts_of(job: Job, seed: int) -> list[tuple[str, int]]:
 
 def suitable(base: Scenario) -> tuple[str, ...]:
     """The strategies that a thorough default sweep of the scenario's protocol includes."""
-    return tuple(dict.fromkeys(TURNS[declared(base).fault_model]))
+    names = dict.fromkeys(TURNS[declared(base).fault_model])
+    return tuple(name for name in names if name != STALE or stale_kinds(base, FaultModel()))
 
 
 def _allowed(job: Job) -> list[str]:
@@ -84,6 +87,7 @@ def _allowed(job: Job) -> list[str]:
     conditions = {
         AIMED: set(aimed_kinds(base, model)) - {BYZANTINE},
         LOCKS: "mangle" in aimed_kinds(base, model),
+        STALE: stale_kinds(base, model),
         TWINS: not is_restricted,
         BYZZFUZZ: not is_restricted,
         STAGES: "partition" in drawn_kinds(model),

@@ -25,6 +25,7 @@ from chainsim.explore.generate.locks import Splitter, locks_kinds, run_to_split
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from chainsim.explore.generate.priorities import pct, pct_kinds
 from chainsim.explore.generate.schedules import schedule, schedule_kinds
+from chainsim.explore.generate.stale import Holder, run_to_hold, stale_kinds
 from chainsim.explore.generate.twin_rounds import twins
 from chainsim.explore.sweep.aimed_run import run_aimed
 from chainsim.explore.sweep.feedback import Feedback
@@ -32,7 +33,16 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import MARKET_RUNS, run_on_ledger
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from chainsim.explore.sweep.search import Search
-from chainsim.explore.sweep.shares import AIMED, BYZZFUZZ, LOCKS, STAGES, TIMED, TWINS, parts_of
+from chainsim.explore.sweep.shares import (
+    AIMED,
+    BYZZFUZZ,
+    LOCKS,
+    STAGES,
+    STALE,
+    TIMED,
+    TWINS,
+    parts_of,
+)
 from chainsim.explore.sweep.stage_search import search_stages
 from chainsim.explore.sweep.states import ProtocolStates
 from scenarios.loader import load_text
@@ -154,6 +164,7 @@ STRATEGIES: Final[dict[str, Strategy]] = {
     ),
     AIMED: Strategy(short_run, run_aimed, kinds=aimed_kinds),
     LOCKS: Strategy(run_to_split, partial(run_aimed, kind=Splitter), kinds=locks_kinds),
+    STALE: Strategy(run_to_hold, partial(run_aimed, kind=Holder), kinds=stale_kinds, crashes=False),
     STAGES: Strategy(
         schedule,
         lambda job, seed, _first: search_stages(job.base, job.model, seed, job.further),

@@ -144,7 +144,7 @@ def _acts_on(rule: LinkRule, kind: type[Message]) -> bool:
 
 
 def _filters_all(rule: LinkRule) -> bool:
-    """Whether a ``mangle`` rule drops or corrupts every message of the types that it acts on."""
+    """Whether a ``mangle`` rule drops, holds or corrupts every message of its types."""
     if rule.mangler is None or not _impairs(rule):
         return False
     action = rule.mangler.action
@@ -156,7 +156,7 @@ def _impairs(rule: LinkRule) -> bool:
     mangles = rule.mangler is not None and (
         rule.mangler.action.drop or rule.mangler.action.field is not None
     )
-    return bool(rule.flapping or rule.bandwidth_bps is not None or mangles)
+    return bool(rule.flapping or rule.bandwidth_bps is not None or mangles or rule.holding)
 
 
 def _latency_us(rule: LinkRule) -> int:

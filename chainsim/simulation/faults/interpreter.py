@@ -20,11 +20,12 @@ from chainsim.simulation.faults.impairments import carries_nothing, hindered
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import Host
 from chainsim.simulation.links import LinkRule
-from chainsim.simulation.mangling import Clogged
+from chainsim.simulation.mangling import Arrival, Holding
 from chainsim.simulation.scheduler import INSTANCE_SHIFT, KERNEL
 from chainsim.simulation.settings import SimulationError
 from consensus.effects import Effect, TimerKey
 from consensus.events import Event
+from consensus.messages import Message
 from consensus.types import NodeId
 from nodes.byzantine import Options
 from nodes.hostile_clients import Tactics
@@ -116,7 +117,7 @@ class Interpreter:
 
     def set_reach(self) -> None:
         """Set how far each validator may process messages ahead of virtual time: its minimum link
-        latency, or 0 if it is Byzantine or a disk write may crash a process."""
+        latency, or 0 if it is Byzantine, a write may crash a process or a send end a hold."""
         world = self._world
         times_us = [
             rule.latency_us
@@ -124,7 +125,8 @@ class Interpreter:
             for _, rule in window.rules
             if rule.latency_us is not None
         ]
-        if any(host.disk_watched for host in world.hosts[1:]):
+        is_holding = any(rule.holding for window in self._active for _, rule in window.rules)
+        if is_holding or any(host.disk_watched for host in world.hosts[1:]):
             times_us.append(0)
         for host in world.validators:
             if host.inbox is not None:
@@ -151,22 +153,28 @@ class Interpreter:
         for _, rule in window.rules:
             if rule.gate and window not in self._active and self._world.network.gates:
                 self._world.network.gates.open(now_us)
-            if rule.clog is None:
+            if (buffer := rule.clog or rule.holding) is None:
                 continue
             if window in self._active:
-                self._world.network.transmission.clogs.append(rule.clog)
+                self._world.network.transmission.clogs.append(buffer)
             else:
-                self._release(now_us, rule.clog)
+                self._world.network.transmission.clogs.remove(buffer)
+                self._release(now_us, buffer.held)
+
+    def release_held(self, now_us: int, sender: Host, message: Message) -> None:
+        """Deliver the messages that were held until ``sender`` sends this one; it leaves first."""
+        for buffer in self._world.network.transmission.clogs:
+            if isinstance(buffer, Holding):
+                self._release(now_us + 1, buffer.released_by(sender.instance, message))
 
     def _by_start(self) -> list[Window]:
         """The active faults by start time. An effect of several faults is credited to the first."""
         return sorted(self._active, key=lambda window: (window.began_us, window.order))
 
-    def _release(self, now_us: int, clog: Clogged) -> None:
-        """Deliver the messages that a ``clog`` fault delayed, unless another clogs their link."""
+    def _release(self, now_us: int, arrivals: list[Arrival]) -> None:
+        """Deliver the messages that a fault has held, unless another clogs their link."""
         world = self._world
-        world.network.transmission.clogs.remove(clog)
-        for arrival in clog.held:
+        for arrival in arrivals:
             at_us, event_id, target, message = arrival
             rules = world.hosts[event_id >> INSTANCE_SHIFT].rules.get(target.instance, ())
             for rule in rules:

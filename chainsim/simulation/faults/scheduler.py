@@ -25,7 +25,7 @@ from consensus.types import NodeId
 from nodes.touched import LOST
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED
-from scenarios.faults.primitives import EVERYBODY, Gate
+from scenarios.faults.primitives import EVERYBODY, Gate, Hold
 from scenarios.validation.fault_budget import is_foreseen
 
 _BEGIN_BIT: Final = 1 << 34
@@ -123,6 +123,8 @@ class FaultScheduler:
         fixed = [name for name in fault.selectors() if name != "primary"]
         Selection(self._world, planned.name).hosts(fixed)
         self._planned.append(planned)
+        if any(isinstance(primitive, Hold) for primitive in planned.primitives):
+            self.awaited.setdefault(SENT, [])
         return planned
 
     def _await(self, planned: Planned, event: str) -> None:
@@ -344,6 +346,7 @@ class FaultScheduler:
 
     def sent(self, now_us: int, host: Host, message: Message) -> None:
         """Start or end the faults that wait for ``host`` to send this message."""
+        self.interpreter.release_held(now_us, host, message)
         self.happened(now_us, SENT, host, *message.slot(), message)
 
     def happened(

@@ -11,7 +11,7 @@ from chainsim.simulation.faults import idle
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.host import Host
 from chainsim.simulation.links import LinkRule, chance
-from chainsim.simulation.mangling import Clogged, Flapping, Mangler, Ranks
+from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Ranks
 from chainsim.trace.records import FaultTouched
 from nodes.byzantine import BEHAVIOURS, Disguise, HostileNode
 from nodes.byzantine.base import Behaviour
@@ -25,6 +25,7 @@ from scenarios.faults.primitives import (
     Flap,
     Freeze,
     Gate,
+    Hold,
     Hostile,
     Link,
     Mangle,
@@ -198,7 +199,8 @@ def _rule(window: Window, number: int, primitive: Primitive, now_us: int) -> Lin
             ranks = Ranks(primitive, list(dict.fromkeys(order)))
             return LinkRule(**head, ranks=ranks)
         case Mangle(ppm=ppm):
-            return LinkRule(**head, mangler=Mangler(primitive, chance(ppm)))
+            holding = Holding(primitive.until_types) if isinstance(primitive, Hold) else None
+            return LinkRule(**head, mangler=Mangler(primitive, chance(ppm)), holding=holding)
     return None
 
 

@@ -36,7 +36,7 @@ class Flight(msgspec.Struct):
     cause: str = ""
     """Why the message is lost; empty if it isn't."""
     clog: Clogged | None = None
-    """The ``clog`` fault that buffers the message, if any."""
+    """The buffer of the fault that holds the message, if any."""
     manglings: list[Mangle] = []
     """The ``mangle`` actions that delay, copy or replay the message."""
     late_us: int = 0
@@ -138,17 +138,16 @@ def _loses(
             return False
         if rule.mangler.action.drop:
             return True
-        _mangle(rule.touched, rule.mangler, flight)
+        if rule.holding is None:
+            _mangle(rule.touched, rule.mangler, flight)
+        elif rule.holding.holds(identity[1], message):
+            _buffer(rule.touched, rule.holding, flight)
     elif rule.corrupt and _happens(rule.corrupt, rule, identity, draws):
         draw = draws.words(*identity, 2, rule.salt)[1]
         flight.message = corrupted_by(flight.message, draw)
         flight.acts.append((rule.touched, DAMAGED))
     elif rule.clog is not None:
-        if flight.clog is None:
-            flight.clog = rule.clog
-            flight.acts.append((rule.touched, HELD))
-        else:
-            rule.touched.covered += 1
+        _buffer(rule.touched, rule.clog, flight)
     elif rule.ranks is not None:
         late_us = rule.ranks.wait_us(identity[1])
         if late_us:
@@ -160,6 +159,14 @@ def _loses(
 def _happens(chance: int, rule: LinkRule, identity: Identity, draws: Draws) -> bool:
     word = draws.words(*identity, 1, rule.salt)[0]
     return word >> LOSS_SHIFT & CHANCE_MASK < chance
+
+
+def _buffer(touched: Touched, buffer: Clogged, flight: Flight) -> None:
+    if flight.clog is None:
+        flight.clog = buffer
+        flight.acts.append((touched, HELD))
+    else:
+        touched.covered += 1
 
 
 def _mangle(touched: Touched, mangler: Mangler, flight: Flight) -> None:

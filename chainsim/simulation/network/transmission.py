@@ -51,7 +51,7 @@ class Transmission:
         """Whether all links need this slow path, not only those with fault rules."""
         self._link_free_ns: dict[tuple[int, int], int] = {}
         self.clogs: list[Clogged] = []
-        """The buffers of the active ``clog`` faults."""
+        """The buffers of the active faults that hold messages."""
         self.duplicated: dict[type[Message], int] = defaultdict(int)
         self.struck: Callable[[int], None] = lambda _now_us: None
         """Called with ``now_us`` when a fault has an effect on its first message."""

@@ -21,7 +21,15 @@ from scenarios.loader import load, load_text, resolved_toml
 from tests.mutants.published import BUGS
 from tests.mutants.published_bugs import planted
 
-PBFT_SHARES = {"swarm": 320, "aimed": 80, "twins": 20, "locks": 18, "byzzfuzz": 16, "stages": 1}
+PBFT_SHARES = {
+    "swarm": 320,
+    "aimed": 80,
+    "twins": 20,
+    "locks": 18,
+    "byzzfuzz": 16,
+    "stages": 1,
+    "stale": 8,
+}
 
 
 @cache

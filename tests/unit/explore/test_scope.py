@@ -56,7 +56,7 @@ def test_fault_in_the_base_turns_no_strategy_off():
     own = job('faults=[{kind="crash", node="n4", at="1s"}]', "explore.sizes=[4]")
     result = reported(own, run_chunk(own, 15, 1))
     assert result.strategies == {"aimed": 1, "swarm": 1, "twins": 1}
-    assert "strategies not tried: locks, byzzfuzz, stages" in caveats(result)
+    assert "strategies not tried: locks, byzzfuzz, stale, stages" in caveats(result)
     assert (result.exit_code, result.never_claimed) == (0, ())
 
 
@@ -64,7 +64,7 @@ def test_fault_in_the_base_turns_no_strategy_off():
 def test_byzantine_child_gets_all_strategies_early_and_its_missing_claims_are_named():
     own = job(setting(shlex.join([sys.executable, "-S", tendermint.__file__])), "explore.sizes=[4]")
     early = {name for seed in range(20) for name, _ in parts_of(own, seed)}
-    assert early == {"swarm", "aimed", "locks", "twins", "byzzfuzz", "stages"}
+    assert early == {"swarm", "aimed", "locks", "twins", "byzzfuzz", "stale", "stages"}
     chunk = run_chunk(own, 2, 1)
     missing = reported(own, chunk).never_claimed
     assert "at-most" in missing

@@ -53,7 +53,7 @@ def test_every_generated_scenario_stays_within_the_fault_budget(strategy: str) -
         assert len(hostile) <= max_faulty(n) <= n - quorum_size(n)
         for fault in scenario.faults:
             only_shapes_crashes = (
-                strategy in ("stages", "aimed", "locks") and fault.kind == "torn-write"
+                strategy in ("stages", "aimed", "locks", "stale") and fault.kind == "torn-write"
             )
             if fault.kind not in (BYZANTINE, "late-start") and not only_shapes_crashes:
                 assert fault.length_us() or fault.until, f"seed {seed}: {fault} never ends"

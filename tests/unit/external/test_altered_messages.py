@@ -7,6 +7,7 @@ import shlex
 import sys
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -21,8 +22,11 @@ from chainsim.timeline import view
 from chainsim.timeline.collector import Collector
 from chainsim.trace.records import MessageMoved
 from consensus.external import Packet
+from nodes.byzantine import Options
+from nodes.byzantine.alteration_plan import Plan
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
+from scenarios.rng import Stream
 from tests.mutants.published import BUGS
 
 SCENARIO = """
@@ -171,6 +175,42 @@ def test_declaring_a_mutable_field_that_the_packet_lacks_is_reported_as_misuse(
     outcome, _ = run(example(tmp_path, ('("signed", 0, place)', '("vote", place)')), 'node = "n4"')
     assert (outcome.worst.check, outcome.worst.category) == ("child-failure", "misuse")
     assert "valid_round" in outcome.worst.detail
+
+
+def with_range(low: int, high: int) -> tuple[str, str]:
+    return '"links": "datagram"', f'"links": "datagram", "ranges": {{"round": [{low}, {high}]}}'
+
+
+@pytest.mark.parametrize(
+    ("change", "undeclared", "declared"),
+    [("min", -1, -7), ("max", 2**31 - 1, 99), ("previous", 0, -1), ("far", 1003, 99)],
+)
+def test_changed_number_reaches_the_ends_of_its_range_and_stays_within_it(
+    tmp_path: Path, change: str, undeclared: int, declared: int
+) -> None:
+    for edits, expected in (((), undeclared), ((with_range(-7, 99),), declared)):
+        outcome, packets = run(example(tmp_path, *edits), f'node="n4"\nchanges=["round={change}"]')
+        assert not outcome.found
+        assert {vote[1] for vote in votes(packets, "n4", "prevote", "n2")} == {expected}
+
+
+@pytest.mark.parametrize("has_range", [False, True])
+def test_ends_are_drawn_only_for_a_declared_range(has_range: bool) -> None:
+    attacker: Any = SimpleNamespace(
+        id="n1",
+        peers=(),
+        committee=SimpleNamespace(ids=("n1",)),
+        options=Options(),
+        draws=Stream(1, "plans"),
+    )
+    plans = (Plan(attacker, ["round"], 0) for _ in range(50))
+    operations = {plan.operation("round", 0, has_range=has_range) for plan in plans}
+    assert operations & {"min", "max"} == ({"min", "max"} if has_range else set())
+
+
+def test_empty_range_is_refused_in_the_handshake(tmp_path: Path) -> None:
+    with pytest.raises(commands.Refused, match=r'"round" is empty; write \[0, 9\]'):
+        example(tmp_path, with_range(9, 0))
 
 
 def test_unknown_change_is_refused_with_the_nearest_one(tmp_path: Path) -> None:
