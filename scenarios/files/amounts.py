@@ -20,14 +20,7 @@ from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
 from scenarios.files.formats import plain_sign, stray_symbol
-from scenarios.files.money_words import (
-    MINOR,
-    MONEY,
-    MoneyUnit,
-    is_unit,
-    titles,
-    unit_of,
-)
+from scenarios.files.money_words import MINOR, MONEY, MoneyUnit, is_unit, titles, unit_of
 from scenarios.files.number_formats import are_alike, format_text, format_unit, has_debits
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, Column, Entry, Record, Table
@@ -57,6 +50,7 @@ _SCALE_NAMES: Final = {
     MINOR: "minor units", 1: "major units", 10**3: "thousands", 10**5: "lakhs", 10**6: "millions",
     10**7: "crores", 10**9: "billions", 10**12: "trillions",
 }  # fmt: skip
+_PLURALS: Final = {"amount": "amounts", "quantity": "quantities"}
 _NEUTRAL: Final = ("face", "value", "nominal", "par", "amount")
 _ROUNDINGS: Final = {"half-even": ROUND_HALF_EVEN, "half-up": ROUND_HALF_UP, "down": ROUND_DOWN}
 
@@ -153,7 +147,7 @@ def _converted(
         options.earlier.add_cell(str(cell.value), number, words(beside), in_column, decimals)
     if options.implied_decimals:
         number = number.scaleb(-options.implied_decimals)
-        options.summary.note(f"amounts are divided by 10^{options.implied_decimals}")
+        options.summary.note(f"{_PLURALS[key]} are divided by 10^{options.implied_decimals}")
     if number.scaleb(decimals) > MAX_AMOUNT and not options.implied_decimals:
         _refuse_undivided(cell)
     is_too_fine = number > 0 and not _is_whole(number, decimals)
@@ -189,6 +183,9 @@ def _asset_and_scale(
 ) -> tuple[str, int | None]:
     """Determine an amount's asset and scale (or None); ``beside`` is the unit in its cell."""
     cell, currencies = record.cells[key], options.currencies
+    is_bare = not (beside or cell.format or "unit" in record.cells)
+    if is_bare and (settled := found.settled.get((key, asset, default))):
+        return settled
     places = [_cell_unit(found, cell, key, beside, options), _row_unit(found, record)]
     places += _column_units(found, key, options, is_divided=bool(DIVISION.search(cell.format)))
     if "cr" in words(beside).split():
@@ -211,10 +208,11 @@ def _asset_and_scale(
         named = named or shown.currency
         if key not in options.units or places[2].scale is None:
             scale = _stored_scale(cell, key, scale, shown.scale, options)
-    if not asset:
-        asset = next((code for code in named if code in currencies), named[0] if named else usual)
-    _note(options, scale, "" if named or own else asset)
-    return asset, scale
+    meant = asset or next((it for it in named if it in currencies), named[0] if named else usual)
+    _note(options, key, scale, "" if named or own else meant)
+    if is_bare:
+        found.settled[key, asset, default] = meant, scale
+    return meant, scale
 
 
 def _cell_unit(found: Table, cell: Entry, key: str, beside: str, options: Reading) -> MoneyUnit:
@@ -324,21 +322,23 @@ def _is_whole(number: Decimal, decimals: int) -> bool:
     return excess <= 0 or not any(digits[-excess:])
 
 
-def _note(options: Reading, scale: int | None, assumed: str) -> None:
-    summary = options.summary
+def _note(options: Reading, key: str, scale: int | None, assumed: str) -> None:
+    summary, column = options.summary, _PLURALS[key]
     if scale is None:
-        summary.note("default: amounts without a scale are in major units")
+        summary.note(f"default: {column} without a scale are in major units")
+    elif key == "quantity" and options.units.get(key, "").isdecimal():
+        summary.note(f"quantities count bonds of {scale:,}")
     else:
-        summary.note(f"amounts are in {_SCALE_NAMES.get(scale) or f'units of {scale:,}'}")
+        summary.note(f"{column} are in {_SCALE_NAMES.get(scale) or f'units of {scale:,}'}")
     if assumed:
         summary.note(f"default: amounts without a currency are in {assumed}")
 
 
-def _parsed(text: str, cell: Entry) -> MoneyUnit:
+def _parsed(text: str) -> MoneyUnit:
     try:
         return unit_of(text)
     except ValueError as error:
-        raise FileError(str(error), cell.line, cell.column) from None
+        raise FileError(str(error)) from None
 
 
 def _row_unit(found: Table, record: Record) -> MoneyUnit:
@@ -364,10 +364,10 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
         if not is_clear:
             text = f'the unit in "{header}" is unclear; if the amounts have no scale'
             raise OptionNeeded(text, units={key: "ones"})
-        return [_parsed(unit, Entry("", 0, 0))]
+        return [_parsed(unit)]
     named = [it for it in options.units[key].split() if it not in options.decimals]
     factors = [it for it in named if re.fullmatch("[1-9][0-9]{0,12}", it)]  # one bond's face value
-    stated = _parsed(" ".join(it for it in named if it not in factors), Entry("", 0, 0))
+    stated = _parsed(" ".join(it for it in named if it not in factors))
     if factors:
         stated = MoneyUnit(prod(map(int, factors)) * (stated.scale or 1), stated.currency)
     other_scale = None not in (stated.scale, own.scale) and stated.scale != own.scale

@@ -83,7 +83,6 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         options.summary.note(f"rows added to one balance: {listed(added)}")
     headers = {key: words(it) for key, it in found.headers.items()}
     options.earlier.add_register(headers, adds_parties=bool(holders.owners or holders.custodians))
-    names.note_skipped(options)
     names.note_created("new holders", holders.owners, options)
     names.note_created("new custodians", holders.custodians, options)
     return rows, found

@@ -10,13 +10,7 @@ from typing import Final
 
 from nodes.ledger.currencies import Units
 from scenarios.files import names, table
-from scenarios.files.amounts import (
-    FACE_VALUE,
-    UNIT_COLUMN,
-    money,
-    readable_numbers,
-    states_unit,
-)
+from scenarios.files.amounts import FACE_VALUE, UNIT_COLUMN, money, readable_numbers, states_unit
 from scenarios.files.directory import Directory
 from scenarios.files.formats import written
 from scenarios.files.header import Column, find
@@ -93,7 +87,6 @@ def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         return row
 
     rows, found = converted(found, bid, options)
-    names.note_skipped(options)
     _check_size(rows, found, series, options)
     _add_bidders(rows, key, auction, options, directory)
     return rows, found

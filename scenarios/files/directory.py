@@ -57,6 +57,10 @@ class Directory:
         self._added: dict[tuple[str, str], str] = {}
         """("party" or "account", ``name_key``) -> the id, for what files added."""
         self._first_with_letters: dict[str, str] = {}
+        self._spellings: dict[str, frozenset[str]] = {}
+        """The unused spelling of a workbook's formatted number -> the ids that it may mean."""
+        self._numbers = set(re.findall(r"[':](\d+)['/]", repr(document)))
+        """The numbers that the scenario uses as names, as in "123" or "123/cash"."""
         self.begin_file(())
 
     def begin_file(self, stated_ids: Iterable[str]) -> None:
@@ -64,6 +68,8 @@ class Directory:
         self.matched: dict[str, str] = {}
         """The ids for those of the file's names that are only similar to a declared one."""
         self._stated = set(stated_ids)
+        self._earlier = {*self._numbers, *self.parties, *self.accounts}
+        self._aliases = {key: min(it) for key, it in self._spellings.items() if len(it) == 1}
         self._derived: set[tuple[str, str]] = set()
         """The kinds and ids made from this file's names. A cell equals one only by chance."""
 
@@ -79,6 +85,17 @@ class Directory:
         vars(other).update((k, copy(it)) for k, it in vars(self).items() if k != "_document")
         other.series.update(deepcopy(self.series))
         return other
+
+    def spelling(self, shown: str, stored: str) -> str:
+        """The name in a cell that shows 000123 and stores 123: the shown one, unless only the other
+        is in use already. Later files may write either, if that is unambiguous."""
+        if shown == stored:
+            stem, slash, rest = shown.partition("/")
+            return shown if stem in self._earlier else self._aliases.get(stem, stem) + slash + rest
+        keeps_stored = stored in self._earlier and shown not in self._earlier
+        name, other = (stored, shown) if keeps_stored else (shown, stored)
+        self._spellings[other] = self._spellings.get(other, frozenset()) | {name}
+        return name
 
     def party(self, name: str) -> str | None:
         """The id of the party with this id, full name or LEI, or whose node has this name. Raises

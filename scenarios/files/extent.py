@@ -16,6 +16,8 @@ import msgspec
 
 from scenarios.errors import WithRemedy
 
+DEEPEST_HEADER: Final = 60
+"""The number of leading rows searched for a header, which a sheet may have beyond its limit."""
 ALONE: Final = "save the table in a file of its own"
 ERROR: Final = "#VALUE!"
 """Stands for an error whose kind is not recorded."""
@@ -30,8 +32,8 @@ _UNKNOWN_DIVISION: Final = "0" + "," * 9
 
 _REFERENCE: Final = re.compile(r"([A-Za-z]+)([0-9]+)")
 _LITERAL: Final = re.compile(r'"[^"]*"|\\.|\[\$[^\]]*\]')
-_SHOWN: Final = re.compile(r'([^\d"]*?)[.,]?\d(?:.*\d)?([^\d"]*)')
-"""Matches the text of an OpenDocument cell before and after its number."""
+_SHOWN: Final = re.compile(r'([^\d"]*?)(?:(0\d+)|[.,]?\d(?:.*\d)?)([^\d"]*)')
+"""Matches the text of an OpenDocument cell before and after its number, and padded digits."""
 _BUILT_IN: Final = {**{str(n): "d" for n in (*range(14, 23), 45, 47)}, "46": "[h]"}
 """The built-in number formats of dates and times (ECMA-376, 18.8.30)."""
 
@@ -55,7 +57,8 @@ class Marks(msgspec.Struct):
     width: int = 0
     errors: dict[tuple[int, int], str] = {}
     formats: dict[tuple[int, int], str] = {}
-    """The number formats that contain text, such as a currency, or that divide."""
+    """The number formats that contain text, such as a currency, or that pad or divide."""
+    indents: dict[tuple[int, int], int] = {}
     merged: dict[int, list[tuple[int, int]]] = {}
     """Top row -> the left column and the bottom row of each merged range."""
 
@@ -63,14 +66,16 @@ class Marks(msgspec.Struct):
         """Grow the sheet's size to include a cell. Raises ``WithRemedy`` if it is too large."""
         self.height, self.width = max(self.height, row), max(self.width, column)
         rows, columns, cells, *_ = self.limits
-        if self.height > rows or self.width > columns or self.height * self.width > cells:
+        area = (self.height - 1) * self.width  # without the header
+        if self.height > rows + DEEPEST_HEADER or self.width > columns or area > cells:
             size = f"{self.height:,} rows and {self.width:,} columns"
             size += f" (at most {rows:,} rows, {columns:,} columns and {cells:,} cells)"
             raise WithRemedy(f'sheet "{self.name}" has {size}; delete stray cells, or {ALONE}')
 
     def set_format(self, row: int, column: int, code: str) -> None:
-        """Record a number format, if it contains text or divides."""
-        if code.lower().removeprefix("general").strip("0#?.,@") or DIVISION.search(code):
+        """Record a number format, if it contains text, pads with zeros or divides."""
+        has_text = code.lower().removeprefix("general").strip("0#?.,@")
+        if has_text or code.startswith("00") or DIVISION.search(code):
             self.formats[row, column] = code
 
 
@@ -84,6 +89,7 @@ class Scanner:
         self._marks = Marks("", limits)
         self._codes: Final = dict(_BUILT_IN)
         self._styles: dict[str, str] = {}
+        self._indents: dict[str, int] = {}
         self._cell: dict[str, str] = {}
         self._value: list[str] | None = None
         self._placeholders = {""}
@@ -149,6 +155,10 @@ class Scanner:
         elif name == "c":
             self._cell = attributes
             self._row, self._column = _place(attributes.get("r", ""), self._row, self._column + 1)
+            if indent := self._indents.get(attributes.get("s", "0")):
+                self._marks.indents[self._row, self._column] = indent
+        elif name == "alignment" and attributes.get("indent", "").isdecimal():
+            self._indents.setdefault(str(len(self._styles) - 1), int(attributes["indent"]))
         elif name in ("v", "is", "f") and self._row:
             self._marks.reach(self._row, self._column)
             self._value = [] if name == "v" else None
@@ -167,7 +177,7 @@ class Scanner:
         elif name == "numFmt":
             self._codes.setdefault(attributes.get("numFmtId", ""), attributes.get("formatCode", ""))
         elif name == "cellXfs":
-            self._styles = {}
+            self._styles, self._indents = {}, {}
         elif name == "xf":
             self._styles[str(len(self._styles))] = self._codes.get(
                 attributes.get("numFmtId", ""), ""
@@ -178,6 +188,8 @@ class Scanner:
             self._value.append(text)
 
     def _end(self, tag: str) -> None:
+        if tag.endswith("cellXfs"):  # later alignments belong to conditional formats
+            self._indents.setdefault(str(len(self._styles) - 1), 0)
         if tag.endswith("sheetData"):
             self._row = 0  # formulas of validations and charts are no cells
         if self._numbers and tag == "table:table-cell":
@@ -231,7 +243,8 @@ class Scanner:
         """Derive a number's format from the text that its cell shows."""
         code = self._division
         if shown := _SHOWN.fullmatch("".join(self._value or ())[:200]):
-            code = f'"{shown[1]}"{code or 0}"{shown[2]}"'.replace('""', "")
+            digits = code or "0" * len(shown[2] or "0")
+            code = f'"{shown[1]}"{digits}"{shown[3]}"'.replace('""', "")
             if float(self._cell["office:value"]) < 0:
                 code = re.sub(r"[-\u2212()]|\b[CD][Rr]\b", "", code) + f";{code}"
         for place in self._numbers:

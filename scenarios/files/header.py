@@ -10,17 +10,15 @@ import msgspec
 from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, nearest, quoted
+from scenarios.files.extent import DEEPEST_HEADER
 from scenarios.files.follow_ups import DEFAULTS, add_follow_ups
 from scenarios.files.headerless import bare_sheet, kind_of, numbered, with_header
 from scenarios.files.meanings import commonest, meanings_needed
 from scenarios.files.options import OptionNeeded, Reading, SkippedLines
-from scenarios.files.records import Column
-from scenarios.files.sheets import MAX_TEXT, Cell, FileError, Remedy, Row, Sheet, same, words
+from scenarios.files.records import HARMLESS, Column
+from scenarios.files.sheets import MAX_TEXT, Cell, FileError, Remedy, Sheet, same, words
 
 __all__ = ["DEEPEST_HEADER", "Column", "Header", "Places", "cells_below", "find", "match"]
-
-DEEPEST_HEADER: Final = 60
-"""The number of leading rows searched for a header."""
 
 SAMPLED_ROWS: Final = 1000
 """The number of rows from which the values of a column are sampled."""
@@ -166,9 +164,11 @@ def _check_keys(columns: tuple[Column, ...], options: Reading) -> None:
 def _lacking(header: Header, columns: tuple[Column, ...], options: Reading) -> list[str]:
     """The keys of the required or mapped columns that a row lacks."""
     found = {key for key, _ in header.places.values()}
-    given = (
-        found | set(options.defaults) | {c.replaces for c in columns if c.key in options.columns}
-    )
+    given = {*found, *options.defaults, *(c.replaces for c in columns if c.key in options.columns)}
+    others = {str(it) for n, it in enumerate(header.title) if n not in header.places}
+    others -= {"", *options.where}
+    if all(HARMLESS.fullmatch(words(it)) or options.ignores(it) for it in others):
+        given |= {c.replaces for c in columns if c.key in found and c.replaces}
     required = [c.key for c in columns if c.required and not given & {c.key, c.alternative}]
     return list(dict.fromkeys([*(key for key in options.columns if key not in found), *required]))
 
@@ -185,7 +185,7 @@ def _places(
             continue
         found = match(cell, columns)
         if found and (fits := found[0].fits) and (below := cells_below(sheet, index, number)):
-            found = found if any(fits(str(it)) for it in below) else None
+            found = found if any(map(fits, below)) else None
         key = found[0].key if found else words(cell).replace(" ", "_")
         if key in options.columns or options.ignores(cell):
             continue
@@ -201,11 +201,11 @@ def _places(
             if key in taken:
                 first = row.cells[taken[key]]
                 text = f'"{first}" and "{cell}" may both be the {key}; to read the first'
-                remedy = {key: reference(row, taken[key])}
+                remedy = {key: str(first) if row.cells.count(first) == 1 else taken[key] + 1}
                 question = OptionNeeded(text, row.line, number + 1, columns=remedy)
                 both = (taken[key], number)
                 question.details = [
-                    commonest(str(row.cells[n]), _sample(sheet, index, n)) for n in both
+                    commonest(str(row.cells[n]), cells_below(sheet, index, n)) for n in both
                 ]
                 clash = clash or question
                 continue
@@ -214,14 +214,10 @@ def _places(
     return places, clash
 
 
-def _sample(sheet: Sheet, index: int, number: int) -> list[str]:
-    return [str(it)[:MAX_TEXT] for it in cells_below(sheet, index, number)]
-
-
-def cells_below(sheet: Sheet, index: int, number: int) -> list[Cell]:
+def cells_below(sheet: Sheet, index: int, number: int) -> list[str]:
     """A sample of the filled cells of the column ``number``, below the row ``index``."""
     rows = sheet.rows[index + 1 : index + SAMPLED_ROWS]
-    return [it.cells[number] for it in rows if number < len(it.cells) and it.cells[number] != ""]
+    return [str(it)[:MAX_TEXT] for row in rows for it in row.cells[number : number + 1] if it != ""]
 
 
 def _rank(header: Cell, column: Column) -> int:
@@ -258,12 +254,6 @@ def _mapped(sheet: Sheet, index: int, columns: tuple[Column, ...], options: Read
     return places
 
 
-def reference(row: Row, number: int) -> str | int:
-    """The value for ``columns`` that selects a column: its header if unique, else its number."""
-    cell = row.cells[number]
-    return str(cell) if cell != "" and row.cells.count(cell) == 1 else number + 1
-
-
 def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Reading) -> FileError:
     """The error for a header without some required columns, or one that an option names."""
     line, names = header.sheet.rows[header.index].line or 1, header.names
@@ -282,7 +272,7 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
         if is_open and key not in options.columns:
             del read[n]
     sampled = {
-        n: cells for n in range(len(names)) if (cells := _sample(header.sheet, header.index, n))
+        n: cells for n in range(len(names)) if (cells := cells_below(header.sheet, header.index, n))
     }
     samples = {
         names[n]: cells

@@ -18,6 +18,7 @@ from scenarios.files.records import Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import Cell, FileError, Remedy, Sheet, same, words
 from scenarios.files.unused import account_for
+from scenarios.syntax.toml_writer import inline
 
 LONGEST: Final = 60
 """The maximum length of one holiday in days; a longer one is treated as an input error."""
@@ -63,7 +64,9 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     if not records:
         raise FileError("no holiday is left; choose another region in where", remedy=Remedy.STATED)
     summary.rows = len(records)
-    account_for(replace(found, records=tuple(records)), _COLUMNS, options, harmless=_NAMES)
+    found = replace(found, records=tuple(records))
+    for index in account_for(found, _COLUMNS, options, harmless=_NAMES):
+        _doubt_flag(found, index, options)
 
     def days_of(record: Record) -> Days:
         first = found.date(record.required("date"))
@@ -72,7 +75,32 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
 
     days = [day for each in converted(found, days_of, options, records)[0] for day in each]
     summary.note(extent(day for day, _ in days))
+    for line, cause in closed_weeks(days, options):
+        if str(line) not in options.lines:
+            question = "list only holidays, or select them with where; if the market does close"
+            options.warn(cause, question, line, lines={str(line): "record"})
     return days
+
+
+def _doubt_flag(found: Table, index: int, options: Reading) -> None:
+    """Warn of an unread column with two values, unless they only repeat a part of the date."""
+    rows, header = list(_dated(found, list(found.records), index)), found.unread[index]
+    values = sorted({it.casefold() for it, _ in rows})
+    repeats_date = all(it.title() in f"{day:%Y %B %b %A %a}".split() for it, day in rows)
+    if len(values) == 2 < len(rows) and not repeats_date:
+        cause = f'every row closes the market, whether "{header}" is "{values[0]}" or "{values[1]}"'
+        question = f"select the holidays with where = {inline({header: 'VALUE'})}; if all rows are"
+        options.warn(cause, f"{question} holidays", found.records[0].line, ignore=[header])
+
+
+def closed_weeks(days: Days, options: Reading) -> Iterator[tuple[int, str]]:
+    """Yield the first line and a description of the first two weeks without a business day."""
+    lines = {day.toordinal(): line for day, line in days}
+    for day, line in sorted(days):
+        weekdays = (n for n in range(14) if (day.weekday() + n) % 7 not in options.weekend)
+        if all(day.toordinal() + n in lines for n in weekdays):
+            yield line, f"the file closes the market for two weeks or more from {day}"
+            return
 
 
 def _dated(found: Table, records: list[Record], index: int) -> Iterator[tuple[str, datetime.date]]:

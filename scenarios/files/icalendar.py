@@ -19,7 +19,7 @@ from msgspec.structs import asdict
 
 from scenarios.errors import WithRemedy, quoted
 from scenarios.files import regions
-from scenarios.files.holidays import Days, extent, span
+from scenarios.files.holidays import Days, closed_weeks, extent, span
 from scenarios.files.options import FileTable, OptionNeeded, Reading
 from scenarios.files.recurrence import LAST_YEAR, Timing, Zones, listed
 from scenarios.files.sheets import FileError, Remedy
@@ -73,6 +73,11 @@ def from_icalendar(text: str, options: FileTable | None = None) -> Days:
     days, summary = reader.days(), options.summary
     summary.rows = len(events)
     summary.note(extent(day for day, _ in days))
+    for line, cause in closed_weeks(days, options):
+        event = next(it for it, _, start in events if start == line)
+        if not _mentions(event, options.closed):
+            question = "name the events that are no holidays in open; if the market does close"
+            options.warn(cause, question, line, closed=[_title(event)])
     if reader.closing:
         summary.note(f"closed on: {first_few(map(inline, reader.closing), MAX_TITLES)}")
     for why, names in reader.left_open.items():

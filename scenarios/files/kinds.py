@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import msgspec
 
-from scenarios.files import matrix, table
+from scenarios.files import matrix, names, table
 from scenarios.files.amounts import money
 from scenarios.files.balances import balances
 from scenarios.files.bids import bids
@@ -28,7 +28,7 @@ from scenarios.files.unused import account_for
 from scenarios.workload.bodies import from_cells
 
 
-class Place(msgspec.Struct, frozen=True):
+class Place(msgspec.Struct, frozen=True, gc=False):
     """An item's position in a data file: its line, and each field's column (from 1)."""
 
     line: int
@@ -78,6 +78,8 @@ def _steps(sheets: list[Sheet], options: Reading) -> Content:
 _SHORT: Final = {"sec": "s", "seconds": "s", "min": "m", "minutes": "m"}
 _DATE_OR_SUM: Final = re.compile(r"\d{4}-\d\d-|[\d.]+ ?(ms|s|m|min|h|d|y) ?\d")
 """Matches the start of a date or of a duration with several units, like "1h30m"."""
+_ID: Final = re.compile(r"\d+(/\D|$)")
+"""Matches a number that may name a party or an account, like "123" or "123/cash"."""
 
 
 def _step(
@@ -93,13 +95,14 @@ def _step(
         number, unit = found.number(at)
         unit = unit or found.units.get("at", "")
         step["at"] = f"{number:f}{_SHORT.get(unit, unit)}"
-    step["from"] = str(record.required("from").value)
+    step["from"] = names.renamed(record.required("from"), options)
     step["tx"] = _constant(record.required("tx"))
     if "expect_code" in cells:
         step["expect_code"] = _constant(cells["expect_code"])
     if "cosigners" in cells:
         step["cosigners"] = re.findall(r"[^\s,;|]+", str(cells["cosigners"].value))
     plain = {key: cell.value for key, cell in cells.items() if key not in _OF_STEP}
+    plain |= {it: names.renamed(cells[it], options) for it in plain if _ID.match(cells[it].text)}
     if "amount" in cells:
         currency = cells.get("currency")
         plain["amount"] = money(

@@ -37,7 +37,6 @@ def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Ta
     if options.rounding:
         rows, found = _without_zeros(rows, found, options)
     reader.summarise(rows)
-    names.note_skipped(options)
     ids = resolve_parties([row[side] for row in rows for side in SIDES], options)
     for row in rows if ids else ():
         row.update({side: ids[row[side]] for side in SIDES if row[side] in ids})
@@ -96,7 +95,7 @@ class _Reader:
     def row(self, record: Record) -> dict[str, Any]:
         row = self._when(record) | self._what(record)
         reference = record.cells.get("reference")
-        row["reference"] = _text(reference) if reference else f"line {record.line}"
+        row["reference"] = reference.text if reference else f"line {record.line}"
         row["from"], row["to"] = self._sides.parties(
             record, has_securities="quantity" in row, is_trade=_kind(row) == "trades"
         )
@@ -239,8 +238,3 @@ def _check_positive(amount: str, cell: Entry, options: Reading) -> None:
     if not 0 < parse_amount(amount, options.decimals).minor <= MAX_AMOUNT:
         text = "expected an amount above zero, of at most 10^17 minor units"
         raise FileError(text, cell.line, cell.column)
-
-
-def _text(cell: Entry) -> str:
-    """A cell as text; a workbook's long number without an exponent."""
-    return f"{cell.value:f}" if isinstance(cell.value, Decimal) else str(cell.value)

@@ -94,8 +94,8 @@ def read_table(sheets: list[Sheet], options: Reading) -> Table:
     once = replace(options, columns={key: it for key, it in mapped.items() if key not in shared})
     header = find(sheets, COLUMNS, once)
     keys = {key: n for n, (key, _) in header.places.items()}
-    if "time" not in keys and "time" not in options.defaults:
-        dates = keys["date" if "date" in keys else "settlement_date"]
+    dates = keys.get("date", keys.get("settlement_date"))
+    if "time" not in keys and "time" not in options.defaults and dates is not None:
         header.places[dates] = "time", ""
     if keys.keys() & WAYS:
         if both := [key for key in ("amount", "side") if key in mapped]:

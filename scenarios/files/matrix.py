@@ -29,6 +29,7 @@ from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted, skipping
 from scenarios.files.sheets import MAX_COLUMNS, Cell, FileError, Remedy, Row, Sheet, words
 from scenarios.files.summary import listed
+from scenarios.files.title_units import doubt_titles
 from scenarios.files.unused import account_for
 from scenarios.raw_genesis import Raw
 
@@ -259,11 +260,9 @@ def _is_name(text: str) -> bool:
     return text[0].isalpha() or text[0] == "*"
 
 
-def _has_names(cells: list[Cell]) -> bool:
+def _has_names(cells: list[str]) -> bool:
     """Whether a column contains only text, so that it holds no latencies."""
-    return bool(cells) and all(
-        _is_name(str(it)) and not _UNMEASURED.fullmatch(str(it)) for it in cells
-    )
+    return bool(cells) and all(_is_name(it) and not _UNMEASURED.fullmatch(it) for it in cells)
 
 
 def _refuse_further_tables(square: _Square) -> None:
@@ -321,6 +320,7 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
     account_for(found, (), options, used=others)
     corner = Row(sheet.rows[index].line, sheet.rows[index].cells[side : side + 1])
     unit = unit or _remarked((*found.remarks, corner))
+    doubt_titles(() if unit else found.remarks, "latency", options.warn)
     above = {words(name) for name in names.values()}
     left: dict[str, str] = {}
     errors = []
@@ -395,6 +395,7 @@ def _named_alike(pairs: list[Raw]) -> list[Raw]:
 def _from_rows(sheets: list[Sheet], options: Reading) -> list[Raw]:
     found = table.read(find(sheets, _COLUMNS, options), _COLUMNS, options, size=SIZE)
     unit = found.units.get("latency") or _remarked(found.remarks)
+    doubt_titles(() if unit else found.remarks, "latency", options.warn)
     options.summary.note(f'latencies are from "{found.headers.get("latency")}", in {unit or "ms"}')
 
     account_for(found, _COLUMNS, options)

@@ -12,7 +12,7 @@ from scenarios.errors import did_you_mean, quoted
 from scenarios.files.directory import Directory
 from scenarios.files.header import Column
 from scenarios.files.money_words import is_unit, unit_of
-from scenarios.files.options import FileTable, OptionNeeded, Reading
+from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import ERRORS, Entry, Table
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.summary import MAX_LISTED, listed
@@ -34,13 +34,14 @@ ASSET_COLUMNS: Final = (
 )  # fmt: skip
 
 
-def renamed(cell: Entry, options: FileTable) -> str:
+def renamed(cell: Entry, options: Reading) -> str:
     """A cell's text, or the id that the scenario's ``names`` gives for it. Raises
     ``FileError`` for a spreadsheet's error."""
     text = f"{cell.value:f}" if isinstance(cell.value, Decimal) else str(cell.value)
     if text in ERRORS:
         raise FileError(f"the cell has the error {text}", cell.line, cell.column)
-    return options.names.get(text, text)
+    shown, given = cell.text, options.names
+    return given.get(shown) or given.get(text) or options.directory.spelling(shown, text)
 
 
 def currency_code(name: str, directory: Directory) -> str | None:
@@ -105,13 +106,14 @@ def refuse_unknown_assets(found: Table, options: Reading) -> None:
     for key in ("currency", *securities[: len(securities) == 1]):
         cells = [it for it in found.column(key) if it.line and it.value not in ERRORS]
         counts = Counter(str(cell.value) for cell in cells)
-        meant = {text: options.names.get(text, text) for text, _ in counts.most_common()}
+        by_text = {str(cell.value): cell for cell in reversed(cells)}
+        meant = {text: renamed(by_text[text], options) for text, _ in counts.most_common()}
         codes = {text: currency_code(name, directory) for text, name in meant.items()}
         unknown = [it for it in meant if not codes[it] and not directory.security(meant[it])]
         lacking = sorted({it for it in codes.values() if it and it not in directory.currencies})
         is_cash = key == "currency" or ("time" in found.headers and "quantity" not in found.headers)
         if len(unknown) > (not is_cash):
-            cell = next(it for it in cells if str(it.value) == unknown[0])
+            cell = by_text[unknown[0]]
             shown, like = unknown[:_MAX_UNKNOWN], next(iter(directory.series), home)
             if is_cash:
                 text = f"unknown currency {quoted(unknown[0])} ({len(unknown):,} unknown in all); "
@@ -145,12 +147,6 @@ def firm(cell: Entry, options: Reading, created: list[str]) -> str:
         raise OptionNeeded(text, cell.line, cell.column, names={name: name})
     created.append(directory.add_party(name, "dealer"))
     return created[-1]
-
-
-def note_skipped(options: Reading) -> None:
-    """Add a note to a file's summary that lists the lines which the options leave out."""
-    if options.skip:
-        options.summary.note(f"left out by the options: line {listed(options.skip)}")
 
 
 def note_created(what: str, ids: list[str], options: Reading) -> None:

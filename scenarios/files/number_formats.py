@@ -10,6 +10,7 @@ import re
 from decimal import Decimal
 from functools import lru_cache
 from locale import windows_locale
+from operator import add
 from typing import Final
 
 from scenarios.files.formats import plain_sign, stray_symbol
@@ -21,7 +22,7 @@ _CONDITION: Final = re.compile(r"\[([<=>]+) ?(-?[0-9]*\.?[0-9]+)\]")
 _PART: Final = re.compile(
     r"""(?P<number>(?i:general)|@|[.,]?[0#?]
             (?:[0#?.,]|[Ee][+-]|(?:\\?[\s,'\u2019]|"[\s,'\u2019]")(?=[0#?])
-              |(?:\\\.|"\.")(?=[0#?]{3}|[0#?]+,))*)  # digits, and the marks that group them
+              |(?:\\\.|"\.")(?=[0#?]{3}|[0#?]+,)|/[0-9#?]+)*)  # digits, their marks, a fraction
         |\[\$([^\]-]*)[^\]]*\]|"([^"]*)"|\\(.)  # a currency, and literal text
         |[_*].|\[[^\]]*\]                       # padding, a colour or a condition
         |(.)""",
@@ -63,6 +64,17 @@ def shown_number(code: str, number: Decimal, codes: frozenset[str]) -> Decimal:
 @lru_cache(maxsize=32)
 def _reverses_signs(codes: frozenset[str]) -> bool:
     return any("-1" in _rendered(_section(it, Decimal(1))) for it in codes)
+
+
+def shown_id(code: str, digits: str) -> str:
+    """Digits as a format such as ``000000`` or ``"A"00-000`` shows them; others don't apply."""
+    parts = _PART.findall(code.partition(";")[0])
+    pattern = "".join(re.sub(r'[\\"]', "", n).replace("0", "\0") + "".join(it) for n, *it in parts)
+    if not digits.isdecimal() or re.search("[#?.,%]", pattern) or "\0\0" not in pattern:
+        return digits
+    first, *texts = pattern.split("\0")
+    digits = digits.zfill(len(texts))
+    return first + digits[: -len(texts)] + "".join(map(add, digits[-len(texts) :], texts))
 
 
 def format_text(code: str, number: Decimal) -> str:

@@ -11,10 +11,11 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from nodes.ledger.closed_days import USUAL_WEEKEND, Weekend
+from scenarios.errors import option_advice
 from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark
 from scenarios.files.sheets import FileError, Remedy, header_key
-from scenarios.files.summary import FileSummary
+from scenarios.files.summary import FileSummary, assignments
 from scenarios.syntax.earlier_amounts import EarlierReading
 
 OPEN: Final = "?"
@@ -118,6 +119,10 @@ class Reading(FileTable, frozen=True, kw_only=True):
     """Whether this is a repeated read of a refused file, to find all the options that it needs."""
     weekend: Weekend = USUAL_WEEKEND
     """The weekend of the scenario's market."""
+
+    def warn(self, cause: str, question: str, line: int, **remedy: Any) -> None:
+        """Report an ambiguity as a warning under every schema; the options ``remedy`` settle it."""
+        self.summary.warn(f"line {line}: {cause}; {question}{option_advice(assignments(remedy))}")
 
     def doubt(self, cause: str, question: str, line: int = 0, **remedy: Any) -> None:
         """Report an ambiguity in the file: raise a question if it ``is_strict``, or else warn."""

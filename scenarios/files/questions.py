@@ -16,9 +16,9 @@ from msgspec.structs import asdict, replace
 
 from scenarios.files.options import IGNORE, OPEN, FileTable, OptionNeeded, Reading, answered, merged
 from scenarios.files.references import FRAME
-from scenarios.files.remedies import assignments, explained
+from scenarios.files.remedies import explained
 from scenarios.files.sheets import FileError, Sheet
-from scenarios.files.summary import FileSummary
+from scenarios.files.summary import FileSummary, assignments
 from scenarios.syntax.toml_writer import inline
 
 MAX_TRIALS: Final = 30

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import re
 from collections.abc import Callable, Collection
 from decimal import Decimal
 from typing import Final
@@ -20,12 +21,20 @@ from scenarios.files.formats import (
     stray_symbol,
     written,
 )
-from scenarios.files.number_formats import shown_number
+from scenarios.files.number_formats import shown_id, shown_number
 from scenarios.files.options import OptionNeeded
 from scenarios.files.sheets import Cell, FileError, Remedy, Row
 
 SECTION: Final = "section"
 """The name by which ``where`` and ``ignore`` refer to the headings above groups of rows."""
+
+HARMLESS: Final = re.compile(
+    r"(notes?|remarks?|comments?|description|memo|narrative"
+    r"|#|no|nr|(s|sr|sl|serial|row|line)( no| number)?|rank|index"
+    r"|(street |postal |e ?mail )?address( line)?|street|post ?code|postal code|zip( code)?"
+    r"|e ?mail|(tele)?phone)( ?\d)?"
+)
+"""The headers of notes, descriptions, serial numbers and addresses."""
 
 ERRORS: Final = (
     "#N/A", "#VALUE!", "#REF!", "#DIV/0!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!", UNCALCULATED,
@@ -46,7 +55,7 @@ class Column(msgspec.Struct, frozen=True):
     alternative: str = ""
     """The key of a column that can take the place of this required one."""
     replaces: str = ""
-    """The key of a required column whose place this one takes, if the options name it."""
+    """The key of a required column that this one replaces, if mapped or if no other can be it."""
     doubtful: Collection[str] = ()
     """The names that have other meanings too, and so are asked about beside unknown headers."""
     summed: bool = False
@@ -59,14 +68,20 @@ class Column(msgspec.Struct, frozen=True):
     """A test that the cells must pass if the column's header has several meanings."""
 
 
-class Entry(msgspec.Struct, frozen=True):
+class Entry(msgspec.Struct, frozen=True, gc=False):
     """A cell's value with its line and column; both are 0 for a default."""
 
     value: Cell
     line: int
     column: int
     format: str = ""
-    """The cell's number format in a workbook, if that format contains text or divides."""
+    """The cell's number format in a workbook, if that format contains text, pads or divides."""
+
+    @property
+    def text(self) -> str:
+        """The cell as an id: a workbook's number has its leading zeros, and no exponent."""
+        value = self.value
+        return shown_id(self.format, f"{value:f}") if isinstance(value, Decimal) else str(value)
 
 
 class Record(msgspec.Struct, frozen=True):
@@ -116,6 +131,8 @@ class Table(msgspec.Struct, frozen=True):
     """The headers of the other columns that have cells, by index."""
     formats: dict[int, frozenset[str]] = {}
     """In a workbook, the number formats of each column that is read, by its number from 1."""
+    settled: dict[tuple[str, str, str], tuple[str, int | None]] = {}
+    """The asset and scale of bare numbers so far, by field, row's asset and default currency."""
     _marks: dict[str, frozenset[str]] = {}
 
     def column(self, key: str) -> list[Entry]:
@@ -136,10 +153,11 @@ class Table(msgspec.Struct, frozen=True):
             raise _at(cell, error) from None
 
     def marks(self, key: str) -> frozenset[str]:
-        """The distinct texts that stand beside the numbers of a column; "" for a bare number."""
+        """The distinct texts beside the numbers of a column, without signs and "Cr"."""
         if key not in self._marks:
             numbers = (written(plain_sign(str(it.value))) for it in self.column(key))
-            self._marks[key] = frozenset(it.unit for it in numbers if it)
+            units = {it.unit for it in numbers if it}
+            self._marks[key] = frozenset(re.sub(r"(?i) +cr\.?$", "", it) for it in units)
         return self._marks[key]
 
     def figure(self, cell: Entry) -> tuple[Decimal, str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import groupby
-from typing import Any, Final, TypeVar
+from typing import Final, TypeVar
 
 from msgspec.structs import replace
 
@@ -12,8 +12,7 @@ from scenarios.errors import option_advice
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import Record, Table
 from scenarios.files.sheets import FileError, Remedy
-from scenarios.files.summary import listed
-from scenarios.syntax.toml_writer import inline
+from scenarios.files.summary import assignments, listed
 
 T = TypeVar("T")
 
@@ -34,11 +33,6 @@ def explained(error: FileError, options: FileTable) -> str:
     return text + error.remedy.format(file=options.file)
 
 
-def assignments(options: dict[str, Any]) -> str:
-    """Options as they are written inside a TOML table on one line."""
-    return inline(options)[2:-2]
-
-
 def skipping(error: FileError, lines: Sequence[int], *, by_line: bool = True) -> OptionNeeded:
     """Extend ``error`` with a suggested option that skips the rows on ``lines``."""
     text = error.message + (" Otherwise, " if error.message.endswith("?") else "; ")
@@ -48,11 +42,11 @@ def skipping(error: FileError, lines: Sequence[int], *, by_line: bool = True) ->
         text += f"correct the {len(lines):,} rows with errors (line {listed(lines)}) or, to leave "
         text += "them out"
     if by_line:
-        return OptionNeeded(text, error.line, error.column, skip=_abridged(lines))
+        return OptionNeeded(text, error.line, error.column, skip=abridged(lines))
     return OptionNeeded(text, error.line, error.column, unreadable="skip")
 
 
-def _abridged(lines: Sequence[int]) -> list[int | str]:
+def abridged(lines: Sequence[int]) -> list[int | str]:
     """Shorten ascending line numbers by replacing each long consecutive run with a range."""
     found: list[int | str] = []
     for _, group in groupby(enumerate(lines), key=lambda it: it[1] - it[0]):

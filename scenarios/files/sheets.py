@@ -12,6 +12,8 @@ import unicodedata
 from collections.abc import Iterable, Iterator
 from decimal import Decimal
 from enum import StrEnum
+from functools import lru_cache
+from operator import add
 from pathlib import Path
 from typing import Final
 
@@ -79,7 +81,12 @@ class FileError(Exception):
         return f"{where}: {self.message}"  # after the file's name
 
 
-class Row(msgspec.Struct, frozen=True):
+def too_large(limit: int, what: str, line: int = 0, remedy: Remedy = Remedy.SIZE) -> FileError:
+    """The error for a table with more than ``limit`` rows, columns or cells."""
+    return FileError(f"the table has more than {limit:,} {what}", line, remedy=remedy)
+
+
+class Row(msgspec.Struct, frozen=True, gc=False):
     """The cells of one row, with its line number from 1."""
 
     line: int
@@ -90,6 +97,8 @@ class Row(msgspec.Struct, frozen=True):
     """In a workbook, the number formats that divide or contain text, by column."""
     merged: tuple[int, ...] = ()
     """The indexes of the cells that are merged with the cell above, and repeat it."""
+    indents: tuple[int, ...] = ()
+    """The indentation of each cell, by spaces, bullets or style; may be empty if there is none."""
 
     @property
     def text(self) -> str:
@@ -139,7 +148,7 @@ def sheets(data: bytes, encoding: str | None = None, size: int = 1) -> list[Shee
             "the file is a web page or XML; save it as CSV or as a workbook", remedy=Remedy.STATED
         )
     if text.rstrip(",;\t\r\n ").count("\n") > (size + 1) * MAX_ROWS:
-        raise FileError(f"the table has more than {size * MAX_ROWS:,} rows", remedy=Remedy.SIZE)
+        raise too_large(size * MAX_ROWS, "rows")
     return [Sheet("", tuple(_rows(text, mark, size)), mark) for mark in _separators(text)]
 
 
@@ -231,6 +240,8 @@ def _decoded_as(data: bytes, encoding: str) -> str:
 
 _SEPARATOR_LINE: Final = re.compile(r'\s*"?sep=(.)"?\s*', re.IGNORECASE)
 _CANDIDATES: Final = (",", ";", "\t", "|")
+_INDENT: Final = re.compile(r"[\s.>·•\u2013\u2014-]{1,40}(?=\(?[^\W\d])")
+"""Matches the spaces and bullets before a word. Those before a number only align it."""
 
 
 def _separators(text: str) -> Iterable[str]:
@@ -249,42 +260,40 @@ def _rows(text: str, separator: str, size: int) -> Iterator[Row]:
         delimiter=separator,
         skipinitialspace=separator != "\t",
     )
-    line, count = 1, 0
+    line, count, mark = 1, 0, re.escape(separator)
+    indented = re.compile(rf'(?:^|{mark})"?{_INDENT.pattern}')
+    spaces = re.compile(rf'( *)(?:"[^"]*")*[^{mark}]*{mark}?')  # which the reader drops
     try:
         for cells in reader:
             row = Row(line, tuple(map(trimmed, cells)), unclosed=reader.line_num > len(lines))
+            if cells and indented.search(lines[line - 1]):
+                written = map(add, spaces.findall(lines[line - 1]), cells)
+                row = msgspec.structs.replace(row, indents=tuple(map(_indent, written)))
             line = reader.line_num + 1
             count += len(cells)
             if count > size * MAX_CELLS:
-                raise FileError(
-                    f"the table has more than {size * MAX_CELLS:,} cells",
-                    row.line,
-                    remedy=Remedy.SIZE,
-                )
+                raise too_large(size * MAX_CELLS, "cells", row.line)
             if _has_content(row) and not _SEPARATOR_LINE.fullmatch(separator.join(cells)):
-                yield _bounded(row, size)
+                if row.line > (size + 1) * MAX_ROWS:
+                    raise too_large(size * MAX_ROWS, "rows", row.line)
+                if len(cells) > MAX_COLUMNS:
+                    raise too_large(MAX_COLUMNS, "columns", row.line, Remedy.COLUMNS)
+                yield row
     except csv.Error as error:
         raise FileError(
             f"the file can't be read as a table: {error}", line, remedy=Remedy.EXPORT
         ) from None
 
 
-def _bounded(row: Row, size: int) -> Row:
-    if row.line > (size + 1) * MAX_ROWS:
-        raise FileError(
-            f"the table has more than {size * MAX_ROWS:,} rows", row.line, remedy=Remedy.SIZE
-        )
-    if len(row.cells) > MAX_COLUMNS:
-        raise FileError(
-            f"the table has more than {MAX_COLUMNS:,} columns", row.line, remedy=Remedy.COLUMNS
-        )
-    return row
+def _indent(cell: object) -> int:
+    return len(lead[0]) if (lead := _INDENT.match(str(cell))) else 0
 
 
 def _has_content(row: Row) -> bool:
     return any(not isinstance(cell, str) or cell.strip("-=_:. ") for cell in row.cells)
 
 
+@lru_cache(maxsize=4096)  # so that equal cells share their memory
 def trimmed(text: str) -> str:
     """Normalise text to NFKC and strip surrounding whitespace and invisible characters."""
     if text.isascii():
@@ -351,7 +360,9 @@ def _grid_rows(values: list[list[object]], marks: Marks) -> Iterator[Row]:
                 ends[column - 1] = bottom, cells[column - 1]
         if has_content:
             formats = (marks.formats.get((line, n + 1), "") for n in range(len(cells)))
-            yield Row(line, tuple(cells), formats=tuple(formats), merged=merged)
+            styled = (marks.indents.get((line, n + 1), 0) for n in range(len(cells)))
+            indents = tuple(map(add, styled, map(_indent, raw)))
+            yield Row(line, tuple(cells), formats=tuple(formats), merged=merged, indents=indents)
 
 
 def typed(value: object) -> Cell:

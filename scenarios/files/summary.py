@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from datetime import date
 from decimal import Decimal
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
 from nodes.ledger.currencies import amount
 from scenarios.errors import printable
+from scenarios.syntax.toml_writer import inline
 
 MAX_LISTED: Final = 8
 """The maximum number of names in one list of a summary."""
@@ -87,6 +88,11 @@ class FileSummary(msgspec.Struct, kw_only=True):
 
 Report = Callable[[FileSummary | str], None]
 """Receives the summary of each data file of a scenario, and each warning as a string."""
+
+
+def assignments(options: dict[str, Any]) -> str:
+    """Options as they are written inside a TOML table on one line."""
+    return inline(options)[2:-2]
 
 
 def listed(names: Iterable[object], limit: int = MAX_LISTED) -> str:

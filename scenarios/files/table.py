@@ -28,10 +28,11 @@ from scenarios.files.sheets import (
     folded,
     header_key,
     same,
+    too_large,
     words,
 )
 from scenarios.files.summary import listed
-from scenarios.files.totals import question_sum, without_totals
+from scenarios.files.totals import doubt_parts, question_sum, without_totals
 
 MAX_REMARK: Final = 5_000
 """The maximum length of a title or note."""
@@ -57,8 +58,8 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     if remarks:
         options.summary.note(f"skipped as titles: {listed(quoted(it.text) for it in remarks)}")
     records = _records(header, rows, columns, options, remarks)
-    if len(records) > size * MAX_ROWS:
-        raise FileError(f"the table has more than {size * MAX_ROWS:,} rows", remedy=Remedy.SIZE)
+    if len(records) > (limit := MAX_ROWS * (size if sheet.separator else min(size, 2))):
+        raise too_large(limit, "rows")
     names = header.names
     found = Table(
         records=tuple(records),
@@ -78,15 +79,22 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
         for record, index in product(records, (*places, *selecting)):
             record.refuse_uncalculated(index)
     has_totals = len(records) < len(found.records) or "total" in options.lines.values()
+    kept = {it.line for it in records}
+    left_out = [it for it in found.records if it.line not in kept]
+    left_out += [it for it in skipped if str(it.line) in options.lines]
+    found = replace(found, records=tuple(records))
     records = _selected(records, names, options)
+    if any(it.summed for it in columns):
+        doubt_parts(found, left_out, header, {it.line for it in records}, options)
+        if options.skip:
+            options.summary.note(f"left out by the options: line {listed(options.skip)}")
     if not has_totals:
         question_sum(replace(found, records=tuple(records)), columns, options)
     filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)
     unread = {n: names[n] for n in sorted(filled) if n not in places}
     if len(records) * len(unread) > size * MAX_AREA:
-        text = f"the table has more than {size * MAX_AREA:,} cells, counting empty ones"
-        raise FileError(text, remedy=Remedy.SIZE)
+        raise too_large(size * MAX_AREA, "cells, counting empty ones")
     found = replace(found, records=tuple(records), unread=unread)
     for number, (key, _) in () if sheet.separator else places.items():
         found.formats[number + 1] = frozenset(it.format for it in found.column(key))

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import Final
 
-from scenarios.files.money_words import MONEY, titles
+from scenarios.files.money_words import MONEY, is_unit, titles
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import Table
-from scenarios.files.sheets import FileError, Remedy, words
+from scenarios.files.sheets import FileError, Remedy, Row, words
+from scenarios.files.summary import listed
 
 _OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}
 
@@ -26,15 +28,25 @@ def title_scale(found: Table, key: str, options: Reading) -> int | None:
         text += '; if it is millions ("ones" for no scale)'
         raise OptionNeeded(text, told.unclear.line, units={key: "million"})
     if (row := told.unreadable) and not rows:
-        cause = f'"{row.text[:80]}" is not understood, and may give a scale for units.{key}'
-        question = 'name the scale, like "million"; if there is none'
-        options.doubt_unit(cause, question, row.line, units={key: "ones"})
+        doubt_titles([row], key, options.doubt_unit if options.has_strict_units else options.warn)
+    elif not rows and key not in options.units:
+        doubt_titles([it for it in found.remarks if not is_unit(it.text)], key, options.warn)
     own, other = (found.headers.get(it, "") for it in (key, _OTHER_COLUMN.get(key, "")))
     if rows and other and _names_only(rows[0].text, other, own):
         cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{own}"'
         question = 'name that column\'s scale, like "million"; if it has none'
         options.doubt_unit(cause, question, rows[0].line, units={key: "ones"})
     return next(iter(told.scales), None)
+
+
+def doubt_titles(rows: Sequence[Row], key: str, report: Callable[..., None]) -> None:
+    """Report the titles and notes, if any, of a table whose column ``key`` has no stated scale."""
+    if rows:
+        texts, verb = listed((f'"{it.text[:80]}"' for it in rows), 4), "are" if rows[1:] else "is"
+        cause = f"{texts} {verb} not understood, and may give a scale for units.{key}"
+        example, usual = ("us", "ms") if key == "latency" else ("million", "ones")
+        question = f'name the scale, like "{example}"; if there is none'
+        report(cause, question, rows[0].line, units={key: usual})
 
 
 @lru_cache(maxsize=8)

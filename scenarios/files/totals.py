@@ -1,4 +1,4 @@
-"""Separates totals and averages from the records of a table.
+"""Separates totals and averages from the records of a table, and warns of rows that are parts.
 
 A label such as "Total" only makes a row a candidate. A candidate that fills the columns of a record
 is a record. Any other must equal the sum of its rows, or the file is refused. A first or last row
@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from bisect import bisect, bisect_left
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from decimal import Decimal
 from functools import partial
 from itertools import accumulate, starmap
@@ -18,13 +18,15 @@ from typing import Final, Literal
 
 from scenarios.errors import quoted
 from scenarios.files.formats import written
-from scenarios.files.header import Column
+from scenarios.files.header import Column, Header
 from scenarios.files.headerless import kind_of
 from scenarios.files.money_words import is_unit, unit_of
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, SECTION, Record, Table
+from scenarios.files.remedies import abridged
 from scenarios.files.sheets import FileError, folded, words
 from scenarios.files.summary import listed
+from scenarios.syntax.toml_writer import inline
 
 _OF: Final = r"( (of|all|bids?|amounts?|balances?|offered|price|yield|rate))*"
 _SUM: Final = r"(sub[ -]?|grand )?totals?|sum|summe|gesamt|insgesamt|totale|totaal"
@@ -33,6 +35,7 @@ _STATISTIC: Final = re.compile(f"((weighted )?average|mean|cut off){_OF}")
 _LABEL: Final = re.compile(rf"(?i)(?<![\w/-])({_SUM}|average|mean|cut.off)(?![\w/]|-\w)")
 _IN_TOTALS_TOO: Final = ("amount", "asset", "isin", "currency", "unit")
 """The fields that total rows fill too, and that therefore can't distinguish them from records."""
+_PARTIES: Final = ("owner", "account", "dealer", "from")
 _ANSWERS: Final = 'if it is no total, answer "record"; to leave it out'
 
 
@@ -59,14 +62,28 @@ class _Sums:
         )
         return not rows or bool(ends and ends < rows)
 
+    def _group(self, record: Record) -> list[int]:
+        """The start and end of the adjacent rows that add up to a total; empty if none do."""
+        here, total = bisect(self._lines, record.line), self.value(record) or 0
+        ends = (self._by_sum.get(self._sums[here] + it) for it in (-total, total))
+        return next((sorted((here, it)) for it in ends if it is not None), [])
+
+    def outside(self, totals: Iterable[Record]) -> list[int]:
+        """The lines below the first of ``totals`` that none of them includes. A total without an
+        exact group includes the rows above it or, at the top, all rows."""
+        included, first = bytearray(len(self._rows)), len(self._rows)
+        for total in totals:
+            start, end = self._group(total) or (0, bisect(self._lines, total.line) or len(included))
+            included[start:end] = b"\1" * (end - start)
+            first = min(first, bisect(self._lines, total.line))
+        return [it for n, it in enumerate(self._lines) if n >= first and not included[n]]
+
     def rows_of(self, record: Record) -> int:
         """The size of a group of rows whose sum equals ``record``'s amount; 0 if there is none."""
         if not (total := self.value(record)):
             return 0
-        here = bisect(self._lines, record.line)
-        for other in (self._sums[here] - total, self._sums[here] + total):
-            if other in self._by_sum:
-                return max(1, abs(here - self._by_sum[other]))
+        if group := self._group(record):
+            return max(1, group[1] - group[0])
         for expected, count in self.nearest(record):  # a spreadsheet adds floats
             if abs(total - expected) <= min(abs(total).scaleb(-12), Decimal("0.005")):
                 return count
@@ -187,18 +204,49 @@ def _total_or_record(cause: str, record: Record) -> OptionNeeded:
 
 def question_sum(found: Table, columns: tuple[Column, ...], options: Reading) -> None:
     """Report a last or first row that equals the sum of the others, apart from their rounding,
-    unless it is certainly a record."""
+    or any that equals the sum of those above, unless it is certainly a record."""
     key, rows = next((it.key for it in columns if it.summed), ""), found.records
     if not key or "time" in found.headers or len(rows) < 3:
         return
     values = [_value(found, key, it) or Decimal(0) for it in rows]
-    for index in (-1, 0) if len(rows) > 3 else (-1,):
-        record, total = rows[index], values[index]
-        rounding = len(rows) * Decimal(1).scaleb(int(total.as_tuple().exponent)) / 2
-        is_sum = total > 0 and abs(sum(values) - 2 * total) <= min(rounding, total / 1000)
+    sums, last = list(accumulate(values)), len(rows) - 1
+    for index in (last, 0, *range(2, last)) if len(rows) > 3 else (last,):
+        record, total, end = rows[index], values[index], index or last
+        rounding = (end + 1) * Decimal(1).scaleb(int(total.as_tuple().exponent)) / 2
+        is_sum = total > 0 and abs(sums[end] - 2 * total) <= min(rounding, total / 1000)
         if is_sum and not _is_record(record, rows, options):
-            cause = f"{quoted(' '.join(map(str, record.row)))} equals the sum of the other rows"
-            options.doubt(cause, _ANSWERS, record.line, lines={str(record.line): "total"})
+            report = options.doubt if end == last else options.warn
+            cause = f"{quoted(' '.join(map(str, record.row)))} equals the sum of the "
+            cause += "other rows" if end == last else "rows above"
+            report(cause, _ANSWERS, record.line, lines={str(record.line): "total"})
+
+
+def doubt_parts(
+    found: Table, left_out: list[Record], header: Header, read: set[int], options: Reading
+) -> None:
+    """Warn of the lines among those ``read`` that may be parts of others, like "of which"."""
+    value, below = partial(_value, found, "amount"), []
+    if totals := list(filter(value, left_out)):
+        bounds = [it.line for it in found.remarks] + [it.line for it in totals]
+        sums = _Sums(list(found.records), bounds, value)
+        below = sums.outside(r for r in totals if str(r.line) in options.lines or sums.rows_of(r))
+    lines = [n for n in read & {*below, *_indented(header, read)} if str(n) not in options.lines]
+    doubted = abridged(sorted(lines))
+    if answers := {str(it): "record" for it in doubted if str(it) not in options.lines}:
+        cause = "a row below a total, or indented under another, may repeat a part of other rows"
+        question = f"to keep such rows, set lines = {inline(answers)}; to leave them out"
+        options.warn(cause, question, min(lines), skip=doubted)
+
+
+def _indented(header: Header, read: set[int]) -> Iterator[int]:
+    """Yield the lines whose party is indented under that of a line that is ``read``."""
+    columns = [n for n, (key, _) in header.places.items() if key in _PARTIES]
+    parents: list[tuple[int, int]] = []
+    for row in header.sheet.rows[header.index + 1 :]:
+        depth = sum(it for n, it in enumerate(row.indents) if n in columns)
+        parents = [it for it in parents if it[0] < depth]
+        yield from (row.line for _, line in parents if line in read)
+        parents.append((depth, row.line))
 
 
 def _is_record(record: Record, rows: tuple[Record, ...], options: Reading) -> bool:

@@ -19,17 +19,9 @@ from scenarios.files.headerless import counts_rows
 from scenarios.files.meanings import meanings_needed
 from scenarios.files.money_words import SCALES, is_unit, titles, unit_of
 from scenarios.files.options import Reading
-from scenarios.files.records import SECTION, Table
+from scenarios.files.records import HARMLESS, SECTION, Table
 from scenarios.files.sheets import header_key, words
 from scenarios.files.summary import listed
-
-HARMLESS: Final = re.compile(
-    r"(notes?|remarks?|comments?|description|memo|narrative"
-    r"|#|no|nr|(s|sr|sl|serial|row|line)( no| number)?|rank|index"
-    r"|(street |postal |e ?mail )?address( line)?|street|post ?code|postal code|zip( code)?"
-    r"|e ?mail|(tele)?phone)( ?\d)?"
-)
-"""The headers of notes, descriptions, serial numbers and addresses."""
 
 _SAMPLED: Final = 1000
 """The number of a column's distinct values that are searched for assets and units."""
@@ -42,11 +34,11 @@ def account_for(
     *,
     used: Iterable[str] = (),
     harmless: str = "",
-) -> None:
+) -> list[int]:
     """Check that a table's unread columns and section headings are harmless or ignored.
 
     The reader has ``used`` some of them in its own way. The pattern ``harmless`` adds headers to
-    ``HARMLESS``. Raises ``OptionNeeded``.
+    ``HARMLESS``. Return the indexes of the harmless columns. Raises ``OptionNeeded``.
     """
     chosen = {header_key(it) for it in (*used, *options.where)}
     unread = {n: it for n, it in found.unread.items() if header_key(it) not in chosen}
@@ -68,6 +60,7 @@ def account_for(
     read = "".join(f"; {quoted(it)} is the {key}" for key, it in found.headers.items())
     fields = [it for it in columns if it.key not in options.columns]
     question(unused, options, fields, read if columns else "")
+    return [n for n, it in unread.items() if it not in unused and not options.ignores(it)]
 
 
 def question(

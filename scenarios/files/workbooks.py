@@ -84,6 +84,8 @@ def _xls(data: bytes, limits: Limits) -> Iterator[Grid]:
             for column, cell in enumerate(cells, start=1):
                 if cell.value != "":
                     marks.reach(line, column)
+                if indent := book.xf_list[cell.xf_index].alignment.indent_level:
+                    marks.indents[line, column] = indent
                 if cell.ctype == xlrd.XL_CELL_ERROR:
                     marks.errors[line, column] = xlrd.error_text_from_code[cell.value]
                 elif cell.ctype == xlrd.XL_CELL_BOOLEAN:

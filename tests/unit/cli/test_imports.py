@@ -129,3 +129,11 @@ def test_report_shows_a_dealer_s_name_as_text(chainsim: Chainsim) -> None:
     page = Path("page.html").read_text(encoding="utf-8")
     assert ">=&lt;b&gt;Crédit&lt;/b&gt;</td>" in page
     assert "<b>Crédit" not in page
+
+
+@pytest.mark.parametrize("command", ["validate", "run", "run --vary validators=4,5 --jobs 1"])
+def test_doubt_about_a_file_is_shown_with_its_place(chainsim: Chainsim, tmp_path: Path, command):
+    (tmp_path / "t.csv").write_text("Dalam jutaan\nHolder,Amount\nbank-a,5")
+    (tmp_path / "t.toml").write_text(MARKET.replace("[genesis]", '[genesis]\nbalances = "t.csv"'))
+    done = chainsim(*command.split(), str(tmp_path / "t.toml"))
+    assert 'warning: t.csv: line 1: "Dalam jutaan" is not understood' in done.stdout + done.stderr

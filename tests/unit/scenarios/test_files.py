@@ -177,8 +177,8 @@ def test_oversized_missing_or_special_file_is_refused(
     monkeypatch.undo()
     monkeypatch.setattr(reading, "MAX_CELLS", 12)
     assert "line 4: the table has more than 12 cells" in problem(tmp_path, PLAIN)
-    write_workbook(tmp_path / "bids.csv", far=[*([[1] * 6] * 2), [7] * 6])
-    assert "3 rows and 6 columns" in problem(tmp_path, (tmp_path / "bids.csv").read_bytes())
+    write_workbook(tmp_path / "bids.csv", far=[*([[1] * 6] * 3), [7] * 6])
+    assert "4 rows and 6 columns" in problem(tmp_path, (tmp_path / "bids.csv").read_bytes())
     for name in ("nothing.csv", "../", "/dev/zero"):
         with pytest.raises(ScenarioErrors, match=r"not a regular file|no such file"):
             scenario(AUCTION.replace("FILE", f'"{name}"'), tmp_path)
