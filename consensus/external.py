@@ -27,6 +27,8 @@ PREFIX: Final = "exec:"
 NOTE: Final = "note"
 INVALID_DECISION: Final = "invalid-decision"
 """The milestone of a node that decided a value which was never submitted."""
+LOOPBACK: Final = ("loopback",)
+"""The key of the timer that delivers a node's messages to itself."""
 MAX_SHOWN: Final = 500
 """The number of characters of a packet's data that traces and reports show."""
 TOKEN: Final = re.compile("[0-9a-f]{16}")

@@ -9,6 +9,7 @@ from typing import ClassVar, Final, Literal, TypeAlias
 import msgspec
 
 from chainsim.checks.context import CheckContext, NodeStatus, RunEnd
+from chainsim.checks.stall_facts import Section, StallFacts
 from chainsim.text.amounts import amount
 from chainsim.text.moments import Clock
 from chainsim.text.names import shown_node
@@ -82,6 +83,10 @@ class Stall(msgspec.Struct, frozen=True, kw_only=True):
     """A fixed name for the likely cause, such as "slow-disk", or "unknown"."""
     setting: str
     """The path of the setting or fault that bears most on the cause; empty if that is unknown."""
+    facts: StallFacts | None = None
+    """The observations, in the first finding about an opaque protocol that has a quorum."""
+    observations: tuple[Section, ...] = ()
+    """The same facts as sentences."""
 
     @property
     def sentences(self) -> tuple[str, str, str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
 import msgspec
@@ -12,6 +12,7 @@ from chainsim.trace.availability import Availability
 from consensus.conduct import Conduct
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
+from consensus.effects import TimerKey
 from consensus.lazy import lazy
 from consensus.messages import Batch
 from consensus.protocol import DEFAULT, Parameters, TransferStatus, declaration_of
@@ -103,6 +104,8 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The scenario's faults, which findings quote."""
     own_settings: Mapping[tuple[NodeId, str], str] = {}
     """The scenario path of each node's own hardware value, by node and general setting."""
+    submissions: Collection[tuple[int, NodeId, Batch]] = ()
+    """The batches given to an external protocol so far, each with its local time and node."""
 
     @lazy
     def conduct(self) -> Conduct:
@@ -158,6 +161,8 @@ class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the protocol says that nothing blocks the validator."""
     transfer: TransferStatus | None = None
     """The progress of its state transfer, if one is running."""
+    timers: tuple[tuple[TimerKey, int], ...] = ()
+    """The running timers of a simulated validator, each with the time at which it is due."""
 
 
 class LedgerStatus(msgspec.Struct, frozen=True, kw_only=True):

@@ -21,7 +21,7 @@ from consensus.claims import Rule, Scope
 from consensus.common.submitter import Submitter
 from consensus.declaration import LEADER_ELECTED
 from consensus.errors import InvalidClaim
-from consensus.external import INVALID_DECISION, DiskRecord, Packet
+from consensus.external import INVALID_DECISION, LOOPBACK, DiskRecord, Packet
 from consensus.messages import NULL_BATCH, Batch, Request
 from consensus.opaque import Decision
 from consensus.protocol import Environment
@@ -30,7 +30,6 @@ from consensus.types import NodeId, Sequence
 TIMER: Final = "protocol"
 """The last part of the keys of the protocol's own timers."""
 SYNCED: Final = "synced"
-LOOPBACK: Final = ("loopback",)
 MAX_TIMERS_AT_ONCE: Final = 10_000
 """More timer events at one instant mean that virtual time will never advance."""
 RECENT_PACKETS: Final = 16
@@ -181,6 +180,7 @@ class ExternalReplica:
         return effects
 
     def _submit(self, now_us: int, batch: Batch) -> Effects:
+        self._session.submissions.append((now_us, self._env.id, batch))
         return self._ask(wire.Submit(self._instance, now_us, self._session.token_of(batch)))
 
     def _ask(self, event: wire.Event) -> Effects:

@@ -52,6 +52,8 @@ class Session:
         """Those whose messages to themselves may be altered, and so must leave as packets."""
         self.batches: Final[dict[str, Batch]] = {}
         """The batch of each submitted token."""
+        self.submissions: Final[list[tuple[int, NodeId, Batch]]] = []
+        """The local time, node and batch of each submission."""
         self.sizes: Final[dict[str, int]] = {}
         """The size in bytes of each token's requests."""
         self.undecided: Final[dict[Digest, Batch]] = {}

@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 
+from msgspec.structs import replace
+
 from chainsim.checks.context import BalanceKey, LedgerStatus, NodeStatus, RunEnd
 from chainsim.results.run_result import receipts_of
 from chainsim.simulation.world import World
@@ -56,7 +58,8 @@ def standings(world: World) -> dict[NodeId, NodeStatus]:
     for host in world.validators:
         node, held = world.node(host.id), host.buffer_peaks()
         if isinstance(node, Validator):
-            nodes[host.id] = node_status(node, held)
+            timers = tuple(host.timers.due_us.items())
+            nodes[host.id] = replace(node_status(node, held), timers=timers)
         else:
             nodes[host.id] = NodeStatus(up=False, view=0, active=False, executed=0, held=held)
     return nodes

@@ -101,4 +101,5 @@ def check_context(
         statuses=partial(standings, setup.world) if is_simulated else dict,
         round_trip_us=quorum_round_trip_us(scenario),
         faults=scenario.faults,
+        submissions=() if setup.session is None else setup.session.submissions,
     )

@@ -21,6 +21,8 @@ from nodes.durable import Found
 from nodes.effects import SubmissionRefused
 from nodes.validator import Validator
 
+Handler = Callable[[Event], list[do.Effect]]
+
 
 class Host(Processor):
     """A machine of the simulated world. Its process may end and start again."""
@@ -194,17 +196,29 @@ class Host(Processor):
             self.inbox.discard()
         self.forget_links()
 
-    def set_handler(
-        self, handle: Callable[[Event], list[do.Effect]], forget: Iterable[TimerKey]
-    ) -> None:
+    def set_handler(self, handle: Handler, forget: Iterable[TimerKey]) -> None:
         """Replace the node's event handler, and cancel the timers whose keys are in ``forget``."""
-        self.handler = handle
+        self.handler = self._recorded(handle)
         assert self.node is not None
         use_handler = self._world.plain or self.work_watched or handle != self.node.handle
         use_handler = use_handler or self.cores is not None
         self.count = no_fast_path if use_handler else getattr(self.node, "count", no_fast_path)
         for key in forget:
             self.timers.forget(key)
+
+    def _recorded(self, handle: Handler) -> Handler:
+        """Wrap a validator's handler so that its steps are kept, if a check wants them."""
+        activity = self._world.recorder.activity
+        if activity is None or self.kind != "validator":
+            return handle
+
+        def recorded(event: Event) -> list[do.Effect]:
+            effects = handle(event)
+            at_us = event.now_us if self.clock is None else self.clock.read_at_us
+            activity.steps.append((at_us, self.id, event, effects))
+            return effects
+
+        return recorded
 
     def set_clock(self, now_us: int, clock: Clock | None, unnoticed_us: int = 0) -> None:
         """Replace the node's clock (None: an exact one). Timers keep their remaining local time,

@@ -33,6 +33,7 @@ from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.queues import queue_rows
 from chainsim.terminal.service import service_table
 from chainsim.terminal.settlements import liquidity_table, settlements_view
+from chainsim.terminal.stall import observations
 from chainsim.text.moments import Clock
 from chainsim.text.names import fit_names, shown_node
 from chainsim.text.parties import with_labels
@@ -374,4 +375,6 @@ def _verdict(summary: RunSummary, marks: Marks, words: str) -> RenderableType:
         lines.append(Text(f"  first violation: {violation.check} {where}", style=COLOURS[tone]))
         meaning = "\n".join(violation.stall.sentences) if violation.stall else violation.meaning
         lines.append(Padding(Text(meaning), (0, 0, 0, 4)))
+        if violation.stall:
+            lines.append(observations(violation.stall.observations))
     return Group(*lines)

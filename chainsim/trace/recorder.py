@@ -10,6 +10,7 @@ from typing import Any, Final, Literal
 
 import msgspec
 
+from chainsim.trace.activity import Activity
 from chainsim.trace.records import (
     MILESTONES,
     NOTES,
@@ -73,6 +74,8 @@ class Recorder:
         self.withheld = False
         self.inspects = False
         """Whether a subscriber wants the replicas' invariants to be evaluated."""
+        self.activity: Activity | None = None
+        """Takes the steps of simulated validators, if it is set before they boot."""
         self.after_seal: Callable[[Recorder], None] | None = None
         """A callback that renews the subscriptions that must continue after ``seal``."""
         self.hashes_notes = False

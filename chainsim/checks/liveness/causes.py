@@ -16,8 +16,8 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.text.names import names, shown_node
 from chainsim.text.quantities import long_duration, percent, seconds
 from chainsim.trace.records import Queue
-from consensus.external import Packet
 from consensus.leader_timeout import LeaderTimeout, leader_timeout
+from consensus.protocol import declaration_of
 from consensus.types import NodeId
 from scenarios.faults import traits_of
 from scenarios.rng import PPM
@@ -98,7 +98,7 @@ class Causes:
             rules = [self._restarts, self._overload, self._loss, self._fault, self._large_state]
         else:
             rules = [self._no_quorum, self._cut_off, self._needs_laggard, self._grown_timer]
-            rules += [self._short_timeout, self._leader, self._overload, self._copies]
+            rules += [self._short_timeout, self._leader, self._overload]
             rules += [self._full_blocks, self._fault, self._loss, self._lost_turn]
         found = (rule(wait) for rule in (*rules, self._slow_pace, self._recovery))
         cause = next(filter(None, found), UNKNOWN)
@@ -261,14 +261,6 @@ class Causes:
         blocks don't explain why a chain has stopped."""
         return 2 * self._cluster.filled_us > wait.since_us + wait.now_us
 
-    def _copies(self, wait: Wait) -> Cause | None:
-        """Blame a wait on an external protocol that fills its blocks with duplicate requests."""
-        cluster, is_external = self._cluster, Packet in self._context.protocol.others
-        if is_external and cluster.requests.excess_copies > 0 and self._still_fills_blocks(wait):
-            clause = "the protocol kept every token, so most blocks held copies of earlier requests"
-            return Cause("copies", clause, 'the feature "mempool" of the answer to hello')
-        return None
-
     def _full_blocks(self, wait: Wait) -> Cause | None:
         context, last = self._context, self._cluster.last_batch
         if not context.conduct.block_txs(1, context.cpu_us):
@@ -333,6 +325,30 @@ class Causes:
 def was(nodes: Iterable[NodeId]) -> str:
     """The verb "was" or "were", to match the number of ``nodes``."""
     return "was" if len(list(nodes)) == 1 else "were"
+
+
+class OpaqueCauses(Causes):
+    """The causes under an opaque protocol: only those that would stop every protocol.
+
+    The built-in Raft is known to take its time-outs from the settings. So a time-out that is too
+    short is named too, and so is the estimate for a wait that a correct protocol may cause.
+    """
+
+    def likely(self, wait: Wait) -> Cause:
+        is_raft = self._context.protocol is declaration_of("raft")
+        if is_raft and not wait.is_overdue:
+            return super().likely(wait)
+        if wait.node in self._context.honest:
+            return UNKNOWN
+        cause = self._no_quorum(wait)
+        if wait.node and not self._connectivity.is_reachable(wait.node):
+            cause = cause or self._cut_off(wait)
+        return cause or (self._short_timeout(wait) if is_raft else None) or UNKNOWN
+
+    def sentence(self, cause: Cause) -> str:
+        if cause is UNKNOWN:
+            return "No cause is named, because chainsim can't see inside this protocol."
+        return super().sentence(cause)
 
 
 class RoundCauses(Causes):

@@ -6,11 +6,16 @@ from collections.abc import Callable, Mapping
 from enum import StrEnum
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from chainsim.checks.base import Stall
 from chainsim.checks.context import NodeStatus
 from chainsim.checks.liveness.bounds import FOREVER_US
 from chainsim.checks.liveness.causes import Cause, Causes, Wait, was
 from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.checks.liveness.facts.collector import Collector
+from chainsim.checks.liveness.facts.wording import Wording
+from chainsim.checks.stall_facts import StallFacts
 from chainsim.text.names import names
 from chainsim.text.quantities import long_duration, plural
 from chainsim.trace.recorder import Recorder
@@ -56,6 +61,8 @@ class Observation(NamedTuple):
     category: Failure
     activity: str
     cause: Cause
+    facts: Callable[[], StallFacts] | None = None
+    """Derives the facts about an opaque protocol at that moment, which takes time."""
 
 
 class Diagnosis:
@@ -136,9 +143,16 @@ class Diagnosis:
         """Diagnose why a node is waiting; reuse its last diagnosis if newer than ``after_us``."""
         seen = self._seen.get(wait.node)
         if seen is None or seen.at_us <= after_us:
-            describe = self._of_validator if wait.node in self._context.honest else self._of_client
-            seen = self._seen[wait.node] = describe(wait._replace(statuses=self.statuses()))
+            seen = self._seen[wait.node] = self._describe(wait._replace(statuses=self.statuses()))
         return seen
+
+    def with_facts(self, stall: Stall) -> Stall:
+        """Add to a result of ``stall`` the observations that are too long for every finding."""
+        return stall
+
+    def _describe(self, wait: Wait) -> Observation:
+        is_validator = wait.node in self._context.honest
+        return self._of_validator(wait) if is_validator else self._of_client(wait)
 
     def _attempts(self, wait: Wait) -> int:
         """The number of views that have begun during the wait."""
@@ -249,9 +263,37 @@ class Diagnosis:
         return 1, f"{'idle ' * status.idle}at height {status.executed} {view} {status.view}"
 
 
-class TermDiagnosis(Diagnosis):
-    """The diagnosis under an opaque protocol, where a term without a winner leaves no record."""
+class OpaqueDiagnosis(Diagnosis):
+    """The diagnosis under an opaque protocol, which gives facts in place of a likely cause."""
+
+    def __init__(self, cluster: ClusterState, causes: type[Causes] = Causes) -> None:
+        super().__init__(cluster, causes)
+        self._collector: Final = Collector(cluster)
+        self._facts: Final[dict[Stall, Callable[[], StallFacts] | None]] = {}
+
+    def listen(self, recorder: Recorder) -> None:
+        super().listen(recorder)
+        self._collector.listen(recorder)
+
+    def _describe(self, wait: Wait) -> Observation:
+        seen = super()._describe(wait)
+        if seen.category is Failure.NO_QUORUM or not self._context.lossless:
+            return seen
+        return seen._replace(facts=self._collector.snapshot(wait))
+
+    def stall(self, stuck: str, since_us: int, seen: Observation) -> Stall:
+        stall = super().stall(stuck, since_us, seen)
+        self._facts[stall] = seen.facts
+        return stall
+
+    def with_facts(self, stall: Stall) -> Stall:
+        if (derive := self._facts.get(stall)) is None:
+            return stall
+        facts = derive()
+        sections = Wording(facts, self._context.clock).sections()
+        return replace(stall, facts=facts, observations=sections)
 
     def _attempts(self, wait: Wait) -> int:
+        """The number of terms that have begun; one without a winner leaves no record."""
         terms = (it.view for node, it in wait.statuses.items() if node in self._context.honest)
         return max(super()._attempts(wait), max(terms, default=0) - self._block_view)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from chainsim.checks.liveness.causes import Causes, QbftCauses, RoundCauses
-from chainsim.checks.liveness.diagnosis import Diagnosis, TermDiagnosis
+from chainsim.checks.liveness.causes import Causes, OpaqueCauses, QbftCauses, RoundCauses
+from chainsim.checks.liveness.diagnosis import Diagnosis, OpaqueDiagnosis
 from chainsim.checks.liveness.progress_bound import PbftBound, ProgressBound, RoundBound
 from chainsim.checks.liveness.round_changes import RoundChanges
 from chainsim.checks.liveness.round_rules import RoundRules
@@ -46,4 +46,6 @@ def profile_of(protocol: Declaration) -> Profile:
         profile = QBFT if protocol.qbft_rules else ROUNDS
     else:
         profile = PBFT if protocol.specified else VIEWS
-    return profile._replace(rules=(), diagnosis=TermDiagnosis) if protocol.opaque else profile
+    if protocol.opaque:
+        return profile._replace(rules=(), causes=OpaqueCauses, diagnosis=OpaqueDiagnosis)
+    return profile

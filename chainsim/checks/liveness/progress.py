@@ -239,6 +239,8 @@ class Liveness(ClusterCheck):
         if not end.interrupted:  # the last fault, from which it counts, may be still to come
             self._check_within(end)  # last, so that its findings displace no others
         self.findings.sort(key=lambda finding: finding.at_us)
+        if self.findings and (stall := self.findings[0].stall):
+            self.findings[0] = replace(self.findings[0], stall=self._diagnosis.with_facts(stall))
         if end.concluded and not self.findings and (rest := cluster.servable()):
             self._likely = self._diagnosis.observe(self._open_wait(*rest[0], end)).cause.remark
 

@@ -1,0 +1,74 @@
+"""Derives each validator's last claims, and the votes on which validators differ."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from msgspec import json
+
+from chainsim.checks.liveness.facts.messages import kind_of
+from chainsim.checks.stall_facts import Conflict
+from chainsim.trace.activity import Step
+from consensus.effects import Claim, Send
+from consensus.external import Packet
+from consensus.types import NodeId
+
+SLOT: Final = re.compile(r"(/|(?<![A-Za-z])[0-9]).*")
+"""Matches the part of a claim's key that follows its family: ``/4/0`` in ``vote2/4/0``."""
+MAX_FAMILIES: Final = 8
+LAST_CONFLICTS: Final = 2
+
+Vote = tuple[str, NodeId, object]
+"""(key, voter, value)"""
+
+
+def last_claims(steps: Iterable[Step]) -> tuple[tuple[str, str], ...]:
+    """The key and value of one validator's last claim about itself, for its latest families."""
+    latest: dict[str, Claim] = {}
+    for _, claim in _own_claims(steps):
+        family = SLOT.sub("", claim.key)
+        latest.pop(family, None)
+        latest[family] = claim
+    claims = list(latest.values())[-MAX_FAMILIES:]
+    return tuple(sorted((claim.key, _text(claim.value)) for claim in claims))
+
+
+def conflicts(steps: list[Step]) -> tuple[Conflict, ...]:
+    """The first and the last votes that have several values. A vote is a claim under the rule
+    ``same`` or, without such claims, a mutable text field of a message."""
+    claimed: list[Vote] = [
+        (claim.key, node, claim.value) for node, claim in _own_claims(steps) if claim.rule == "same"
+    ]
+    voters: dict[str, dict[str, set[NodeId]]] = defaultdict(lambda: defaultdict(set))
+    for key, node, value in claimed or _sent_values(steps):
+        voters[key][_text(value)].add(node)
+    split = [
+        Conflict(key, tuple((value, tuple(sorted(nodes))) for value, nodes in values.items()))
+        for key, values in voters.items()
+        if len(values) > 1
+    ]
+    return *split[:1], *split[1:][-LAST_CONFLICTS:]
+
+
+def _own_claims(steps: Iterable[Step]) -> Iterator[tuple[NodeId, Claim]]:
+    for _, node, _, effects in steps:
+        for claim in (effect for effect in effects if isinstance(effect, Claim)):
+            if claim.scope == "node" and claim.rule not in ("backed", "covers"):
+                yield node, claim
+
+
+def _sent_values(steps: Iterable[Step]) -> Iterator[Vote]:
+    for _, node, _, effects in steps:
+        for effect in effects:
+            if isinstance(effect, Send) and isinstance(packet := effect.message, Packet):
+                slot = f"{kind_of(packet)}/{packet.sequence}/{packet.view}"
+                for name, value in packet.mutable_values().items():
+                    if isinstance(value, str | None):
+                        yield f"{slot}/{name}", node, value
+
+
+def _text(value: object) -> str:
+    return json.encode(value, order="deterministic").decode()

@@ -1,0 +1,175 @@
+"""Follows a run of an opaque protocol, and assembles the facts about a stall on demand."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.liveness.causes import Wait
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.checks.liveness.facts.claims import conflicts, last_claims
+from chainsim.checks.liveness.facts.messages import Traffic
+from chainsim.checks.liveness.facts.timers import Timers
+from chainsim.checks.stall_facts import (
+    ByzantineActs,
+    FaultPeriod,
+    NodeFacts,
+    RequestFacts,
+    StallFacts,
+)
+from chainsim.trace.activity import Activity, Step
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import FaultChanged, NodeChanged, Skipped, TimerExpired
+from consensus.declaration import LEADER_ELECTED
+from consensus.effects import Milestone
+from consensus.events import Boot
+from consensus.external import NOTE, token_of
+from consensus.types import NodeId
+
+
+class Collector:
+    """Keeps the faults, restarts and steps that the description of a stall needs."""
+
+    def __init__(self, cluster: ClusterState) -> None:
+        self._cluster: Final = cluster
+        self._context: Final = cluster.context
+        self._activity: Final = Activity()
+        self._active: Final[dict[int, FaultPeriod]] = {}
+        self._ended: Final[list[FaultPeriod]] = []
+        self._boots_us: Final[dict[NodeId, list[int]]] = defaultdict(list)
+
+    def listen(self, recorder: Recorder) -> None:
+        recorder.activity = self._activity
+        recorder.subscribe(FaultChanged, self._on_fault)
+        recorder.subscribe(NodeChanged, self._on_process)
+        recorder.subscribe(TimerExpired, self._on_timer)
+        recorder.subscribe(Skipped, self._on_skip)
+
+    def _on_fault(self, record: FaultChanged) -> None:
+        index, faults = record.index, self._context.faults
+        if record.active:
+            behaviour = getattr(faults[index], "behaviour", "") if index < len(faults) else ""
+            began = FaultPeriod(index, record.kind, behaviour, record.nodes, record.at_us)
+            self._active[index] = began
+        elif period := self._active.pop(index, None):
+            self._ended.append(replace(period, until_us=record.at_us))
+
+    def _on_process(self, record: NodeChanged) -> None:
+        if record.state == "up":
+            self._boots_us[record.node].append(record.at_us)
+
+    def _on_timer(self, _record: TimerExpired) -> None:
+        if self._activity.is_full:
+            cluster = self._cluster
+            waits = *cluster.requests.oldest(), *cluster.laggards()
+            running = (wait[:2] for wait in waits if wait[0] in cluster.connectivity.running)
+            starts_us = (self._progress_us(*wait) for wait in running)
+            self._activity.trim(min(starts_us, default=cluster.block_us[cluster.top]))
+
+    def _on_skip(self, record: Skipped) -> None:
+        if not record.node:  # the gap would look like silence
+            self._activity.steps = []
+
+    def _progress_us(self, node: NodeId, number: int) -> int:
+        """The time from which a node's wait is described; see ``StallFacts.from_us``."""
+        cluster = self._cluster
+        if node in self._context.honest:
+            height = cluster.validators[node].height
+            return cluster.block_us.get(height, cluster.validators[node].height_us)
+        decided_us = cluster.block_us[cluster.top]
+        return min(decided_us, cluster.requests.sent.get(node, {}).get(number, decided_us))
+
+    def snapshot(self, wait: Wait) -> Callable[[], StallFacts]:
+        """Note the present state, and return the function that derives all facts about it."""
+        cluster, steps = self._cluster, self._activity.steps
+        from_us = self._progress_us(wait.node, wait.number)
+        observed_us = steps[0][0] if steps else wait.now_us
+        recent_us = max(observed_us, (3 * wait.since_us + wait.now_us) // 4)
+        ended = (period for period in self._ended if (period.until_us or 0) >= from_us)
+        faults = sorted((*ended, *self._active.values()), key=lambda period: period.from_us)
+        state = StallFacts(
+            height=cluster.top,
+            decided_us=cluster.block_us[cluster.top],
+            from_us=from_us,
+            recent_us=recent_us,
+            observed_us=observed_us,
+            quorum=cluster.connectivity.committee.quorum,
+            faults=tuple(faults),
+            nodes=tuple(self._nodes(wait)),
+            loss_ppm=cluster.bounds.loss_ppm(wait.since_us),
+            mostly_copies=cluster.requests.excess_copies > 0 and cluster.filled_us > recent_us,
+        )
+        return partial(self._derive, state, wait, self._activity.snapshot())
+
+    def _nodes(self, wait: Wait) -> Iterator[NodeFacts]:
+        for node, status in wait.statuses.items():
+            if node in self._context.honest and node in self._cluster.connectivity.running:
+                replica = getattr(self._context.node_of(node), "replica", None)
+                yield NodeFacts(
+                    node=node,
+                    height=status.executed,
+                    view=status.view,
+                    leader=getattr(replica, "elected_leader", ""),
+                    restarts_us=tuple(self._boots_us[node][1:]),
+                )
+
+    def _derive(self, state: StallFacts, wait: Wait, read: Callable[[], list[Step]]) -> StallFacts:
+        steps, honest = read(), self._context.honest
+        nodes, sync_us = [], 0
+        for node in state.nodes:
+            own = [step for step in steps if step[1] == node.node]
+            timers = Timers(own, state.recent_us)
+            running = dict(wait.statuses[node.node].timers)
+            nodes.append(replace(node, claims=last_claims(own), timers=timers.facts(running)))
+            sync_us = max(sync_us, timers.sync_us)
+        traffic = Traffic(steps, [node.node for node in nodes], state.recent_us)
+        elections = _milestones(steps, LEADER_ELECTED, state.recent_us)
+        # A validator that boots repeats the claims of heights that are decided.
+        undecided = [
+            step for step in steps if step[0] >= state.decided_us and type(step[2]) is not Boot
+        ]
+        return replace(
+            state,
+            nodes=tuple(nodes),
+            acts=tuple(
+                ByzantineActs(node, len(notes), notes[0][0], *notes[-1])
+                for node, notes in _milestones(steps, NOTE, state.from_us).items()
+                if node not in honest
+            ),
+            leaders=tuple(sorted(elections)),
+            ongoing=tuple(traffic.ongoing(honest)),
+            stopped=tuple(traffic.stopped(honest)),
+            conflicts=conflicts(undecided),
+            request=self._request(wait, traffic),
+            delay_us=traffic.delay_us(),
+            sync_us=sync_us,
+        )
+
+    def _request(self, wait: Wait, traffic: Traffic) -> RequestFacts | None:
+        submissions, party = self._context.submissions, self._context.clients.get(wait.node)
+        if not (submissions and party and wait.number):
+            return None
+        own = [
+            (node, token_of(batch.digest))
+            for at_us, node, batch in submissions
+            if at_us <= wait.now_us
+            and any((sent.sender, sent.number) == (party, wait.number) for sent in batch.requests)
+        ]
+        tokens = {token for _, token in own}
+        shows_tokens = any(traffic.carrying({token_of(batch.digest) for *_, batch in submissions}))
+        carriers = tuple(traffic.carrying(tokens)) if shows_tokens else None
+        return RequestFacts(len(tokens), tuple(sorted({node for node, _ in own})), carriers)
+
+
+def _milestones(steps: list[Step], event: str, from_us: int) -> dict[NodeId, list[tuple[int, str]]]:
+    """The time and the cause of each validator's milestones ``event``, from ``from_us`` on."""
+    reached = defaultdict(list)
+    for at_us, node, _, effects in steps:
+        for effect in effects:
+            if isinstance(effect, Milestone) and effect.event == event and at_us >= from_us:
+                reached[node].append((at_us, effect.cause))
+    return reached

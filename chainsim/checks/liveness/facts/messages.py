@@ -1,0 +1,179 @@
+"""Derives which kinds of message go on or have stopped, and what their receivers do."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import dataclass, field
+from statistics import median_low
+from typing import Final
+
+from msgspec.structs import asdict
+
+from chainsim.checks.stall_facts import LastMessage, Nodes, OngoingKind, StoppedKind
+from chainsim.trace.activity import Step
+from consensus.effects import AwaitSync, Broadcast, Send, SetTimer, TimerKey
+from consensus.events import Receive, TimerFired
+from consensus.external import LOOPBACK, TOKEN, Packet
+from consensus.messages import Message, Reply, Request
+from consensus.types import NodeId
+
+RARE: Final = 20
+"""A reaction to fewer than one in this many messages of a kind is left out."""
+
+
+@dataclass(slots=True)
+class Flight:
+    """One message on its way to one receiver."""
+
+    at_us: int
+    sender: NodeId
+    to: NodeId
+    message: Message
+    arrived_us: int | None = None
+    reactions: set[str] = field(default_factory=set)
+    """The kinds that the receiver sent at once, or after the disk write that it then began."""
+
+
+class Traffic:
+    """The protocol's messages in a series of steps, each matched with its arrival."""
+
+    def __init__(self, steps: Iterable[Step], working: Collection[NodeId], recent_us: int) -> None:
+        self._working: Final = working
+        self._recent_us: Final = recent_us
+        self._kinds: Final[dict[str, list[Flight]]] = defaultdict(list)
+        self._under_way: Final[dict[tuple[NodeId, bytes], list[Flight]]] = defaultdict(list)
+        self._continued: Final[dict[tuple[NodeId, TimerKey], Flight | None]] = {}
+        """The message whose handling a disk sync or a message to oneself continues."""
+        for step in steps:
+            self._follow(step)
+
+    def _follow(self, step: Step) -> None:
+        at_us, node, event, effects = step
+        cause = None
+        if isinstance(event, Receive):
+            cause = self._arrive(at_us, node, event.message)
+        elif isinstance(event, TimerFired):
+            cause = self._continued.pop((node, event.key), None)
+        for effect in effects:
+            if isinstance(effect, SetTimer):
+                if isinstance(effect, AwaitSync) or effect.key == LOOPBACK:
+                    self._continued[node, effect.key] = cause
+            elif isinstance(effect, Send | Broadcast):
+                self._send(at_us, node, effect, cause)
+
+    def _send(self, at_us: int, node: NodeId, send: Send | Broadcast, cause: Flight | None) -> None:
+        message = send.message
+        if isinstance(message, Request | Reply):
+            return
+        for to in (send.to,) if isinstance(send, Send) else send.to:
+            flight = Flight(at_us, node, to, message)
+            self._kinds[kind_of(message)].append(flight)
+            self._under_way[to, message.signing_bytes].append(flight)
+        if cause is not None:
+            cause.reactions.add(kind_of(message))
+
+    def _arrive(self, at_us: int, node: NodeId, message: Message) -> Flight | None:
+        for flight in reversed(self._under_way.get((node, message.signing_bytes), ())):
+            if flight.message is message:  # an equal message may be a retransmission
+                flight.arrived_us = flight.arrived_us or at_us
+                return flight
+        return None
+
+    def ongoing(self, honest: Collection[NodeId]) -> Iterator[OngoingKind]:
+        """Yield the kinds that honest validators sent recently, then those of Byzantine ones."""
+        for is_byzantine in (False, True):
+            for kind, flights in self._kinds.items():
+                own = [sent for sent in flights if (sent.sender not in honest) == is_byzantine]
+                if recent := [sent for sent in own if sent.at_us >= self._recent_us]:
+                    views = [sent.message.slot()[0] for sent in recent]
+                    distinct = {(sent.to, sent.message.signing_bytes) for sent in recent}
+                    yield OngoingKind(
+                        kind=kind,
+                        is_byzantine=is_byzantine,
+                        senders=_senders(recent),
+                        receivers=tuple(sorted({sent.to for sent in recent})),
+                        count=len(recent),
+                        answered=sum(bool(sent.reactions) for sent in recent),
+                        is_repeated=len(recent) > 2 * len(distinct),
+                        views=(min(views), max(views)),
+                        reactions=self._reactions(recent),
+                        lapsed=() if is_byzantine else self._lapsed(own, recent),
+                        last=_last(recent, recent[-1].sender),
+                    )
+
+    def _reactions(self, flights: list[Flight]) -> tuple[tuple[NodeId, tuple[str, ...]], ...]:
+        arrived = [sent for sent in flights if sent.arrived_us and sent.to in self._working]
+        counts = Counter(kind for sent in arrived for kind in sent.reactions)
+        usual = {kind for kind, count in counts.items() if count * RARE >= len(arrived)}
+        kinds: dict[NodeId, set[str]] = defaultdict(set)
+        for flight in arrived:
+            kinds[flight.to] |= flight.reactions & usual
+        return tuple((node, tuple(sorted(kinds[node]))) for node in sorted(kinds))
+
+    def _lapsed(
+        self, flights: list[Flight], recent: list[Flight]
+    ) -> tuple[tuple[NodeId, int | None], ...]:
+        """The minority that doesn't send a kind. Its only receiver, a leader, has no need to."""
+        senders, receivers = _senders(recent), {sent.to for sent in recent}
+        others = [node for node in self._working if node not in senders and {node} != receivers]
+        last_us = {sent.sender: sent.at_us for sent in flights}
+        return tuple((node, last_us.get(node)) for node in others if len(others) < len(senders))
+
+    def stopped(self, honest: Collection[NodeId]) -> Iterator[StoppedKind]:
+        """Yield the kinds that honest validators sent earlier, but not recently."""
+        for kind, flights in self._kinds.items():
+            own = [sent for sent in flights if sent.sender in honest]
+            if own and all(sent.at_us < self._recent_us for sent in own):
+                senders = dict.fromkeys(sent.sender for sent in reversed(own))
+                yield StoppedKind(kind, tuple(_last(own, sender) for sender in senders))
+
+    def delay_us(self) -> tuple[int, int] | None:
+        """The median and the longest delay of recent messages; None if none has arrived."""
+        delays = [
+            sent.arrived_us - sent.at_us
+            for flights in self._kinds.values()
+            for sent in flights
+            if sent.arrived_us is not None and sent.at_us >= self._recent_us
+        ]
+        return (median_low(delays), max(delays)) if delays else None
+
+    def carrying(self, tokens: set[str]) -> Iterator[tuple[str, Nodes, int]]:
+        """Yield (kind, senders, last time) of the messages that contain one of ``tokens``."""
+        for kind, flights in self._kinds.items():
+            carriers = [
+                sent
+                for sent in flights
+                if isinstance(sent.message, Packet)
+                and not tokens.isdisjoint(TOKEN.findall(sent.message.data.decode(errors="replace")))
+            ]
+            if carriers:
+                yield kind, _senders(carriers), carriers[-1].at_us
+
+
+def kind_of(message: Message) -> str:
+    """The protocol's own name for a message."""
+    return message.KIND or message.TYPE
+
+
+def _senders(flights: Iterable[Flight]) -> Nodes:
+    return tuple(sorted({sent.sender for sent in flights}))
+
+
+def _last(flights: list[Flight], sender: NodeId) -> LastMessage:
+    own = [sent for sent in flights if sent.sender == sender]
+    last = own[-1]
+    copies = [sent for sent in own if sent.at_us == last.at_us]
+    to = {sent.to for sent in copies}
+    missed = to - {sent.to for sent in copies if sent.arrived_us is not None}
+    return LastMessage(
+        sender, last.at_us, tuple(sorted(to)), tuple(sorted(missed)), _content(last.message)
+    )
+
+
+def _content(message: Message) -> str:
+    """A packet's data, or the numbers and flags of a message of a protocol in Python."""
+    if isinstance(message, Packet):
+        return message.text()
+    fields = [item for item in asdict(message).items() if item[0] != "epoch"]
+    return ", ".join(f"{key}: {value}" for key, value in fields if isinstance(value, int))

@@ -1,0 +1,137 @@
+"""Derives which timers of a validator fire, are postponed or have ended, and their lengths."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Final
+
+from chainsim.checks.liveness.facts.messages import kind_of
+from chainsim.checks.stall_facts import TimerFacts, TimerState, Trend
+from chainsim.trace.activity import Step
+from consensus.common.submitter import BATCH, RESUBMIT
+from consensus.effects import AwaitSync, CancelTimer, SetTimer, TimerKey
+from consensus.events import Boot, Event, Receive, TimerFired
+from consensus.external import LOOPBACK
+
+HOST_TIMERS: Final = {
+    BATCH: "a submission",
+    RESUBMIT: "a submission",
+    LOOPBACK: "its own message",
+}
+"""The timers that chainsim sets on a protocol's behalf, and the event that each is to it."""
+NUMBER: Final = re.compile("[0-9]+")
+
+
+@dataclass
+class _Timer:
+    """The history of the timers that share a name."""
+
+    due_us: dict[TimerKey, int] = field(default_factory=dict)
+    last_length_us: int | None = None
+    recent_lengths_us: list[int] = field(default_factory=list)
+    recent_triggers: Counter[str] = field(default_factory=Counter)
+    has_fired_recently: bool = False
+    end: tuple[TimerState, int, str] = ("lost", 0, "")
+    """The way in which the timer last ended, with the time and the trigger."""
+
+    def facts(self, name: str) -> TimerFacts:
+        state, at_us, trigger = self.end
+        lengths = self.recent_lengths_us
+        if self.has_fired_recently and (self.due_us or lengths[1:]):
+            state, trigger = "firing", ""
+        elif self.due_us and lengths[1:]:
+            state, trigger = "postponed", self.recent_triggers.most_common(1)[0][0]
+        elif self.due_us:
+            state, trigger = "pending", ""
+        if not lengths and self.last_length_us is not None:
+            lengths = [self.last_length_us]
+        return TimerFacts(
+            name=name,
+            state=state,
+            is_pending=bool(self.due_us),
+            at_us=min(self.due_us.values(), default=at_us),
+            trigger=trigger,
+            lengths_us=(min(lengths), max(lengths)) if lengths else (),
+            trend=_trend(lengths),
+        )
+
+
+class Timers:
+    """The timers of one validator, according to its steps."""
+
+    def __init__(self, steps: Iterable[Step], recent_us: int) -> None:
+        self._recent_us: Final = recent_us
+        self._timers: Final[dict[str, _Timer]] = defaultdict(_Timer)
+        self._syncs: Final[dict[TimerKey, int]] = {}
+        self.sync_us = 0
+        """The longest recent wait for the disk."""
+        for at_us, _, event, effects in steps:
+            self._on_event(at_us, event)
+            for effect in effects:
+                if isinstance(effect, AwaitSync):
+                    self._syncs[effect.key] = at_us
+                elif isinstance(effect, SetTimer | CancelTimer) and effect.key not in HOST_TIMERS:
+                    self._on_effect(at_us, event, effect)
+
+    def facts(self, running: Mapping[TimerKey, int]) -> tuple[TimerFacts, ...]:
+        """The facts of each timer. ``running`` adds those that were set before the first step."""
+        timers = dict(self._timers)
+        for key, due_us in running.items():
+            if key not in HOST_TIMERS and key not in self._syncs:
+                timers.setdefault(_name(key), _Timer({key: due_us}))
+        return tuple(timers[name].facts(name) for name in sorted(timers))
+
+    def _on_event(self, at_us: int, event: Event) -> None:
+        is_recent = at_us >= self._recent_us
+        if isinstance(event, Boot):
+            for timer in self._timers.values():
+                if timer.due_us:
+                    timer.due_us, timer.end = {}, ("lost", at_us, "")
+        elif isinstance(event, TimerFired) and event.key in self._syncs:
+            if is_recent:
+                self.sync_us = max(self.sync_us, at_us - self._syncs[event.key])
+        elif isinstance(event, TimerFired) and self._end(event.key, ("fired", at_us, "")):
+            self._timers[_name(event.key)].has_fired_recently = is_recent
+
+    def _on_effect(self, at_us: int, event: Event, effect: SetTimer | CancelTimer) -> None:
+        if isinstance(effect, CancelTimer):
+            self._end(effect.key, ("cancelled", at_us, self._trigger(event)))
+            return
+        timer = self._timers[_name(effect.key)]
+        timer.due_us[effect.key], timer.last_length_us = at_us + effect.delay_us, effect.delay_us
+        if at_us >= self._recent_us:
+            timer.recent_lengths_us.append(effect.delay_us)
+            timer.recent_triggers[self._trigger(event)] += 1
+
+    def _end(self, key: TimerKey, end: tuple[TimerState, int, str]) -> bool:
+        """End the timer ``key``, and return whether it was running."""
+        timer = self._timers.get(_name(key))
+        if timer is None or timer.due_us.pop(key, None) is None:
+            return False
+        timer.end = end
+        return True
+
+    def _trigger(self, event: Event) -> str:
+        if isinstance(event, Receive):
+            return f"{kind_of(event.message)} from {event.message.sender}"
+        if not isinstance(event, TimerFired):
+            return "its start" if isinstance(event, Boot) else "a change of a link"
+        if event.key in self._syncs:
+            return "a disk sync"
+        return HOST_TIMERS.get(event.key, f"timer {_name(event.key)}")
+
+
+def _name(key: TimerKey) -> str:
+    return NUMBER.sub("#", key[0])
+
+
+def _trend(lengths: list[int]) -> Trend:
+    """Lengths grow if the last third lies above the first third, which allows for jitter."""
+    if len(set(lengths)) <= 1:
+        return "constant"
+    third = (len(lengths) + 2) // 3
+    is_growing = lengths == sorted(lengths) or min(lengths[-third:]) > max(lengths[:third])
+    return "growing" if is_growing else "varying"

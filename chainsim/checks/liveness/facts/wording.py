@@ -1,0 +1,247 @@
+"""Words the facts about a stall, and merges the validators of which the same is true."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Hashable, Iterable, Iterator
+from itertools import chain
+from typing import Final, TypeVar
+
+from chainsim.checks.stall_facts import (
+    FaultPeriod,
+    LastMessage,
+    OngoingKind,
+    Section,
+    StallFacts,
+    TimerFacts,
+)
+from chainsim.text.foreign import harmless
+from chainsim.text.moments import Clock
+from chainsim.text.names import names
+from chainsim.text.quantities import percent, plural, seconds
+from consensus.types import NodeId
+from scenarios.rng import PPM
+
+K = TypeVar("K", bound=Hashable)
+V = TypeVar("V")
+
+MAX_LINES: Final = 12
+"""Maximum number of entries under one heading."""
+MAX_TIMES: Final = 3
+CONTENT_LENGTH: Final = 90
+VALUE_LENGTH: Final = 24
+QUOTED: Final = re.compile('"([^"]*)"')
+SEPARATOR: Final = re.compile("(,) ?")
+
+
+class Wording:
+    """The sentences for one set of facts."""
+
+    def __init__(self, facts: StallFacts, clock: Clock) -> None:
+        self._facts: Final = facts
+        self._at: Final = clock.at
+
+    def sections(self) -> tuple[Section, ...]:
+        """The headings that have entries, each with its sentences."""
+        facts, recent = self._facts, self._at(self._facts.recent_us)
+        parts = {
+            "Honest nodes that stand out": self._lapses(),
+            "History": self._history(),
+            f"Messages still sent after {recent}": self._ongoing(),
+            "Messages that honest nodes no longer send": self._stopped(),
+            f"Timers after {recent}": self._timers(),
+            "Last claims": self._claims(),
+            "Votes that differ": self._conflicts(),
+            "The waiting request": self._request(),
+        }
+        sections = (Section(title, _limited(list(lines))) for title, lines in parts.items())
+        return tuple(section for section in sections if section.lines and facts.nodes)
+
+    def _lapses(self) -> Iterator[str]:
+        facts, recent = self._facts, self._at(self._facts.recent_us)
+        senders = {node for kind in facts.ongoing for node in kind.senders}
+        if silent := [node.node for node in facts.nodes if node.node not in senders]:
+            yield f"{names(silent)} sent nothing after {recent}."
+        lapses = _grouped(
+            (node, kind.kind + ("" if last_us is None else f" (last at {self._at(last_us)})"))
+            for kind in facts.ongoing
+            for node, last_us in kind.lapsed
+            if last_us is not None or node in senders
+        )
+        for node, kinds in lapses.items():
+            yield f"Unlike its peers, {node} sent no {' or '.join(kinds)} after {recent}."
+
+    def _history(self) -> Iterator[str]:
+        facts, at = self._facts, self._at
+        last = f"The last decision was height {facts.height} at {at(facts.decided_us)}"
+        quorum = f"a quorum is {facts.quorum}, with {plural(len(facts.nodes), 'honest node')} up"
+        yield f"{last if facts.height else 'Nothing was ever decided'}; {quorum}."
+        faults = _grouped(((f.behaviour or f.kind, f.nodes), self._period(f)) for f in facts.faults)
+        alike = _grouped(((kind, _latest(when)), nodes) for (kind, nodes), when in faults.items())
+        listed = (
+            f"{kind} ({names(chain(*groups)) or 'links'}) {when}"
+            for (kind, when), groups in alike.items()
+        )
+        yield f"Faults since {at(facts.from_us)}: {'; '.join(_limited(list(listed))) or 'none'}."
+        if restarts := _grouped((n.restarts_us, n.node) for n in facts.nodes if n.restarts_us):
+            each = (f"{names(who)} at {_latest(map(at, when))}" for when, who in restarts.items())
+            yield f"Restarts: {'; '.join(each)}."
+        for acts in facts.acts:
+            yield (
+                f"{acts.node} altered or replayed {plural(acts.count, 'message')} from "
+                f"{at(acts.first_us)} to {at(acts.last_us)}. The last: {_cut(acts.last)}"
+            )
+        if named := _grouped((n.leader, n.node) for n in facts.nodes if n.leader):
+            leaders = "; ".join(f"{leader} by {names(who)}" for leader, who in named.items())
+            elected = f"{names(facts.leaders) or 'no node'} became leader"
+            yield f"Last named as leader: {leaders}. After {at(facts.recent_us)}, {elected}."
+        if facts.observed_us > facts.from_us:
+            yield f"Messages, timers and claims before {at(facts.observed_us)} were not kept."
+
+    def _period(self, fault: FaultPeriod) -> str:
+        end = "on" if fault.until_us is None else f"to {self._at(fault.until_us)}"
+        return f"from {self._at(fault.from_us)} {end}"
+
+    def _ongoing(self) -> Iterator[str]:
+        facts = self._facts
+        honest = {kind.kind for kind in facts.ongoing if not kind.is_byzantine}
+        shared = [kind for kind in facts.ongoing if kind.is_byzantine and kind.kind in honest]
+        for kind in facts.ongoing:
+            if kind not in shared:
+                yield " ".join(self._kind(kind))
+        for nodes, kinds in _grouped((kind.senders, kind.kind) for kind in shared).items():
+            yield f"Byzantine {names(nodes)} also sent {', '.join(kinds)}."
+
+    def _kind(self, kind: OngoingKind) -> Iterator[str]:
+        low, high = kind.views
+        terms = f"term {low}" if low == high else f"terms {low} to {high}"
+        senders = "Byzantine " * kind.is_byzantine + names(kind.senders)
+        to_all = all(node.node in (*kind.receivers, *kind.senders) for node in self._facts.nodes)
+        to = "" if to_all and kind.receivers[1:] else f" to {names(kind.receivers)}"
+        repeats = ", mostly repeats" * kind.is_repeated
+        yield f"{kind.kind}: {kind.count:,} from {senders}{to} ({terms}{repeats})."
+        if responses := sorted({name for _, kinds in kind.reactions for name in kinds}):
+            others = names(node for node, kinds in kind.reactions if not kinds)
+            yield f"Response: {', '.join(responses)}{f', but not by {others}' * bool(others)}."
+        elif not kind.reactions:
+            yield "None reached a running honest node."
+        else:
+            yield f"{kind.answered:,} got a response." if kind.answered else "No response."
+        content = _cut(kind.last.content, CONTENT_LENGTH + 1)
+        if len(content) <= CONTENT_LENGTH or (kind.is_repeated and not kind.senders[1:]):
+            yield f"Last: {content}"
+
+    def _stopped(self) -> Iterator[str]:
+        from_us, earlier = self._facts.from_us, []
+        for kind in sorted(self._facts.stopped, key=lambda kind: kind.last[0].at_us):
+            if shown := [last for last in kind.last if last.at_us >= from_us]:
+                yield f"{kind.kind}: {'; '.join(self._ended(shown))}"
+            else:
+                earlier.append(kind.kind)
+        if earlier:
+            yield f"{', '.join(earlier)}: none since {self._at(from_us)}"
+
+    def _ended(self, messages: list[LastMessage]) -> Iterator[str]:
+        when = _span(self._at(messages[-1].at_us), self._at(messages[0].at_us))
+        yield f"last from {names(sorted(last.sender for last in messages))} at {when}"
+        for last in [last for last in messages if last.missed][:MAX_TIMES]:
+            whose = f"{last.sender}'s" if messages[1:] else "it"
+            yield f"{whose} never reached {names(last.missed)}"
+        if len(content := _cut(messages[0].content, CONTENT_LENGTH + 1)) <= CONTENT_LENGTH:
+            yield content
+
+    def _timers(self) -> Iterator[str]:
+        facts = self._facts
+        if idle := [n.node for n in facts.nodes if not any(t.is_pending for t in n.timers)]:
+            yield f"No timer is pending at {names(idle)}."
+        timers = _grouped((t.name, (n.node, t)) for n in facts.nodes for t in n.timers)
+        for name, owners in timers.items():
+            alike = _grouped(((t.state, t.trigger), (node, t)) for node, t in owners).values()
+            yield f"{name}: {'; '.join(self._timer(dict(group)) for group in alike)}."
+        if facts.delay_us:
+            median, longest = map(seconds, facts.delay_us)
+            line = f"For comparison, a message took {median} (median), at most {longest}"
+            line += f"; a disk sync at most {seconds(facts.sync_us)}" * bool(facts.sync_us)
+            line += f"; links lost {percent(facts.loss_ppm, PPM)}" * bool(facts.loss_ppm)
+            yield f"{line}."
+
+    def _timer(self, group: dict[NodeId, TimerFacts]) -> str:
+        timers = list(group.values())
+        times = sorted(timer.at_us for timer in timers)
+        when, trigger = _span(self._at(times[0]), self._at(times[-1])), timers[0].trigger
+        state = {
+            "firing": "keeps firing",
+            "postponed": f"never fires, being set again on {trigger}",
+            "pending": f"is pending until {when}",
+            "fired": f"last fired at {when} and is not pending",
+            "cancelled": f"was cancelled at {when} on {trigger} and is not pending",
+            "lost": f"was not set again after the restart at {when}",
+        }[timers[0].state]
+        lengths = sorted(length for timer in timers for length in timer.lengths_us)
+        if lengths and (timers[0].is_pending or timers[0].state == "firing"):
+            length = _span(seconds(lengths[0]), seconds(lengths[-1]))
+            if timers[0].state == "firing":
+                is_growing = any(timer.trend == "growing" for timer in timers)
+                length += ", growing" if is_growing else ", not growing"
+            state += f" ({length})"
+        return f"at {names(group)} it {state}"
+
+    def _claims(self) -> Iterator[str]:
+        holders = _grouped((claim, n.node) for n in self._facts.nodes for claim in n.claims)
+        groups = _grouped((tuple(nodes), claim) for claim, nodes in holders.items())
+        for nodes in sorted(groups, key=lambda nodes: (-len(nodes), nodes)):
+            claims = (f"{_cut(key)}={_cut(value, VALUE_LENGTH)}" for key, value in groups[nodes])
+            yield f"{names(nodes)}: {', '.join(claims)}"
+
+    def _conflicts(self) -> Iterator[str]:
+        for conflict in self._facts.conflicts:
+            sides = [f"{_cut(v, VALUE_LENGTH)} by {names(nodes)}" for v, nodes in conflict.values]
+            yield f"{_cut(conflict.key)}: {'; '.join(_limited(sides))}"
+
+    def _request(self) -> Iterator[str]:
+        if (request := self._facts.request) is None:
+            return
+        if not request.tokens:
+            yield "It was not submitted to any node."
+        else:
+            tokens = plural(request.tokens, "token")
+            line = f"It was submitted to {names(request.submitted_to)}, as {tokens}."
+            carriers = "; ".join(
+                f"{kind} from {names(nodes)} (last at {self._at(last_us)})"
+                for kind, nodes, last_us in request.carried_by or ()
+            )
+            is_known = request.carried_by is not None
+            yield line + f" It appeared in {carriers or 'no message'}." * is_known
+        if self._facts.mostly_copies:
+            yield (
+                'Most blocks held copies of earlier requests; see the feature "mempool" of the '
+                "answer to hello."
+            )
+
+
+def _grouped(pairs: Iterable[tuple[K, V]]) -> dict[K, list[V]]:
+    groups: dict[K, list[V]] = {}
+    for key, value in pairs:
+        groups.setdefault(key, []).append(value)
+    return groups
+
+
+def _limited(lines: list[str]) -> tuple[str, ...]:
+    more = [f"and {len(lines) - MAX_LINES:,} more"] if lines[MAX_LINES:] else []
+    return *map(harmless, lines[:MAX_LINES]), *more
+
+
+def _latest(times: Iterable[str]) -> str:
+    listed = list(times)
+    more = f" and {plural(len(listed) - MAX_TIMES, 'time')} before" if listed[MAX_TIMES:] else ""
+    return ", ".join(listed[-MAX_TIMES:]) + more
+
+
+def _span(low: str, high: str) -> str:
+    return " to ".join(dict.fromkeys((low, high)))
+
+
+def _cut(data: str, length: int = CONTENT_LENGTH) -> str:
+    """Shorten JSON for display: without quotes around words, and with spaces to wrap at."""
+    data = SEPARATOR.sub(r"\1 ", QUOTED.sub(lambda match: match[1] or '""', data))
+    return data if len(data) <= length else data[: length - 1] + "…"

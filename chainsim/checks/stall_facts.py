@@ -1,0 +1,165 @@
+"""The observations about a stall of an opaque protocol, as they appear in ``--json``.
+
+Times are virtual microseconds. *Recent* means from ``StallFacts.recent_us`` on. A *working*
+validator is honest and running.
+"""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from msgspec import Struct
+
+from consensus.types import NodeId, Sequence, View
+
+Nodes = tuple[NodeId, ...]
+TimerState = Literal["firing", "postponed", "pending", "fired", "cancelled", "lost"]
+Trend = Literal["constant", "growing", "varying"]
+
+
+class Section(Struct, frozen=True):
+    """A heading, and the sentences that word some of the facts."""
+
+    title: str
+    lines: tuple[str, ...]
+
+
+class FaultPeriod(Struct, frozen=True):
+    """A period in which fault ``index`` was active; ``until_us`` is None if it still is."""
+
+    index: int
+    kind: str
+    behaviour: str
+    nodes: Nodes
+    from_us: int
+    until_us: int | None = None
+
+
+class ByzantineActs(Struct, frozen=True):
+    """The messages that a Byzantine validator altered or replayed, with its note on the last."""
+
+    node: NodeId
+    count: int
+    first_us: int
+    last_us: int
+    last: str
+
+
+class TimerFacts(Struct, frozen=True, kw_only=True):
+    """One timer of a validator. Timers whose names differ only in numbers count as one."""
+
+    name: str
+    state: TimerState
+    """The timer was recently set and has fired (firing), was only set again (postponed), or just
+    runs (pending). Otherwise it has fired, was cancelled, or was lost in a restart."""
+    is_pending: bool
+    at_us: int
+    """When a running timer is due, or when any other ended."""
+    trigger: str = ""
+    """The event on which the timer was most often postponed, or on which it was cancelled."""
+    lengths_us: tuple[int, ...] = ()
+    """The shortest and longest recent length, or else the last one; empty if unknown."""
+    trend: Trend = "constant"
+
+
+class NodeFacts(Struct, frozen=True, kw_only=True):
+    """The state of a working validator."""
+
+    node: NodeId
+    height: Sequence
+    view: View
+    leader: NodeId
+    """The last leader that the validator named; empty if it named none."""
+    restarts_us: tuple[int, ...]
+    claims: tuple[tuple[str, str], ...] = ()
+    """The key and JSON value of its last claim of each family, such as ``vote/…``."""
+    timers: tuple[TimerFacts, ...] = ()
+
+
+class LastMessage(Struct, frozen=True):
+    """The last message of one kind that a validator sent, to one peer or several at once."""
+
+    sender: NodeId
+    at_us: int
+    to: Nodes
+    missed: Nodes
+    """The receivers at which the message has not arrived."""
+    content: str
+
+
+class OngoingKind(Struct, frozen=True, kw_only=True):
+    """A kind of message that honest validators, or else Byzantine ones, have recently sent."""
+
+    kind: str
+    is_byzantine: bool
+    senders: Nodes
+    receivers: Nodes
+    count: int
+    """The number of recent messages, counted once for each receiver."""
+    answered: int
+    """The number of them on which the receiver sent anything."""
+    is_repeated: bool
+    """Whether most of these messages equal an earlier one on the same link."""
+    views: tuple[View, View]
+    """The lowest and the highest view with which they were labelled."""
+    reactions: tuple[tuple[NodeId, tuple[str, ...]], ...]
+    """For each working validator that received some: the usual kinds that it sent in response."""
+    lapsed: tuple[tuple[NodeId, int | None], ...]
+    """If most working validators send the kind: the others, and when each was last seen to."""
+    last: LastMessage
+
+
+class StoppedKind(Struct, frozen=True):
+    """A kind of message that no honest validator has sent recently."""
+
+    kind: str
+    last: tuple[LastMessage, ...]
+    """The last message of each honest sender, the latest first."""
+
+
+class Conflict(Struct, frozen=True):
+    """A vote, or other claim about the validator itself, for which validators differ."""
+
+    key: str
+    values: tuple[tuple[str, Nodes], ...]
+
+
+class RequestFacts(Struct, frozen=True):
+    """The path of the waiting request through an external protocol."""
+
+    tokens: int
+    submitted_to: Nodes
+    carried_by: tuple[tuple[str, Nodes, int], ...] | None
+    """(kind, senders, last time) of messages with one of its tokens; None if none shows tokens."""
+
+
+class StallFacts(Struct, frozen=True, kw_only=True):
+    """Everything that was observed between the last progress and ``Stall.seen_us``."""
+
+    height: Sequence
+    decided_us: int
+    """When the highest block, ``height``, was first decided."""
+    from_us: int
+    """When the stuck validator's last block was decided. For a client: ``decided_us``, or
+    the submission of its request if that was earlier."""
+    recent_us: int
+    """The start of the last three quarters of the wait, or ``observed_us`` if that is later."""
+    observed_us: int
+    """Messages, timers and claims before this time are unknown."""
+    quorum: int
+    faults: tuple[FaultPeriod, ...]
+    nodes: tuple[NodeFacts, ...]
+    loss_ppm: int
+    mostly_copies: bool
+    """Whether blocks are still decided, and most of their requests had been decided before."""
+    acts: tuple[ByzantineActs, ...] = ()
+    leaders: Nodes = ()
+    """The validators that recently became leader."""
+    ongoing: tuple[OngoingKind, ...] = ()
+    stopped: tuple[StoppedKind, ...] = ()
+    conflicts: tuple[Conflict, ...] = ()
+    request: RequestFacts | None = None
+    delay_us: tuple[int, int] | None = None
+    """The median and the longest time from sending a recent message to handling it."""
+    sync_us: int = 0
+    """The longest recent wait of a working validator for its disk."""

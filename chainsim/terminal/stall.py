@@ -1,0 +1,25 @@
+"""Prints the observations about a stall."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from rich.console import RenderableType, group
+from rich.padding import Padding
+from rich.table import Table
+from rich.text import Text
+
+from chainsim.checks.stall_facts import Section
+
+
+@group()
+def observations(sections: Iterable[Section]) -> Iterator[RenderableType]:
+    """Render each heading, and its sentences as a list."""
+    for section in sections:
+        entries = Table.grid(padding=(0, 1))
+        entries.add_column(no_wrap=True)
+        entries.add_column(overflow="fold")
+        for line in section.lines:
+            entries.add_row("-", Text(line))
+        yield Text(f"  {section.title}", "bold")
+        yield Padding(entries, (0, 0, 0, 2))

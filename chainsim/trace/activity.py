@@ -1,0 +1,47 @@
+"""Keeps the validators' recent events and effects, from which a stall is described afterwards.
+
+Recording costs one append for each event. Nothing reads the steps unless a liveness check fails.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Callable
+from operator import itemgetter
+from typing import Final
+
+from consensus.effects import Effect
+from consensus.events import Event
+from consensus.types import NodeId
+
+Step = tuple[int, NodeId, Event, list[Effect]]
+"""(virtual time, validator, event, its effects after any Byzantine behaviour changed them)"""
+
+EARLIER_STEPS: Final = 500
+"""The number of steps that are kept from before the oldest wait, to show normal operation."""
+MAX_STEPS: Final = 60_000
+"""Maximum number of steps that remain after trimming."""
+
+
+class Activity:
+    """The recent steps of all validators, in the order of their execution."""
+
+    def __init__(self) -> None:
+        self.steps: list[Step] = []
+        """Only ever appended to or replaced, so the list and its length are a snapshot."""
+        self._trim_at = 2 * EARLIER_STEPS
+
+    @property
+    def is_full(self) -> bool:
+        return len(self.steps) > self._trim_at
+
+    def trim(self, needed_from_us: int) -> None:
+        """Forget the steps that lie well before ``needed_from_us``, or exceed the limit."""
+        first = bisect_left(self.steps, needed_from_us, key=itemgetter(0)) - EARLIER_STEPS
+        self.steps = self.steps[max(0, first, len(self.steps) - MAX_STEPS) :]
+        self._trim_at = len(self.steps) * 5 // 4 + EARLIER_STEPS
+
+    def snapshot(self) -> Callable[[], list[Step]]:
+        """A function that returns the present steps at any later time."""
+        steps, count = self.steps, len(self.steps)
+        return lambda: steps[:count]
