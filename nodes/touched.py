@@ -34,7 +34,7 @@ LICENCES: Final = "licences revoked"
 class Touched:
     """Counts what an injected fault actually did, such as messages lost, while it was active."""
 
-    __slots__ = ("chances", "counts", "covered", "why")
+    __slots__ = ("chances", "counts", "covered", "matches", "unchanged", "why")
 
     def __init__(self) -> None:
         self.counts: Final[dict[str, int]] = {}
@@ -43,6 +43,10 @@ class Touched:
         """The number of opportunities that the fault had to act."""
         self.covered = 0
         """The number of times that another fault had already caused this fault's effect."""
+        self.matches = 0
+        """The number of messages that passed the fault's filter, affected or not."""
+        self.unchanged: Final[set[str]] = set()
+        """The kinds of message that a Byzantine validator sent before the fault's first effect."""
         self.why = ""
         """The reason why the fault has no effect, if known."""
 

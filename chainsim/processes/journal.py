@@ -140,6 +140,8 @@ class FaultEffects(msgspec.Struct, frozen=True, tag="effects"):
     chances: int
     covered: int
     why: str
+    matches: int = 0
+    unchanged: tuple[str, ...] = ()
 
 
 Note = Report | Snapshot | Access | Connected | Synced | DiskFaultTriggered | FaultEffects

@@ -20,7 +20,6 @@ class Accomplice(Rewriter):
     """
 
     STOPPED_BY = (1, 34)
-    IDLE = "it received no proposal or vote"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

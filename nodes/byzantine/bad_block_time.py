@@ -20,7 +20,6 @@ class BadBlockTime(OwnProposals):
     STOPPED_BY = (8,)
     AS_PRIMARY = True
     STEADY = True
-    IDLE = "it led, and proposed no transactions"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

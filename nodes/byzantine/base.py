@@ -174,8 +174,9 @@ class Behaviour:
     """The PBFT rules that make this behaviour harmless."""
     AS_PRIMARY: ClassVar[bool] = False
     """Whether the behaviour acts only while its node is the leader."""
-    IDLE: ClassVar[str] = "it had no opportunity to act"
-    """The explanation reported when the behaviour had no effect in a run."""
+    IDLE: ClassVar[str] = ""
+    """A reason that is true whenever the behaviour handled events without any effect. By default,
+    the kinds of message that it left unchanged are reported."""
     STEADY: ClassVar[bool] = False
     """Whether the behaviour treats each repetition of a message alike, without counting it or
     drawing a random number. The simulator may then skip idle time."""
@@ -304,6 +305,9 @@ class Byzantine:
             distorted = difference(honest, done)
             if distorted:
                 touched.add(DISTORTED, distorted)
+        if not touched.counts:
+            sent = (effect.message for effect in honest if isinstance(effect, SENDING))
+            touched.unchanged.update(message.KIND or message.TYPE for message in sent)
 
     def _leads(self) -> bool:
         node: Any = self.inner

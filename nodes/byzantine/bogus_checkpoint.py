@@ -27,7 +27,6 @@ class BogusCheckpoint(Rewriter):
     or without a forged proof."""
 
     STOPPED_BY = (10, 22)
-    IDLE = "no checkpoint was reached"
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         attacker = self.attacker

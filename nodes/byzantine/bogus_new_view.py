@@ -24,7 +24,6 @@ class BogusNewView(Rewriter):
     NEEDS = (NewView,)
     STOPPED_BY = (15, 33)
     AS_PRIMARY = True
-    IDLE = "it led, and opened no view"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

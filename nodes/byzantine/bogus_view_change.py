@@ -37,7 +37,6 @@ class BogusViewChange(Rewriter):
 
     NEEDS = (ViewChange,)
     STOPPED_BY = (13, 19)
-    IDLE = "it left no view, and no spurious view change was drawn"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

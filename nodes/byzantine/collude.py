@@ -23,7 +23,6 @@ class Collude(Rewriter):
     """
 
     STOPPED_BY = (1, 34)
-    IDLE = "none of them led and proposed transactions"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

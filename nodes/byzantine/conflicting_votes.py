@@ -19,7 +19,6 @@ class ConflictingVotes(Rewriter):
     """
 
     STOPPED_BY = (4, 5, 33)
-    IDLE = "it had nothing to vote for"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

@@ -22,7 +22,6 @@ class DelayProposals(Behaviour):
     STOPPED_BY = (18, 20)
     AS_PRIMARY = True
     STEADY = True
-    IDLE = "it led, and proposed nothing"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

@@ -38,7 +38,6 @@ class Equivocate(Rewriter):
     STOPPED_BY = (1, 33)
     AS_PRIMARY = True
     STEADY = True
-    IDLE = "it led, and proposed no transactions"
     CHANGES = (*BOTH, "request", CERTIFICATE)
 
     def __init__(self, attacker: Attacker) -> None:

@@ -27,7 +27,6 @@ class FalseReply(Behaviour):
 
     STOPPED_BY = (31,)
     STEADY = True
-    IDLE = "it received no such request"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

@@ -28,7 +28,6 @@ class FutureFlood(Behaviour):
     """
 
     STOPPED_BY = (32,)
-    IDLE = "it never voted, or not for long"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

@@ -25,7 +25,6 @@ class MutateRound(Rewriter):
     ``options.receivers``, and signs them again in its own name."""
 
     STOPPED_BY = (2, 3, 13, 15)
-    IDLE = "it sent no such message"
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         options = self.attacker.options

@@ -23,7 +23,6 @@ class RandomMutation(Rewriter):
     """Applies a random mutation to a message for one peer, with probability ``chance``."""
 
     STOPPED_BY = (2, 3, 29, 32)
-    IDLE = "none of its messages was drawn for mutation"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

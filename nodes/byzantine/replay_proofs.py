@@ -57,7 +57,6 @@ class ReplayProofs(Rewriter):
     """
 
     STOPPED_BY = (2, 5, 10, 13, 17, 27)
-    IDLE = "it executed no block"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

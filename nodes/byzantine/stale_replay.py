@@ -21,7 +21,6 @@ class StaleReplay(Behaviour):
     """
 
     STOPPED_BY = (2, 30)
-    IDLE = "no replay was drawn"
     CHANGES = ("epoch", "view")
 
     def __init__(self, attacker: Attacker) -> None:

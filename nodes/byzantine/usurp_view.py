@@ -20,7 +20,6 @@ class UsurpView(Behaviour):
 
     STOPPED_BY = (15,)
     NEEDS = (ViewChange, NewView)
-    IDLE = "no quorum wanted another view"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

@@ -27,7 +27,6 @@ class WrongDigest(Rewriter):
 
     STOPPED_BY = (3,)
     STEADY = True
-    IDLE = "it had nothing to propose and nothing to vote for"
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if isinstance(message, Proposal | BatchReply | CertifiedBatch):

@@ -17,7 +17,6 @@ class WrongField(Behaviour):
     """
 
     STOPPED_BY = (2, 3, 5, 10, 13, 15, 17, 22, 29, 32)
-    IDLE = "it sent no such message"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

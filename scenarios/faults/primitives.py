@@ -280,7 +280,7 @@ class Pace(Primitive, frozen=True, kw_only=True):
 class HostileClient(Primitive, frozen=True, kw_only=True):
     """Makes the clients among ``nodes`` run an attack step now and every ``interval_us``."""
 
-    IDLE = "its process was down, or had no time for an attack"
+    IDLE = "it sent no message of the attack while the fault was active"
 
     nodes: tuple[str, ...]
     attack: str

@@ -85,7 +85,6 @@ def test_a_primary_only_behaviour_on_a_backup_is_reported_as_idle(behaviour: str
     ("behaviour", "why"),
     [
         ("wrong-allotment", "it led, and proposed no allotment"),
-        ("bogus-new-view", "it led, and opened no view"),
         ("bogus-state", "it served no state, or no response was drawn for forgery"),
         ("false-proofs", "it served no light observer, or no response was drawn for forgery"),
     ],
@@ -103,6 +102,33 @@ def test_a_byzantine_primary_reports_the_messages_it_affected(behaviour: str) ->
     (line,) = faults(byzantine(behaviour, "v0", 'for = "5s"\nat = "0s"'))
     assert sum(line.touched.values()) > 5
     assert not line.nothing
+
+
+MANGLE = '[[faults]]\nkind = "mangle"\nat = "0s"\ndrop = true\ntype = "commit"\n'
+PAUSE = '[[faults]]\nkind = "pause"\nnode = "v2"\n'
+MOMENT = 'at = "1111ms"\nfor = "1us"'
+NO_MESSAGE = "it had no message to send while the fault was active"
+
+
+@pytest.mark.parametrize(
+    ("text", "why"),
+    [
+        (byzantine("silent", more=MOMENT), NO_MESSAGE),
+        (byzantine("equivocate", "v0", MOMENT), NO_MESSAGE),
+        (
+            f'{PAUSE}at = "0s"\nfor = "2s"\n' + byzantine("silent", more=MOMENT),
+            "its process was paused",
+        ),
+        (
+            byzantine("bogus-new-view", "v0"),
+            "it changed none of the messages that it sent (checkpoint, ",
+        ),
+        (f"{MANGLE}nth = 9000", "fewer than 9000 messages matched"),
+        (f'{PAUSE}when = {{ event = "executed", sequence = 1, count = 9 }}', "only 4 of 9 times"),
+    ],
+)
+def test_the_reason_for_an_idle_fault_follows_from_what_was_observed(text: str, why: str) -> None:
+    assert why in faults(text)[-1].nothing
 
 
 def test_a_behaviour_on_a_crashed_validator_is_reported_as_idle() -> None:
@@ -202,9 +228,7 @@ def test_a_client_attack_reports_the_number_of_messages_sent() -> None:
     assert line.touched == {"messages of an attack": 40}
     crash = '[[faults]]\nkind = "crash"\nnode = "mallory"\nat = "500ms"\nfor = "3s"\n'
     told = faults(flood + crash)
-    assert [line.nothing for line in told if line.kind == "flood"] == [
-        "its process was down, or had no time for an attack"
-    ]
+    assert [line.nothing for line in told if line.kind == "flood"] == ["its process was down"]
 
 
 def test_a_fault_that_never_triggered_is_listed_in_the_summary() -> None:

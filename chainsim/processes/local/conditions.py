@@ -102,7 +102,13 @@ class Conditions(World):
                     what: count - reported.get(what, 0) for what, count in touched.counts.items()
                 }
                 yield FaultEffects(
-                    window.order, more, touched.chances, touched.covered, touched.why
+                    window.order,
+                    more,
+                    touched.chances,
+                    touched.covered,
+                    touched.why,
+                    touched.matches,
+                    tuple(sorted(touched.unchanged)),
                 )
                 self._reported[window.order] = dict(touched.counts)
                 touched.chances, touched.covered, touched.why = 0, 0, ""

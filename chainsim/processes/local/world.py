@@ -188,6 +188,8 @@ class RealWorld(World):
                     touched.add(what, count)
                 touched.chances += entry.chances
                 touched.covered += entry.covered
+                touched.matches = max(touched.matches, entry.matches)
+                touched.unchanged.update(entry.unchanged)
                 touched.why = entry.why or touched.why
                 if is_first:
                     self.network.transmission.struck(self.processes.now_us)

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from enum import Enum, auto
 from typing import Final
 
+from chainsim.text.names import names
 from nodes.byzantine import BEHAVIOURS, Twins
 from nodes.ledger.governance.validators import IN_PROGRESS
 from nodes.ledger.receipts import Receipt
-from scenarios.faults.primitives import Hostile, OnLinks, Primitive
+from nodes.touched import Touched
+from scenarios.faults.primitives import Hostile, HostileClient, Mangle, OnLinks, Primitive
 
 NOBODY: Final = "it hit nobody"
 COVERED: Final = "covered by another fault"
@@ -18,16 +21,51 @@ TOO_LATE: Final = "the run ended before it began"
 ONE_AT_A_TIME: Final = "only one change of the validator set can be in progress"
 
 
-def reason(primitive: Primitive, chances: int) -> str:
-    """Explain why a fault's action had no effect, given how many opportunities it had."""
+class Processes(Enum):
+    """The state of the processes that a fault selected, throughout its period."""
+
+    DOWN = auto()
+    PAUSED = auto()
+    RUNNING = auto()
+    """At least one of them ran at some time."""
+    LEADING = auto()
+    """One of them ran, and is the leader at the end."""
+
+
+def reason(primitive: Primitive, touched: Touched, processes: Processes) -> str:
+    """Explain why a fault's action had no effect, from what was observed while it was active."""
+    if isinstance(primitive, Hostile | HostileClient) and not touched.chances:
+        if processes is Processes.DOWN:
+            return "its process was down"
+        if processes is Processes.PAUSED:
+            return "its process was paused"
     if isinstance(primitive, Hostile):
-        kind = BEHAVIOURS.get(primitive.behaviour, Twins)
-        if chances:
-            return kind.IDLE
-        return "never led" if kind.AS_PRIMARY else "its process was down"
-    if isinstance(primitive, OnLinks) and not chances:
+        return _of_behaviour(primitive, touched, processes)
+    if isinstance(primitive, OnLinks) and not touched.chances:
         return OnLinks.IDLE
+    if isinstance(primitive, Mangle) and touched.matches:
+        if touched.matches < (primitive.nth or 0):
+            return f"fewer than {primitive.nth} messages matched"
+        return "messages matched, but chance spared them or they were lost anyway"
     return primitive.IDLE or NOT_ORDERED
+
+
+def _of_behaviour(primitive: Hostile, touched: Touched, processes: Processes) -> str:
+    kind = BEHAVIOURS.get(primitive.behaviour, Twins)
+    if touched.chances and kind.IDLE:
+        return kind.IDLE
+    if kind.AS_PRIMARY and not touched.chances and processes is not Processes.LEADING:
+        return "never led"
+    if not touched.unchanged:
+        return "it had no message to send while the fault was active"
+    return f"it changed none of the messages that it sent ({names(sorted(touched.unchanged))})"
+
+
+def not_triggered(matches: int, count: int) -> str:
+    """Explain why a fault never began, whose trigger fired ``matches`` of ``count`` times."""
+    if matches >= count:
+        return TOO_LATE
+    return f"what it waited for happened only {matches} of {count} times" if matches else NEVER_CAME
 
 
 def refusal(receipt: Receipt) -> str:

@@ -305,6 +305,7 @@ class FaultScheduler:
 
     def _end(self, now_us: int, window: Window) -> None:
         self.active.remove(window)
+        window.processes_at_end = window.processes()
         self._record(now_us, window, False)
         self.interpreter.change(now_us, window)
         self.processes.release(now_us, window)

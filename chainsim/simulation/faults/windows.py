@@ -63,7 +63,7 @@ class Planned:
 
     def not_begun(self, now_us: int) -> FaultTouched:
         """The trace record for a fault that never began."""
-        why = idle.TOO_LATE if self.fault.when is None else idle.NEVER_CAME
+        why = idle.not_triggered(self.matches, self.fault.when.count if self.fault.when else 0)
         return FaultTouched(now_us, "", self.index, self.kind, None, {}, why)
 
     def salt(self, primitive: int) -> int:
@@ -84,6 +84,8 @@ class Window:
         self.order: Final = (planned.index, planned.windows)
         self.selection: Final = Selection(world, f"{planned.name}/{planned.windows}")
         self.hosts: Final = self.selection.hosts(planned.fault.selectors())
+        self._incarnations: Final = [host.incarnation for host in self.hosts]
+        self._stood_still: Final = not any(host.up and not host.paused for host in self.hosts)
         self.held_down = {host.instance for down in self.of(Down) for host in self.hit(down.nodes)}
         """The indexes of the hosts that the fault keeps down."""
         self.rules: Final = tuple(
@@ -93,6 +95,7 @@ class Window:
         )
         self.links: list[tuple[int, int, LinkRule]] | None = None
         """The affected links as (sender, receiver, rule); None until computed."""
+        self.processes_at_end: idle.Processes | None = None
         self.struck = False
         """Whether this ``power-loss`` fault has already cut the power."""
         self.disguises: Final[dict[int, Disguise]] = {}
@@ -158,7 +161,19 @@ class Window:
         if touched.covered:
             return idle.COVERED
         primitives = self.planned.primitives
-        return idle.reason(primitives[-1], touched.chances) if primitives else idle.NOT_ORDERED
+        if not primitives:
+            return idle.NOT_ORDERED
+        return idle.reason(primitives[-1], touched, self.processes_at_end or self.processes())
+
+    def processes(self) -> idle.Processes:
+        """The state of the selected nodes' processes from the start of the fault until now."""
+        hosts = self.hosts
+        has_booted = self._incarnations != [host.incarnation for host in hosts]
+        has_resumed = any(host.resumed_us > self.began_us for host in hosts)
+        if self._stood_still and not (has_booted or has_resumed):
+            return idle.Processes.PAUSED if any(host.up for host in hosts) else idle.Processes.DOWN
+        leads = any(getattr(host.node, "leader", "") == host.id for host in hosts)
+        return idle.Processes.LEADING if leads else idle.Processes.RUNNING
 
     def reseed(self) -> None:
         """Reseed the fault's random streams after ``World.reseed``."""

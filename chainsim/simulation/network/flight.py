@@ -132,7 +132,9 @@ def _loses(
     if rule.flapping is not None:
         return rule.flapping.is_down(now_us)
     if rule.mangler is not None:
-        if not rule.mangler.matches(message):
+        is_selected = rule.mangler.matches(message)
+        rule.touched.matches = max(rule.touched.matches, rule.mangler.seen)
+        if not is_selected:
             return False
         if not _happens(rule.mangler.chance, rule, identity, draws):
             return False

@@ -113,7 +113,7 @@ def test_fault_counts_its_effects(fault: Fault, touched: dict[str, int]) -> None
         (Clog(from_="c", **AT), "no message went over its lines"),
         (Mangle(from_="b", drop=True, **AT), "no message went over its lines"),
         (Mangle(type="commit", drop=True, **AT), "no message matched"),
-        (Mangle(nth=9, drop=True, **AT), "no message matched"),
+        (Mangle(nth=9, drop=True, **AT), "fewer than 9 messages matched"),
         (Link(from_="a", loss=1, **AT), "chance spared all messages"),
         (
             Flapping(from_="a", down=MS, up=SECOND, **AT),
