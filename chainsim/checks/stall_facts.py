@@ -13,7 +13,7 @@ from msgspec import Struct
 from consensus.types import NodeId, Sequence, View
 
 Nodes = tuple[NodeId, ...]
-TimerState = Literal["firing", "postponed", "pending", "fired", "cancelled", "lost"]
+TimerState = Literal["firing", "postponed", "renewed", "pending", "fired", "cancelled", "lost"]
 Trend = Literal["constant", "growing", "varying"]
 
 
@@ -50,13 +50,18 @@ class TimerFacts(Struct, frozen=True, kw_only=True):
 
     name: str
     state: TimerState
-    """The timer was recently set and has fired (firing), was only set again (postponed), or just
-    runs (pending). Otherwise it has fired, was cancelled, or was lost in a restart."""
+    """Recently, the timer has fired (firing); was only set again, in one view and height
+    (postponed) or in changing ones (renewed); or just ran (pending). Otherwise it has fired for the
+    last time, was cancelled, or was lost in a restart."""
     is_pending: bool
     at_us: int
     """When a running timer is due, or when any other ended."""
+    set_us: int | None
+    """When it was last set; None if that is unknown."""
     trigger: str = ""
-    """The event on which the timer was most often postponed, or on which it was cancelled."""
+    """The event on which the timer was most often set again, or on which it was cancelled."""
+    sender: NodeId = ""
+    """The sender of the message ``trigger``, if it was always the same."""
     lengths_us: tuple[int, ...] = ()
     """The shortest and longest recent length, or else the last one; empty if unknown."""
     trend: Trend = "constant"
@@ -81,10 +86,12 @@ class LastMessage(Struct, frozen=True):
 
     sender: NodeId
     at_us: int
-    to: Nodes
+    view: View
+    sequence: Sequence
     missed: Nodes
     """The receivers at which the message has not arrived."""
     content: str
+    """An abbreviation of its data."""
 
 
 class OngoingKind(Struct, frozen=True, kw_only=True):
@@ -100,13 +107,13 @@ class OngoingKind(Struct, frozen=True, kw_only=True):
     """The number of them on which the receiver sent anything."""
     is_repeated: bool
     """Whether most of these messages equal an earlier one on the same link."""
-    views: tuple[View, View]
-    """The lowest and the highest view with which they were labelled."""
     reactions: tuple[tuple[NodeId, tuple[str, ...]], ...]
     """For each working validator that received some: the usual kinds that it sent in response."""
     lapsed: tuple[tuple[NodeId, int | None], ...]
-    """If most working validators send the kind: the others, and when each was last seen to."""
-    last: LastMessage
+    """If most working validators repeat the kind or respond with it: the others, each with the
+    time at which it was last seen to send one."""
+    last: tuple[LastMessage, ...]
+    """The last message of each sender, the latest first."""
 
 
 class StoppedKind(Struct, frozen=True):
@@ -125,12 +132,13 @@ class Conflict(Struct, frozen=True):
 
 
 class RequestFacts(Struct, frozen=True):
-    """The path of the waiting request through an external protocol."""
+    """The path through an external protocol of the overdue request or, if no block was decided
+    recently, of all undecided requests."""
 
-    tokens: int
+    count: int
     submitted_to: Nodes
     carried_by: tuple[tuple[str, Nodes, int], ...] | None
-    """(kind, senders, last time) of messages with one of its tokens; None if none shows tokens."""
+    """(kind, senders, last time) of messages with their tokens; None if none shows any token."""
 
 
 class StallFacts(Struct, frozen=True, kw_only=True):

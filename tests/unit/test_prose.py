@@ -19,6 +19,9 @@ PACKAGES = ("results", "report", "checks")
 
 PARSERS = {
     "checks/conformance/specification.py:_rule": "the rule that heads the specification's answer",
+    "checks/liveness/facts/claims.py:last_claims": "the key of a protocol's claim",
+    "checks/liveness/facts/messages.py:carrying": "the tokens in a protocol's message",
+    "checks/liveness/facts/timers.py:_name": "the name of a protocol's timer",
     "checks/money/authority.py:_is_cosigned": "the column co_signers of the ledger's roles.csv",
     "checks/safety/claims.py:_report": "the key of a protocol's claim",
     "report/heat_map.py:_label_starts": "a time in the notation of scenarios",

@@ -65,4 +65,7 @@ def test_with_the_mempool_feature_each_request_is_decided_once(tmp_path: Path) -
 
 def test_stall_finding_suggests_the_mempool_feature_if_it_is_disabled(tmp_path: Path) -> None:
     [liveness] = (it for it in run(tmp_path, "leader").checks if not it.ok)
-    assert 'copies of earlier requests; see the feature "mempool"' in liveness.detail
+    stall = liveness.findings[0].stall
+    assert stall is not None
+    advice = stall.observations[-1].lines[-1]
+    assert 'copies of earlier requests; see the feature "mempool"' in advice

@@ -30,6 +30,9 @@ from consensus.events import Boot
 from consensus.external import NOTE, token_of
 from consensus.types import NodeId
 
+Requests = set[tuple[str, int]]
+"""Requests by party and number."""
+
 
 class Collector:
     """Keeps the faults, restarts and steps that the description of a stall needs."""
@@ -103,7 +106,15 @@ class Collector:
             loss_ppm=cluster.bounds.loss_ppm(wait.since_us),
             mostly_copies=cluster.requests.excess_copies > 0 and cluster.filled_us > recent_us,
         )
-        return partial(self._derive, state, wait, self._activity.snapshot())
+        is_passed_over = state.decided_us >= recent_us or wait.node in self._context.honest
+        waiting = [(wait.node, wait.number)] if is_passed_over else cluster.requests.all()
+        parties = self._context.clients
+        undecided = {
+            (parties[client], number)
+            for client, number in waiting
+            if client in parties and not cluster.requests.is_ordered(client, number)
+        }
+        return partial(self._derive, state, wait, undecided, self._activity.snapshot())
 
     def _nodes(self, wait: Wait) -> Iterator[NodeFacts]:
         for node, status in wait.statuses.items():
@@ -117,7 +128,9 @@ class Collector:
                     restarts_us=tuple(self._boots_us[node][1:]),
                 )
 
-    def _derive(self, state: StallFacts, wait: Wait, read: Callable[[], list[Step]]) -> StallFacts:
+    def _derive(
+        self, state: StallFacts, wait: Wait, requests: Requests, read: Callable[[], list[Step]]
+    ) -> StallFacts:
         steps, honest = read(), self._context.honest
         nodes, sync_us = [], 0
         for node in state.nodes:
@@ -144,25 +157,25 @@ class Collector:
             ongoing=tuple(traffic.ongoing(honest)),
             stopped=tuple(traffic.stopped(honest)),
             conflicts=conflicts(undecided),
-            request=self._request(wait, traffic),
+            request=self._request(wait, requests, traffic),
             delay_us=traffic.delay_us(),
             sync_us=sync_us,
         )
 
-    def _request(self, wait: Wait, traffic: Traffic) -> RequestFacts | None:
-        submissions, party = self._context.submissions, self._context.clients.get(wait.node)
-        if not (submissions and party and wait.number):
+    def _request(self, wait: Wait, requests: Requests, traffic: Traffic) -> RequestFacts | None:
+        submissions = self._context.submissions
+        if not (submissions and requests):
             return None
         own = [
             (node, token_of(batch.digest))
             for at_us, node, batch in submissions
             if at_us <= wait.now_us
-            and any((sent.sender, sent.number) == (party, wait.number) for sent in batch.requests)
+            and any((sent.sender, sent.number) in requests for sent in batch.requests)
         ]
         tokens = {token for _, token in own}
         shows_tokens = any(traffic.carrying({token_of(batch.digest) for *_, batch in submissions}))
         carriers = tuple(traffic.carrying(tokens)) if shows_tokens else None
-        return RequestFacts(len(tokens), tuple(sorted({node for node, _ in own})), carriers)
+        return RequestFacts(len(requests), tuple(sorted({node for node, _ in own})), carriers)
 
 
 def _milestones(steps: list[Step], event: str, from_us: int) -> dict[NodeId, list[tuple[int, str]]]:

@@ -8,9 +8,11 @@ from dataclasses import dataclass, field
 from statistics import median_low
 from typing import Final
 
+from msgspec import DecodeError, json
 from msgspec.structs import asdict
 
 from chainsim.checks.stall_facts import LastMessage, Nodes, OngoingKind, StoppedKind
+from chainsim.text.outline import cut, outline
 from chainsim.trace.activity import Step
 from consensus.effects import AwaitSync, Broadcast, Send, SetTimer, TimerKey
 from consensus.events import Receive, TimerFired
@@ -18,6 +20,8 @@ from consensus.external import LOOPBACK, TOKEN, Packet
 from consensus.messages import Message, Reply, Request
 from consensus.types import NodeId
 
+CONTENT_LENGTH: Final = 90
+LABELS: Final = ("epoch", "view", "sequence")
 RARE: Final = 20
 """A reaction to fewer than one in this many messages of a kind is left out."""
 
@@ -82,12 +86,20 @@ class Traffic:
 
     def ongoing(self, honest: Collection[NodeId]) -> Iterator[OngoingKind]:
         """Yield the kinds that honest validators sent recently, then those of Byzantine ones."""
+        responses = {
+            response
+            for flights in self._kinds.values()
+            for _, kinds in self._reactions([f for f in flights if f.at_us >= self._recent_us])
+            for response in kinds
+        }
         for is_byzantine in (False, True):
             for kind, flights in self._kinds.items():
                 own = [sent for sent in flights if (sent.sender not in honest) == is_byzantine]
                 if recent := [sent for sent in own if sent.at_us >= self._recent_us]:
-                    views = [sent.message.slot()[0] for sent in recent]
                     distinct = {(sent.to, sent.message.signing_bytes) for sent in recent}
+                    is_repeated = len(recent) > 2 * len(distinct)
+                    # A node may just have had no occasion to send any other kind.
+                    is_routine = not is_byzantine and (is_repeated or kind in responses)
                     yield OngoingKind(
                         kind=kind,
                         is_byzantine=is_byzantine,
@@ -95,11 +107,10 @@ class Traffic:
                         receivers=tuple(sorted({sent.to for sent in recent})),
                         count=len(recent),
                         answered=sum(bool(sent.reactions) for sent in recent),
-                        is_repeated=len(recent) > 2 * len(distinct),
-                        views=(min(views), max(views)),
+                        is_repeated=is_repeated,
                         reactions=self._reactions(recent),
-                        lapsed=() if is_byzantine else self._lapsed(own, recent),
-                        last=_last(recent, recent[-1].sender),
+                        lapsed=self._lapsed(own, recent) if is_routine else (),
+                        last=tuple(_last_of_each(recent)),
                     )
 
     def _reactions(self, flights: list[Flight]) -> tuple[tuple[NodeId, tuple[str, ...]], ...]:
@@ -125,8 +136,7 @@ class Traffic:
         for kind, flights in self._kinds.items():
             own = [sent for sent in flights if sent.sender in honest]
             if own and all(sent.at_us < self._recent_us for sent in own):
-                senders = dict.fromkeys(sent.sender for sent in reversed(own))
-                yield StoppedKind(kind, tuple(_last(own, sender) for sender in senders))
+                yield StoppedKind(kind, tuple(_last_of_each(own)))
 
     def delay_us(self) -> tuple[int, int] | None:
         """The median and the longest delay of recent messages; None if none has arrived."""
@@ -160,20 +170,24 @@ def _senders(flights: Iterable[Flight]) -> Nodes:
     return tuple(sorted({sent.sender for sent in flights}))
 
 
-def _last(flights: list[Flight], sender: NodeId) -> LastMessage:
-    own = [sent for sent in flights if sent.sender == sender]
-    last = own[-1]
-    copies = [sent for sent in own if sent.at_us == last.at_us]
-    to = {sent.to for sent in copies}
-    missed = to - {sent.to for sent in copies if sent.arrived_us is not None}
-    return LastMessage(
-        sender, last.at_us, tuple(sorted(to)), tuple(sorted(missed)), _content(last.message)
-    )
+def _last_of_each(flights: list[Flight]) -> Iterator[LastMessage]:
+    """Yield the last message of each sender, the latest first."""
+    for sender in dict.fromkeys(sent.sender for sent in reversed(flights)):
+        *_, last = own = [sent for sent in flights if sent.sender == sender]
+        copies = [sent for sent in own if sent.at_us == last.at_us]
+        missed = tuple(sorted({sent.to for sent in copies if sent.arrived_us is None}))
+        yield LastMessage(sender, last.at_us, *last.message.slot(), missed, _content(last.message))
 
 
 def _content(message: Message) -> str:
-    """A packet's data, or the numbers and flags of a message of a protocol in Python."""
-    if isinstance(message, Packet):
-        return message.text()
-    fields = [item for item in asdict(message).items() if item[0] != "epoch"]
-    return ", ".join(f"{key}: {value}" for key, value in fields if isinstance(value, int))
+    """An outline of a packet's data, or of the numbers and flags of any other message."""
+    if not isinstance(message, Packet):
+        fields = (item for item in asdict(message).items() if item[0] not in LABELS)
+        return outline({key: n for key, n in fields if isinstance(n, int)}, CONTENT_LENGTH)
+    try:
+        data = json.decode(message.data)
+    except (DecodeError, ValueError, RecursionError):  # such as a number that is out of range
+        return cut(message.text(), CONTENT_LENGTH)
+    if isinstance(data, dict):
+        data = {key: value for key, value in data.items() if value != message.KIND}
+    return outline(data, CONTENT_LENGTH)

@@ -12,9 +12,10 @@ from chainsim.checks.liveness.facts.messages import kind_of
 from chainsim.checks.stall_facts import TimerFacts, TimerState, Trend
 from chainsim.trace.activity import Step
 from consensus.common.submitter import BATCH, RESUBMIT
-from consensus.effects import AwaitSync, CancelTimer, SetTimer, TimerKey
+from consensus.effects import AwaitSync, Broadcast, CancelTimer, Send, SetTimer, TimerKey
 from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.external import LOOPBACK
+from consensus.messages import Message, Reply, Request
 
 HOST_TIMERS: Final = {
     BATCH: "a submission",
@@ -22,7 +23,11 @@ HOST_TIMERS: Final = {
     LOOPBACK: "its own message",
 }
 """The timers that chainsim sets on a protocol's behalf, and the event that each is to it."""
-NUMBER: Final = re.compile("[0-9]+")
+NUMBER: Final = re.compile("(?<![A-Za-z])[0-9]+")
+
+Trigger = tuple[str, str]
+"""The name of an event and, if it is a message, its sender."""
+NO_TRIGGER: Final = ("", "")
 
 
 @dataclass
@@ -30,30 +35,37 @@ class _Timer:
     """The history of the timers that share a name."""
 
     due_us: dict[TimerKey, int] = field(default_factory=dict)
-    last_length_us: int | None = None
+    set_us: int | None = None
+    last_length_us: int = 0
     recent_lengths_us: list[int] = field(default_factory=list)
-    recent_triggers: Counter[str] = field(default_factory=Counter)
+    recent_triggers: Counter[Trigger] = field(default_factory=Counter)
     has_fired_recently: bool = False
-    end: tuple[TimerState, int, str] = ("lost", 0, "")
+    end: tuple[TimerState, int, Trigger] = ("lost", 0, NO_TRIGGER)
     """The way in which the timer last ended, with the time and the trigger."""
 
-    def facts(self, name: str) -> TimerFacts:
+    def facts(self, name: str, slots: int) -> TimerFacts:
+        """``slots`` counts the views and heights of the validator's recent messages."""
         state, at_us, trigger = self.end
         lengths = self.recent_lengths_us
         if self.has_fired_recently and (self.due_us or lengths[1:]):
-            state, trigger = "firing", ""
+            state, trigger = "firing", NO_TRIGGER
         elif self.due_us and lengths[1:]:
-            state, trigger = "postponed", self.recent_triggers.most_common(1)[0][0]
+            state = "postponed" if slots <= 1 or len(lengths) > 2 * slots else "renewed"
+            (kind, sender), _ = self.recent_triggers.most_common(1)[0]
+            has_one_sender = sum(other == kind for other, _ in self.recent_triggers) == 1
+            trigger = kind, sender if has_one_sender and state == "postponed" else ""
         elif self.due_us:
-            state, trigger = "pending", ""
-        if not lengths and self.last_length_us is not None:
+            state, trigger = "pending", NO_TRIGGER
+        if not lengths and self.set_us is not None:
             lengths = [self.last_length_us]
         return TimerFacts(
             name=name,
             state=state,
             is_pending=bool(self.due_us),
             at_us=min(self.due_us.values(), default=at_us),
-            trigger=trigger,
+            set_us=self.set_us,
+            trigger=trigger[0],
+            sender=trigger[1],
             lengths_us=(min(lengths), max(lengths)) if lengths else (),
             trend=_trend(lengths),
         )
@@ -66,6 +78,7 @@ class Timers:
         self._recent_us: Final = recent_us
         self._timers: Final[dict[str, _Timer]] = defaultdict(_Timer)
         self._syncs: Final[dict[TimerKey, int]] = {}
+        self._slots: Final[set[tuple[int, int]]] = set()
         self.sync_us = 0
         """The longest recent wait for the disk."""
         for at_us, _, event, effects in steps:
@@ -75,6 +88,8 @@ class Timers:
                     self._syncs[effect.key] = at_us
                 elif isinstance(effect, SetTimer | CancelTimer) and effect.key not in HOST_TIMERS:
                     self._on_effect(at_us, event, effect)
+                elif isinstance(effect, Send | Broadcast) and at_us >= recent_us:
+                    self._on_send(effect.message)
 
     def facts(self, running: Mapping[TimerKey, int]) -> tuple[TimerFacts, ...]:
         """The facts of each timer. ``running`` adds those that were set before the first step."""
@@ -82,18 +97,22 @@ class Timers:
         for key, due_us in running.items():
             if key not in HOST_TIMERS and key not in self._syncs:
                 timers.setdefault(_name(key), _Timer({key: due_us}))
-        return tuple(timers[name].facts(name) for name in sorted(timers))
+        return tuple(timers[name].facts(name, len(self._slots)) for name in sorted(timers))
+
+    def _on_send(self, message: Message) -> None:
+        if not isinstance(message, Request | Reply):
+            self._slots.add(message.slot())
 
     def _on_event(self, at_us: int, event: Event) -> None:
         is_recent = at_us >= self._recent_us
         if isinstance(event, Boot):
             for timer in self._timers.values():
                 if timer.due_us:
-                    timer.due_us, timer.end = {}, ("lost", at_us, "")
+                    timer.due_us, timer.end = {}, ("lost", at_us, NO_TRIGGER)
         elif isinstance(event, TimerFired) and event.key in self._syncs:
             if is_recent:
                 self.sync_us = max(self.sync_us, at_us - self._syncs[event.key])
-        elif isinstance(event, TimerFired) and self._end(event.key, ("fired", at_us, "")):
+        elif isinstance(event, TimerFired) and self._end(event.key, ("fired", at_us, NO_TRIGGER)):
             self._timers[_name(event.key)].has_fired_recently = is_recent
 
     def _on_effect(self, at_us: int, event: Event, effect: SetTimer | CancelTimer) -> None:
@@ -102,11 +121,12 @@ class Timers:
             return
         timer = self._timers[_name(effect.key)]
         timer.due_us[effect.key], timer.last_length_us = at_us + effect.delay_us, effect.delay_us
+        timer.set_us = at_us
         if at_us >= self._recent_us:
             timer.recent_lengths_us.append(effect.delay_us)
             timer.recent_triggers[self._trigger(event)] += 1
 
-    def _end(self, key: TimerKey, end: tuple[TimerState, int, str]) -> bool:
+    def _end(self, key: TimerKey, end: tuple[TimerState, int, Trigger]) -> bool:
         """End the timer ``key``, and return whether it was running."""
         timer = self._timers.get(_name(key))
         if timer is None or timer.due_us.pop(key, None) is None:
@@ -114,14 +134,14 @@ class Timers:
         timer.end = end
         return True
 
-    def _trigger(self, event: Event) -> str:
+    def _trigger(self, event: Event) -> Trigger:
         if isinstance(event, Receive):
-            return f"{kind_of(event.message)} from {event.message.sender}"
+            return kind_of(event.message), event.message.sender
         if not isinstance(event, TimerFired):
-            return "its start" if isinstance(event, Boot) else "a change of a link"
+            return "its start" if isinstance(event, Boot) else "a change of a link", ""
         if event.key in self._syncs:
-            return "a disk sync"
-        return HOST_TIMERS.get(event.key, f"timer {_name(event.key)}")
+            return "a disk sync", ""
+        return HOST_TIMERS.get(event.key, f"timer {_name(event.key)}"), ""
 
 
 def _name(key: TimerKey) -> str:

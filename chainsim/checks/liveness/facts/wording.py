@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Hashable, Iterable, Iterator
-from itertools import chain
 from typing import Final, TypeVar
 
 from chainsim.checks.stall_facts import (
@@ -18,6 +16,7 @@ from chainsim.checks.stall_facts import (
 from chainsim.text.foreign import harmless
 from chainsim.text.moments import Clock
 from chainsim.text.names import names
+from chainsim.text.outline import cut
 from chainsim.text.quantities import percent, plural, seconds
 from consensus.types import NodeId
 from scenarios.rng import PPM
@@ -28,10 +27,8 @@ V = TypeVar("V")
 MAX_LINES: Final = 12
 """Maximum number of entries under one heading."""
 MAX_TIMES: Final = 3
-CONTENT_LENGTH: Final = 90
-VALUE_LENGTH: Final = 24
-QUOTED: Final = re.compile('"([^"]*)"')
-SEPARATOR: Final = re.compile("(,) ?")
+NOTE_LENGTH: Final = 140
+VALUE_LENGTH: Final = 40
 
 
 class Wording:
@@ -52,7 +49,7 @@ class Wording:
             f"Timers after {recent}": self._timers(),
             "Last claims": self._claims(),
             "Votes that differ": self._conflicts(),
-            "The waiting request": self._request(),
+            "Waiting requests": self._request(),
         }
         sections = (Section(title, _limited(list(lines))) for title, lines in parts.items())
         return tuple(section for section in sections if section.lines and facts.nodes)
@@ -76,31 +73,36 @@ class Wording:
         last = f"The last decision was height {facts.height} at {at(facts.decided_us)}"
         quorum = f"a quorum is {facts.quorum}, with {plural(len(facts.nodes), 'honest node')} up"
         yield f"{last if facts.height else 'Nothing was ever decided'}; {quorum}."
-        faults = _grouped(((f.behaviour or f.kind, f.nodes), self._period(f)) for f in facts.faults)
-        alike = _grouped(((kind, _latest(when)), nodes) for (kind, nodes), when in faults.items())
-        listed = (
-            f"{kind} ({names(chain(*groups)) or 'links'}) {when}"
-            for (kind, when), groups in alike.items()
-        )
-        yield f"Faults since {at(facts.from_us)}: {'; '.join(_limited(list(listed))) or 'none'}."
+        if ended := self._faults(fault for fault in facts.faults if fault.until_us is not None):
+            yield f"Faults that ended after {at(facts.from_us)}: {ended}."
+        active = self._faults(fault for fault in facts.faults if fault.until_us is None)
+        yield f"Active faults: {active or 'none'}."
         if restarts := _grouped((n.restarts_us, n.node) for n in facts.nodes if n.restarts_us):
             each = (f"{names(who)} at {_latest(map(at, when))}" for when, who in restarts.items())
             yield f"Restarts: {'; '.join(each)}."
         for acts in facts.acts:
             yield (
-                f"{acts.node} altered or replayed {plural(acts.count, 'message')} from "
-                f"{at(acts.first_us)} to {at(acts.last_us)}. The last: {_cut(acts.last)}"
+                f"{acts.node} committed {plural(acts.count, 'Byzantine act')} from "
+                f"{at(acts.first_us)} to {at(acts.last_us)}. Last: {cut(acts.last, NOTE_LENGTH)}"
             )
         if named := _grouped((n.leader, n.node) for n in facts.nodes if n.leader):
-            leaders = "; ".join(f"{leader} by {names(who)}" for leader, who in named.items())
+            leaders = "; ".join(
+                f"{leader} according to {names(who)}" for leader, who in named.items()
+            )
             elected = f"{names(facts.leaders) or 'no node'} became leader"
-            yield f"Last named as leader: {leaders}. After {at(facts.recent_us)}, {elected}."
+            yield f"The last leader is {leaders}. After {at(facts.recent_us)}, {elected}."
         if facts.observed_us > facts.from_us:
             yield f"Messages, timers and claims before {at(facts.observed_us)} were not kept."
 
-    def _period(self, fault: FaultPeriod) -> str:
-        end = "on" if fault.until_us is None else f"to {self._at(fault.until_us)}"
-        return f"from {self._at(fault.from_us)} {end}"
+    def _faults(self, faults: Iterable[FaultPeriod]) -> str:
+        listed = []
+        for kind, periods in _grouped((f.behaviour or f.kind, f) for f in faults).items():
+            nodes = names(sorted({node for period in periods for node in period.nodes}))
+            end_us = max(period.until_us or 0 for period in periods)
+            when = f"from {self._at(periods[0].from_us)}" + f" to {self._at(end_us)}" * bool(end_us)
+            count = f"{len(periods)} times" if periods[1:] else ""
+            listed.append(" ".join(filter(None, (kind, nodes and f"({nodes})", count, when))))
+        return "; ".join(listed)
 
     def _ongoing(self) -> Iterator[str]:
         facts = self._facts
@@ -113,13 +115,12 @@ class Wording:
             yield f"Byzantine {names(nodes)} also sent {', '.join(kinds)}."
 
     def _kind(self, kind: OngoingKind) -> Iterator[str]:
-        low, high = kind.views
-        terms = f"term {low}" if low == high else f"terms {low} to {high}"
-        senders = "Byzantine " * kind.is_byzantine + names(kind.senders)
-        to_all = all(node.node in (*kind.receivers, *kind.senders) for node in self._facts.nodes)
-        to = "" if to_all and kind.receivers[1:] else f" to {names(kind.receivers)}"
-        repeats = ", mostly repeats" * kind.is_repeated
-        yield f"{kind.kind}: {kind.count:,} from {senders}{to} ({terms}{repeats})."
+        # Senders that take turns have different labels as a matter of course.
+        senders = _senders(kind.last) if kind.is_repeated else names(kind.senders)
+        to_all = all(node.node in kind.receivers for node in self._facts.nodes)
+        to = "" if to_all else f" to {names(kind.receivers)}"
+        count = f"{kind.count:,}" + ", mostly repeats," * kind.is_repeated
+        yield f"{kind.kind}: {count} from {'Byzantine ' * kind.is_byzantine}{senders}{to}."
         if responses := sorted({name for _, kinds in kind.reactions for name in kinds}):
             others = names(node for node, kinds in kind.reactions if not kinds)
             yield f"Response: {', '.join(responses)}{f', but not by {others}' * bool(others)}."
@@ -127,9 +128,7 @@ class Wording:
             yield "None reached a running honest node."
         else:
             yield f"{kind.answered:,} got a response." if kind.answered else "No response."
-        content = _cut(kind.last.content, CONTENT_LENGTH + 1)
-        if len(content) <= CONTENT_LENGTH or (kind.is_repeated and not kind.senders[1:]):
-            yield f"Last: {content}"
+        yield f"Last from {kind.last[0].sender}: {kind.last[0].content}"
 
     def _stopped(self) -> Iterator[str]:
         from_us, earlier = self._facts.from_us, []
@@ -143,12 +142,11 @@ class Wording:
 
     def _ended(self, messages: list[LastMessage]) -> Iterator[str]:
         when = _span(self._at(messages[-1].at_us), self._at(messages[0].at_us))
-        yield f"last from {names(sorted(last.sender for last in messages))} at {when}"
+        yield f"last from {_senders(messages)} at {when}"
         for last in [last for last in messages if last.missed][:MAX_TIMES]:
             whose = f"{last.sender}'s" if messages[1:] else "it"
             yield f"{whose} never reached {names(last.missed)}"
-        if len(content := _cut(messages[0].content, CONTENT_LENGTH + 1)) <= CONTENT_LENGTH:
-            yield content
+        yield messages[0].content
 
     def _timers(self) -> Iterator[str]:
         facts = self._facts
@@ -156,7 +154,9 @@ class Wording:
             yield f"No timer is pending at {names(idle)}."
         timers = _grouped((t.name, (n.node, t)) for n in facts.nodes for t in n.timers)
         for name, owners in timers.items():
-            alike = _grouped(((t.state, t.trigger), (node, t)) for node, t in owners).values()
+            alike = _grouped(
+                ((t.state, t.trigger, t.sender), (node, t)) for node, t in owners
+            ).values()
             yield f"{name}: {'; '.join(self._timer(dict(group)) for group in alike)}."
         if facts.delay_us:
             median, longest = map(seconds, facts.delay_us)
@@ -169,11 +169,14 @@ class Wording:
         timers = list(group.values())
         times = sorted(timer.at_us for timer in timers)
         when, trigger = _span(self._at(times[0]), self._at(times[-1])), timers[0].trigger
+        trigger += timers[0].sender and f" from {timers[0].sender}"
+        last_set = f"was last set at {self._at(max(timer.set_us or 0 for timer in timers))}"
         state = {
             "firing": "keeps firing",
             "postponed": f"never fires, being set again on {trigger}",
+            "renewed": f"restarts with each new term or index, on {trigger}",
             "pending": f"is pending until {when}",
-            "fired": f"last fired at {when} and is not pending",
+            "fired": f"{last_set}, and has fired",
             "cancelled": f"was cancelled at {when} on {trigger} and is not pending",
             "lost": f"was not set again after the restart at {when}",
         }[timers[0].state]
@@ -190,28 +193,27 @@ class Wording:
         holders = _grouped((claim, n.node) for n in self._facts.nodes for claim in n.claims)
         groups = _grouped((tuple(nodes), claim) for claim, nodes in holders.items())
         for nodes in sorted(groups, key=lambda nodes: (-len(nodes), nodes)):
-            claims = (f"{_cut(key)}={_cut(value, VALUE_LENGTH)}" for key, value in groups[nodes])
+            claims = (
+                f"{cut(key, VALUE_LENGTH)}={cut(value, VALUE_LENGTH)}"
+                for key, value in groups[nodes]
+            )
             yield f"{names(nodes)}: {', '.join(claims)}"
 
     def _conflicts(self) -> Iterator[str]:
         for conflict in self._facts.conflicts:
-            sides = [f"{_cut(v, VALUE_LENGTH)} by {names(nodes)}" for v, nodes in conflict.values]
-            yield f"{_cut(conflict.key)}: {'; '.join(_limited(sides))}"
+            sides = [f"{cut(v, VALUE_LENGTH)} by {names(nodes)}" for v, nodes in conflict.values]
+            yield f"{cut(conflict.key, VALUE_LENGTH)}: {'; '.join(_limited(sides))}"
 
     def _request(self) -> Iterator[str]:
         if (request := self._facts.request) is None:
             return
-        if not request.tokens:
-            yield "It was not submitted to any node."
-        else:
-            tokens = plural(request.tokens, "token")
-            line = f"It was submitted to {names(request.submitted_to)}, as {tokens}."
-            carriers = "; ".join(
-                f"{kind} from {names(nodes)} (last at {self._at(last_us)})"
-                for kind, nodes, last_us in request.carried_by or ()
-            )
-            is_known = request.carried_by is not None
-            yield line + f" It appeared in {carriers or 'no message'}." * is_known
+        subject = "The request was" if request.count == 1 else f"{request.count:,} requests were"
+        carriers = "; ".join(
+            f"{kind} from {names(nodes)} (last at {self._at(last_us)})"
+            for kind, nodes, last_us in request.carried_by or ()
+        )
+        seen = "" if request.carried_by is None else f", and appeared in {carriers or 'no message'}"
+        yield f"{subject} submitted to {names(request.submitted_to) or 'no node'}{seen}."
         if self._facts.mostly_copies:
             yield (
                 'Most blocks held copies of earlier requests; see the feature "mempool" of the '
@@ -241,7 +243,11 @@ def _span(low: str, high: str) -> str:
     return " to ".join(dict.fromkeys((low, high)))
 
 
-def _cut(data: str, length: int = CONTENT_LENGTH) -> str:
-    """Shorten JSON for display: without quotes around words, and with spaces to wrap at."""
-    data = SEPARATOR.sub(r"\1 ", QUOTED.sub(lambda match: match[1] or '""', data))
-    return data if len(data) <= length else data[: length - 1] + "…"
+def _senders(messages: Iterable[LastMessage]) -> str:
+    """Name the senders, with the term and index of their last messages where they have any."""
+    slots = _grouped(((last.view, last.sequence), last.sender) for last in messages)
+    listed = [
+        names(sorted(nodes)) + f" (term {view}, index {sequence})" * bool(view or sequence)
+        for (view, sequence), nodes in slots.items()
+    ]
+    return ", ".join(_limited(listed))
