@@ -14,10 +14,10 @@ WORD_LENGTH: Final = 24
 
 def outline(value: object, length: int) -> str:
     """Format ``value`` in at most ``length`` characters, as in ``{view: 3, votes: [4 items]}``."""
-    for depth in range(MAX_DEPTH, 0, -1):
+    for depth in range(MAX_DEPTH, 1, -1):
         if len(text := _to_depth(value, depth)) <= length:
-            break
-    return cut(text, length)
+            return text
+    return cut(_to_depth(value, 1), length)
 
 
 def cut(text: str, length: int) -> str:

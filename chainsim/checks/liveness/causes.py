@@ -79,6 +79,9 @@ class Cause(NamedTuple):
 UNKNOWN: Final = Cause(
     "unknown", "no fault or delay explains it, so suspect the protocol or its settings"
 )
+NOT_A_FAULT: Final = Cause(
+    "unknown", "A stable quorum had time to recover, so suspect the protocol or its settings"
+)
 
 
 class Causes:
@@ -338,17 +341,18 @@ class OpaqueCauses(Causes):
         is_raft = self._context.protocol is declaration_of("raft")
         if is_raft and not wait.is_overdue:
             return super().likely(wait)
+        unknown = NOT_A_FAULT if wait.is_overdue else UNKNOWN
         if wait.node in self._context.honest:
-            return UNKNOWN
+            return unknown
         cause = self._no_quorum(wait)
         if wait.node and not self._connectivity.is_reachable(wait.node):
             cause = cause or self._cut_off(wait)
-        return cause or (self._short_timeout(wait) if is_raft else None) or UNKNOWN
+        return cause or (self._short_timeout(wait) if is_raft else None) or unknown
 
     def sentence(self, cause: Cause) -> str:
         if cause is UNKNOWN:
             return "No cause is named, because chainsim can't see inside this protocol."
-        return super().sentence(cause)
+        return f"{cause.clause}." if cause is NOT_A_FAULT else super().sentence(cause)
 
 
 class RoundCauses(Causes):

@@ -17,7 +17,7 @@ from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.external import LOOPBACK
 from consensus.messages import Message, Reply, Request
 
-HOST_TIMERS: Final = {
+HOST_TIMERS: Final[dict[TimerKey, str]] = {
     BATCH: "a submission",
     RESUBMIT: "a submission",
     LOOPBACK: "its own message",
