@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from io import StringIO
@@ -138,6 +139,17 @@ def test_a_starved_request_is_traced_while_others_are_decided(run: Run) -> None:
 def test_a_fault_that_removes_the_quorum_is_named_as_the_cause(run: Run) -> None:
     stall = stall_of(run("none", 'faults=[{kind="crash", nodes=["v0", "v1"], at="1s"}]'))
     assert (stall.cause, stall.setting, stall.facts) == ("validators-down", "faults[0]", None)
+
+
+def test_a_sweep_prints_the_facts_of_its_first_stall(tmp_path: Path) -> None:
+    (tmp_path / "child.py").write_text(CHILD, "utf-8")
+    (tmp_path / "facts.toml").write_text(SCENARIO, "utf-8")
+    child = shlex.join([sys.executable, "-S", str(tmp_path / "child.py"), "deaf"])
+    command = [sys.executable, "-m", "chainsim", "explore", str(tmp_path / "facts.toml")]
+    command += ["--exec", child, "--seeds=1", "--jobs=1", "--no-shrink", f"--out={tmp_path}"]
+    output = subprocess.run(command, capture_output=True, text=True, check=False).stdout
+    assert "Facts about seed 0" in output
+    assert "poll: at v1, v2, v3 it keeps firing" in output
 
 
 def test_the_facts_say_when_early_steps_were_not_kept(

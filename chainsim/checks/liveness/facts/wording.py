@@ -81,10 +81,8 @@ class Wording:
             each = (f"{names(who)} at {_latest(map(at, when))}" for when, who in restarts.items())
             yield f"Restarts: {'; '.join(each)}."
         for acts in facts.acts:
-            yield (
-                f"{acts.node} committed {plural(acts.count, 'Byzantine act')} from "
-                f"{at(acts.first_us)} to {at(acts.last_us)}. Last: {cut(acts.last, NOTE_LENGTH)}"
-            )
+            when, count = _span(at(acts.first_us), at(acts.last_us)), plural(acts.count, "act")
+            yield f'{acts.node}: {count} at {when}, last "{cut(acts.last, NOTE_LENGTH)}".'
         if named := _grouped((n.leader, n.node) for n in facts.nodes if n.leader):
             leaders = "; ".join(
                 f"{leader} according to {names(who)}" for leader, who in named.items()
