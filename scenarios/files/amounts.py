@@ -20,7 +20,15 @@ from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
 from scenarios.files.formats import plain_sign, stray_symbol
-from scenarios.files.money_words import MINOR, MONEY, MoneyUnit, is_unit, titles, unit_of
+from scenarios.files.money_words import (
+    MINOR,
+    MONEY,
+    MoneyUnit,
+    is_unit,
+    suggested_scale,
+    titles,
+    unit_of,
+)
 from scenarios.files.number_formats import are_alike, format_text, format_unit, has_debits
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, Column, Entry, Record, Table
@@ -362,8 +370,8 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
             cause = f'"{header}" may mean crores or credits, and is taken for crores'
             options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
         if not is_clear:
-            text = f'the unit in "{header}" is unclear; if the amounts have no scale'
-            raise OptionNeeded(text, units={key: "ones"})
+            text = f'the unit in "{header}" is unclear; name the scale ("ones" for no scale)'
+            raise OptionNeeded(text, units={key: suggested_scale(header, "ones")})
         return [_parsed(unit)]
     named = [it for it in options.units[key].split() if it not in options.decimals]
     factors = [it for it in named if re.fullmatch("[1-9][0-9]{0,12}", it)]  # one bond's face value

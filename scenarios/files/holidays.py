@@ -14,7 +14,7 @@ from scenarios.files import regions, table
 from scenarios.files.formats import AmbiguousOrder, Dates, Unclear
 from scenarios.files.header import Column, Header, find
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.records import Record, Table
+from scenarios.files.records import SECTION, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import Cell, FileError, Remedy, Sheet, same, words
 from scenarios.files.unused import account_for
@@ -69,6 +69,9 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
         _doubt_flag(found, index, options)
 
     def days_of(record: Record) -> Days:
+        if "date" not in record.cells and record.at(0) and not any(record.row[1:]):
+            text = "the date is missing; if this is a heading, select its rows with where = "
+            raise FileError(text + inline({SECTION: record.at(0)}), record.line)
         first = found.date(record.required("date"))
         last = found.date(record.cells["until"]) if "until" in record.cells else first
         return list(span(first, last, record.line))

@@ -104,6 +104,8 @@ class Titles(msgspec.Struct):
     currencies: dict[tuple[str, ...], Row] = {}
     unclear: Row | None = None
     """A title row that names a scale, such as millions, which may not apply to the table."""
+    multiple: Row | None = None
+    """A row whose scale follows a possible factor, as in "tens of millions"."""
     unknown: Row | None = None
     """A row that gives the amounts an unknown unit, such as "in millions of pesos"."""
     unreadable: Row | None = None
@@ -123,6 +125,7 @@ _UNKNOWN_SCALE: Final = re.compile(
     r"^\(w\)$|\((?=[Cio]*w)[wCio]{2,}\)|iwo?C|iC?w$|^w{1,2}o?C$|^Cw$"
 )
 """Matches unknown words where a unit stands, as in "(dalam jutaan)", "in tkr" or "EUR tys."."""
+_MULTIPLE: Final = re.compile(r"(?:[i(]C?w{1,2}o?|^wo|No)S")
 _AMOUNTS: Final = ("amounts", "figures", "values", "beträge", "montants")
 _FILLERS: Final = ("are", "stated", "expressed", "shown", "us", "pak", "pakistani")
 _NO_UNITS: Final = ("face", "nominal", "par", "brackets", "parentheses", "bold", "the", "this")
@@ -139,15 +142,9 @@ def titles(rows: tuple[Row, ...]) -> Titles:
     found = Titles()
     for row in rows:
         text = unicodedata.normalize("NFKC", row.text)
-        text = _THOUSANDS.sub(lambda it: it[1] + " 000" * it[2].count("000"), text)
-        written = _TOKEN.findall(_DATE.sub(" the ", text))
-        tokens = [
-            part
-            for it in written
-            if it.lower() not in _FILLERS
-            for part in _JOINED.get(it.lower(), (it,))
-        ]
-        letters = "".join(map(_letter, tokens))
+        tokens, letters = _classified(text)
+        if _MULTIPLE.search(letters):
+            found.multiple = row
         if re.search(
             r"[i(]C?[Nn]S|ioC?N|iC?[Ss]C?\)?n|\?", letters
         ):  # "in 100 million", a footnote
@@ -179,6 +176,27 @@ def titles(rows: tuple[Row, ...]) -> Titles:
             elif letter == "S":
                 found.unclear = row
     return found
+
+
+def suggested_scale(text: str, default: str) -> str:
+    """The scale that a text seems to name, with its factor: "100 million". It is "?" if the factor
+    isn't understood, and ``default`` if the text names no scale."""
+    tokens, letters = _classified(text)
+    phrase = re.search(r"(?:[Nn]o?C?)*S(?:o?S)*(?:C?i?N)?|[Nn]s|ioC?N[Ss]*", letters)
+    if phrase is None:
+        return default
+    named = (tokens[n].lower() for n in range(*phrase.span()) if letters[n] in "NnSs")
+    scale = re.sub(r"^1 |[.,'](?=000)|(?<=0)s", "", " ".join(named))
+    has_unknown_factor = phrase[0][0] == "S" and _MULTIPLE.search(letters)
+    return scale if is_unit(scale) and not has_unknown_factor else "?"
+
+
+def _classified(text: str) -> tuple[list[str], str]:
+    """A title's words, and the letter of each."""
+    text = _THOUSANDS.sub(lambda it: it[1] + " 000" * it[2].count("000"), text)
+    written = (it for it in _TOKEN.findall(_DATE.sub(" the ", text)) if it.lower() not in _FILLERS)
+    tokens = [part for it in written for part in _JOINED.get(it.lower(), (it,))]
+    return tokens, "".join(map(_letter, tokens))
 
 
 def _letter(token: str) -> str:

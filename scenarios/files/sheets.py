@@ -9,7 +9,7 @@ import csv
 import datetime
 import re
 import unicodedata
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from decimal import Decimal
 from enum import StrEnum
 from functools import lru_cache
@@ -137,12 +137,14 @@ def file_bytes(path: Path, times: int = 1) -> bytes:
         ) from None
 
 
-def sheets(data: bytes, encoding: str | None = None, size: int = 1) -> list[Sheet]:
+def sheets(
+    data: bytes, encoding: str | None = None, size: int = 1, warn: Callable[..., None] | None = None
+) -> list[Sheet]:
     """Parse a file into one candidate table per worksheet or separator. ``size`` multiplies the
     limits on a text file's rows and cells. Raises ``FileError``."""
     if data.startswith(WORKBOOK):
         return _workbook(data)
-    text = decoded(data, encoding)
+    text = decoded(data, encoding, warn)
     if text.lstrip()[:14].lower().startswith(("<!doctype", "<html", "<table", "<?xml")):
         raise FileError(
             "the file is a web page or XML; save it as CSV or as a workbook", remedy=Remedy.STATED
@@ -167,22 +169,38 @@ def unicode_text(data: bytes) -> str:
     return _decoded_as(data, _by_mark(data) or _by_zeros(data) or "utf-8")
 
 
-def decoded(data: bytes, encoding: str | None = None) -> str:
-    """Decode text, detecting its encoding if necessary. Raises ``FileError`` on failure."""
+def decoded(
+    data: bytes, encoding: str | None = None, warn: Callable[..., None] | None = None
+) -> str:
+    """Decode text, and ``warn`` if its encoding is an ambiguous guess. Raises ``FileError``."""
     known = _by_mark(data) or encoding or _by_zeros(data)
     if known:
         return _decoded_as(data, known)
     try:
         return data.decode("utf-8")
     except UnicodeDecodeError:
-        pass
-    text = _guessed(data)
-    if text is None:
+        pages = _guessed(data)
+    if not pages:
         raise FileError(
             'the file\'s encoding is unknown; set one, like encoding = "cp1252"',
             remedy=Remedy.STATED,
         )
-    return text
+    if warn:
+        _doubt_encoding(data, pages, warn)
+    return data.decode(pages[0])
+
+
+def _doubt_encoding(data: bytes, pages: list[str], warn: Callable[..., None]) -> None:
+    """Warn of the first word that another of the code ``pages`` spells differently."""
+    text = data.decode(pages[0])
+    for rival in (it for it in pages if data.decode(it, "replace") != text):
+        for word in re.finditer(rb"[^\s,;]+", data):
+            own, other = (word[0].decode(it, "replace") for it in (pages[0], rival))
+            if own != other and "\ufffd" not in other:
+                cause = f'the encoding is guessed as {pages[0]}, which gives "{own[:40]}"'
+                question = f'for "{other[:40]}", set encoding = "{rival}"; if the guess is right'
+                warn(cause, question, data.count(b"\n", 0, word.start()) + 1, encoding=pages[0])
+                return
 
 
 _LATIN: Final = ("cp1252", "cp1250", "cp1254", "mac_roman")
@@ -190,8 +208,8 @@ _LATIN: Final = ("cp1252", "cp1250", "cp1254", "mac_roman")
 _FOREIGN: Final = re.compile(rb"[\x80-\xff]+")
 
 
-def _guessed(data: bytes) -> str | None:
-    """Decode text with the most likely legacy code page; None if none fits.
+def _guessed(data: bytes) -> list[str]:
+    """The legacy code pages that may fit a text, the most likely one first.
 
     Statistical detection is unreliable on short files, and a multi-byte guess may swallow a
     separator. Latin code pages are therefore preferred when most non-ASCII bytes are isolated.
@@ -208,9 +226,8 @@ def _guessed(data: bytes) -> str | None:
         if best is not None and not best.coherence:  # no language was detected
             best = next((one for one in latin if _LATIN[0] in one.could_be_from_charset), best)
         if best is not None:
-            return str(best)
-    best = from_bytes(data).best()
-    return None if best is None else str(best)
+            return sorted(pages, key=lambda it: data.decode(it, "replace") != str(best))
+    return [it.encoding for it in from_bytes(data)]
 
 
 def _by_mark(data: bytes) -> str:

@@ -268,11 +268,11 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     if data.startswith(WORKBOOK) and options.encoding:
         raise FileError("the option encoding has no effect on a workbook", remedy=Remedy.OPTION)
     if use == "calendar" and not data.startswith(WORKBOOK):
-        text = decoded(data, options.encoding)
+        text = decoded(data, options.encoding, options.warn)
         if text.lstrip().lower().startswith(ICALENDAR) or "\nBEGIN:VEVENT" in text:
             return lambda it: of_days(from_icalendar(text, it))
     options.refuse_others("this kind of table", *OPTIONS[use])
-    found = sheets(data, options.encoding, size)
+    found = sheets(data, options.encoding, size, options.warn)
     if skipped.last_start > (end := max((it.rows[-1].line for it in found if it.rows), default=0)):
         raise FileError(f"skip names a line beyond the last line, {end}", remedy=Remedy.OPTION)
     sample = cache(lambda: list(map(sampled, found)))

@@ -32,7 +32,7 @@ from scenarios.files.sheets import (
     words,
 )
 from scenarios.files.summary import listed
-from scenarios.files.totals import doubt_parts, question_sum, without_totals
+from scenarios.files.totals import doubt_double_counting, question_sum, without_totals
 
 MAX_REMARK: Final = 5_000
 """The maximum length of a title or note."""
@@ -40,6 +40,7 @@ MAX_AREA: Final = 10_000_000
 """The limit on rows times unread columns, which a small file with one long row can exceed."""
 
 _NOTE: Final = re.compile(r"(sources?|notes?) ?:.*|(\*|# )\D*", re.IGNORECASE)
+_YEAR: Final = re.compile(r"\b\d{4}\b")
 
 
 def read(header: Header, columns: tuple[Column, ...], options: Reading, size: int = 1) -> Table:
@@ -80,16 +81,17 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
             record.refuse_uncalculated(index)
     has_totals = len(records) < len(found.records) or "total" in options.lines.values()
     kept = {it.line for it in records}
-    left_out = [it for it in found.records if it.line not in kept]
-    left_out += [it for it in skipped if str(it.line) in options.lines]
+    totals = [it for it in found.records if it.line not in kept]
+    totals += [it for it in skipped if options.lines.get(str(it.line)) == "total"]
+    skipped = [it for it in skipped if options.lines.get(str(it.line)) != "total"]
     found = replace(found, records=tuple(records))
-    records = _selected(records, names, options)
+    records = _selected(records, header, options)
     if any(it.summed for it in columns):
-        doubt_parts(found, left_out, header, {it.line for it in records}, options)
+        if has_totals or not question_sum(found, records, options):
+            lines = {it.line for it in records}
+            doubt_double_counting(found, totals, skipped, lines, header, options)
         if options.skip:
             options.summary.note(f"left out by the options: line {listed(options.skip)}")
-    if not has_totals:
-        question_sum(replace(found, records=tuple(records)), columns, options)
     filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)
     unread = {n: names[n] for n in sorted(filled) if n not in places}
@@ -163,15 +165,17 @@ def _records(
     return records
 
 
-def _selected(records: list[Record], names: list[str], options: Reading) -> list[Record]:
+def _selected(records: list[Record], header: Header, options: Reading) -> list[Record]:
     """The records that ``where`` selects. Raises ``FileError`` if there are none."""
+    names = header.names
     for name, value in options.where.items():
         like = [n for n, it in enumerate(names) if it == name]
         like += [n for n, it in enumerate(names) if same(it, name)]
         if not like and name != SECTION:
             text = f'where names the unknown column "{name}"{did_you_mean(name, names)}'
             raise FileError(text, remedy=Remedy.OPTION)
-        cells = [it.at(like[0]) if like else it.section for it in records]
+        shown = _shown_ids(header, like[0], value) if like else {}
+        cells = [shown.get(it.line, it.at(like[0])) if like else it.section for it in records]
         labels = [cell for cell in cells if cell]
         repeats = options.blanks == "repeat"
         if not options.blanks and cells[0] and len(set(labels)) == len(labels) < len(cells):
@@ -182,13 +186,21 @@ def _selected(records: list[Record], names: list[str], options: Reading) -> list
         present = set(map(folded, set(cells)))
         wanted = [value] if folded(value) in present else value.split("|")
         for absent in (it for it in wanted if folded(it) not in present):
-            text = f'no row has {name} = "{absent}"{did_you_mean(absent, cells)}'
+            text = f'no row has {name} = "{absent}"{did_you_mean(absent, labels)}'
+            text += "" if like or labels else "; the lines that are read include no heading"
             raise FileError(text, remedy=Remedy.OPTION)
         chosen = {it for it in set(cells) if folded(it) in map(folded, wanted)}
         kept = [record for record, cell in zip(records, cells, strict=True) if cell in chosen]
         options.summary.note(f'{len(kept):,} of {len(records):,} rows have {name} = "{value}"')
         records = kept
     return records
+
+
+def _shown_ids(header: Header, index: int, value: str) -> dict[int, str]:
+    """By line, the cells of a workbook's column that are shown as a choice in ``value``."""
+    wanted, rows = folded(value).split("|"), (it for it in header.sheet.rows if it.formats)
+    cells = (it for row in rows for it in _record(row, {index: ("id", "")}).cells.values())
+    return {it.line: it.text for it in cells if folded(it.text) in wanted}
 
 
 def _refuse_split(row: Row, numbers: Iterable[Entry]) -> None:
@@ -268,4 +280,6 @@ def _is_note(row: Row, options: Reading, *, needs_several: bool) -> bool:
         return False  # a record without its amount
     number = written(filled[0])
     is_heading = number is None or bool(re.search(r"(?i)day|week|month|year|[a-z]{2}\d", filled[0]))
+    if SECTION in options.where and not needs_several:  # a calendar's row may be a date alone
+        return bool(_NOTE.fullmatch(filled[0])) or not re.search(r"\d", _YEAR.sub("", filled[0]))
     return bool(_NOTE.fullmatch(filled[0])) or (needs_several and is_heading)

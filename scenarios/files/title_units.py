@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import Final
 
-from scenarios.files.money_words import MONEY, is_unit, titles
+from scenarios.files.money_words import MONEY, is_unit, suggested_scale, titles
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import Table
 from scenarios.files.sheets import FileError, Remedy, Row, words
@@ -21,12 +21,16 @@ def title_scale(found: Table, key: str, options: Reading) -> int | None:
     rows = list(told.scales.values())
     if len(rows) > 1:
         text = f'both "{rows[0].text}" and "{rows[1].text}" may give the unit'
-        remedy = {key: str(next(iter(told.scales)) or "minor")}
+        remedy = {key: suggested_scale(rows[0].text, str(next(iter(told.scales)) or "minor"))}
         raise OptionNeeded(f"{text}; for the first", rows[1].line, units=remedy)
-    if told.unclear is not None:
-        text = f'"{told.unclear.text[:80]}" may give the unit'
-        text += '; if it is millions ("ones" for no scale)'
-        raise OptionNeeded(text, told.unclear.line, units={key: "million"})
+    if row := told.unclear or told.multiple:
+        cause = f'"{row.text[:80]}" may give the unit'
+        question = 'name the scale with any factor in digits ("ones" for no scale)'
+        remedy = {key: suggested_scale(row.text, "million")}
+        if told.unclear:
+            raise OptionNeeded(f"{cause}; {question}", row.line, units=remedy)
+        cause += ", but the word or number before its scale is not applied"
+        options.warn(cause, f"to {question}", row.line, units=remedy)
     if (row := told.unreadable) and not rows:
         doubt_titles([row], key, options.doubt_unit if options.has_strict_units else options.warn)
     elif not rows and key not in options.units:
@@ -45,6 +49,7 @@ def doubt_titles(rows: Sequence[Row], key: str, report: Callable[..., None]) -> 
         texts, verb = listed((f'"{it.text[:80]}"' for it in rows), 4), "are" if rows[1:] else "is"
         cause = f"{texts} {verb} not understood, and may give a scale for units.{key}"
         example, usual = ("us", "ms") if key == "latency" else ("million", "ones")
+        example = next(filter(is_unit, (suggested_scale(it.text, "") for it in rows)), example)
         question = f'name the scale, like "{example}"; if there is none'
         report(cause, question, rows[0].line, units={key: usual})
 

@@ -2,18 +2,19 @@
 
 A label such as "Total" only makes a row a candidate. A candidate that fills the columns of a record
 is a record. Any other must equal the sum of its rows, or the file is refused. A first or last row
-that equals the sum of all others is a question, whatever its label.
+that equals the sum of all others is a question, whatever its label; any other row that equals the
+sum of its group is a warning.
 """
 
 from __future__ import annotations
 
 import re
 from bisect import bisect, bisect_left
-from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from decimal import Decimal
 from functools import partial
-from itertools import accumulate, starmap
+from itertools import accumulate, compress, product
 from typing import Final, Literal
 
 from scenarios.errors import quoted
@@ -36,15 +37,18 @@ _LABEL: Final = re.compile(rf"(?i)(?<![\w/-])({_SUM}|average|mean|cut.off)(?![\w
 _IN_TOTALS_TOO: Final = ("amount", "asset", "isin", "currency", "unit")
 """The fields that total rows fill too, and that therefore can't distinguish them from records."""
 _PARTIES: Final = ("owner", "account", "dealer", "from")
+_GROUPING: Final = ("asset", "isin", "currency", "custodian")
+_MAX_PASSES: Final = 5
+"""The limit on searches for subtotals; each one rules out the coincidences of the one before."""
 _ANSWERS: Final = 'if it is no total, answer "record"; to leave it out'
+
+_Value = Callable[[Record], Decimal | None]
 
 
 class _Sums:
     """The sums of groups of rows, between ``bounds``: the lines of headings and totals."""
 
-    def __init__(
-        self, rows: list[Record], bounds: list[int], value: Callable[[Record], Decimal | None]
-    ) -> None:
+    def __init__(self, rows: list[Record], bounds: list[int], value: _Value) -> None:
         self._rows, self._lines = rows, [it.line for it in rows]
         self._ends, self.value = sorted(bounds), value
         values = list(map(value, rows))
@@ -68,15 +72,47 @@ class _Sums:
         ends = (self._by_sum.get(self._sums[here] + it) for it in (-total, total))
         return next((sorted((here, it)) for it in ends if it is not None), [])
 
-    def outside(self, totals: Iterable[Record]) -> list[int]:
-        """The lines below the first of ``totals`` that none of them includes. A total without an
-        exact group includes the rows above it or, at the top, all rows."""
-        included, first = bytearray(len(self._rows)), len(self._rows)
+    def included(self, totals: Iterable[Record]) -> set[int]:
+        """The lines that ``totals`` include. A total without an exact group includes the rows above
+        it or, at the top, all rows."""
+        included = bytearray(len(self._rows))
         for total in totals:
             start, end = self._group(total) or (0, bisect(self._lines, total.line) or len(included))
             included[start:end] = b"\1" * (end - start)
-            first = min(first, bisect(self._lines, total.line))
-        return [it for n, it in enumerate(self._lines) if n >= first and not included[n]]
+        return set(compress(self._lines, included))
+
+    def subtotals(
+        self, verified: set[int], options: Reading, passes: int = _MAX_PASSES
+    ) -> list[int]:
+        """The lines that may be totals in any language. The ``verified`` lines are records."""
+        if "time" in self._rows[0].cells:
+            return []
+        sizes = self._group_sizes(verified)
+        lines = _unlike_records(sizes, self._rows, options)
+        if passes > 1 and (coincidences := sizes.keys() - lines):
+            return self.subtotals(verified | coincidences, options, passes - 1)
+        return lines if any(sizes[it] > 1 for it in lines) else []
+
+    def _group_sizes(self, records: set[int]) -> dict[int, int]:
+        """Map each line that equals the sum of the rows above it, back to a bound or to another
+        such line, to the number of these rows. Lines in ``records`` are never sums."""
+        sums, starts, bounds = [Decimal(0)], list[int](), set(self._bounds)
+        sizes, repeats = dict[int, int](), list[tuple[int, int]]()
+        for index, (line, value) in enumerate(zip(self._lines, self._values, strict=True)):
+            end = len(sums) - 1
+            if index in bounds or self._lines[index - 1] in sizes:
+                starts.append(end)
+            near = bisect_left(starts, sums[end] - value, key=sums.__getitem__)
+            for start in () if line in records else starts[max(0, near - 1) : near + 1]:
+                if _agrees(value, sums[end] - sums[start], end - start):
+                    sizes[line] = end - start
+            size = sizes.get(line, 0)
+            if size < 2:  # a row that repeats one other row is a record if a later sum includes it
+                sums.append(sums[end] + value)
+                repeats += [(end, line)] * size
+            while size > 1 and repeats and repeats[-1][0] >= end - size:
+                del sizes[repeats.pop()[1]]
+        return sizes
 
     def rows_of(self, record: Record) -> int:
         """The size of a group of rows whose sum equals ``record``'s amount; 0 if there is none."""
@@ -103,6 +139,28 @@ class _Sums:
         index = max(1, bisect_left(self._bounds, here))
         spans = (self._bounds[index - 1 : index + 1], (0, len(self._rows)))
         return [(self._sums[last] - self._sums[first], last - first) for first, last in spans]
+
+    def difference(self, record: Record) -> tuple[Decimal, Decimal, int]:
+        """A non-zero total, and the sum and row count of the group that is closest in ratio."""
+        total = self.value(record) or Decimal(0)
+        groups = self.nearest(record)
+        return total, *min(groups, key=lambda it: abs(it[0] - total) / (abs(it[0]) + abs(total)))
+
+
+def _rounding(total: Decimal, count: int) -> Decimal:
+    """The largest error of ``count`` numbers that are rounded like ``total``."""
+    return count * Decimal(1).scaleb(int(total.as_tuple().exponent)) / 2
+
+
+def _agrees(total: Decimal, expected: Decimal, count: int) -> bool:
+    """Whether ``total`` is the sum of ``count`` rows, apart from rounding of at most 0.1 %."""
+    error = abs(total - expected)
+    return total > 0 and 1000 * error <= total and error <= _rounding(total, count + 1)
+
+
+def _mismatch(total: Decimal, expected: Decimal) -> str:
+    text = f"is {total:,f} where its rows add up to {expected:,f}"
+    return f"{text}, a difference of {total - expected:+,f}"
 
 
 def without_totals(
@@ -137,8 +195,7 @@ def without_totals(
     rows = [it for it in found.records if it.line not in labels]
     others = [it for it in skipped if _label(it, key, options) is None]
     bounds = [*notes, *labels, *{it.line for it in skipped} - {it.line for it in others}]
-    with_skipped = [sorted((*rows, *others), key=lambda it: it.line)] if others else []
-    ledgers = [_Sums(it, bounds, value) for it in (rows, *with_skipped)]
+    ledgers = _ledgers(rows, others, bounds, value)
     usual = [n for n in range(len(peers[0].row)) if all(it.at(n) for it in peers)]
     verdicts = {
         it.line: _judged(it, labels[it.line], usual, ledgers, options)
@@ -151,6 +208,14 @@ def without_totals(
     if dropped := [line for line, it in verdicts.items() if it != "record"]:
         options.summary.note(f"skipped as totals: line {listed(dropped)}")
     return [it for it in found.records if verdicts.get(it.line, "record") == "record"]
+
+
+def _ledgers(
+    rows: list[Record], skipped: list[Record], bounds: list[int], value: _Value
+) -> list[_Sums]:
+    """The sums of ``rows`` without and with the ``skipped`` ones, which a total may include."""
+    with_skipped = [sorted((*rows, *skipped), key=lambda it: it.line)] if skipped else []
+    return [_Sums(it, bounds, value) for it in (rows, *with_skipped)]
 
 
 def _judged(
@@ -168,7 +233,7 @@ def _judged(
     if not total or not re.search(f"(?i){_SUM}", label):
         return "record"
     if not count:
-        _question_difference(record, label, total, ledgers[0], options)
+        _question_difference(record, label, ledgers[0], options)
     elif count == 1 and not (has_gap or ledgers[0].closes_group(record)):  # likely a coincidence
         raise _total_or_record(f"{quoted(label)} may be a total", record)
     return "total" if has_gap or is_plain or not count else "likely total"
@@ -184,58 +249,104 @@ def _question_complete(record: Record, label: str, sums: _Sums, options: Reading
         options.summary.warn(f"{quoted(label)} is read as a row, but equals the sum of other rows")
 
 
-def _question_difference(
-    record: Record, label: str, total: Decimal, sums: _Sums, options: Reading
-) -> None:
+def _question_difference(record: Record, label: str, sums: _Sums, options: Reading) -> None:
     """Raises ``OptionNeeded`` for a total that differs from its rows. Under schema 1, a difference
     that their rounding may explain is a warning."""
-    expected, count = min(sums.nearest(record), key=lambda it: abs(it[0] - total))
-    text = f"{quoted(label)} may be a total, but is {total:,f} where its rows add up to "
-    text += f"{expected:,f}, a difference of {total - expected:+,f}"
-    last_digit = Decimal(1).scaleb(int(total.as_tuple().exponent))
-    if options.is_strict or 2 * abs(total - expected) > count * last_digit:
-        raise _total_or_record(f"{text}; look for missing or wrong rows", record)
+    total, expected, count = sums.difference(record)
+    text = f"{quoted(label)} may be a total, but {_mismatch(total, expected)}"
+    if options.is_strict or abs(total - expected) > _rounding(total, count):
+        lines = sums.subtotals(set(), options) if expected > total else []
+        text += f"; subtotals may be on line {listed(lines)}" if lines else ""
+        raise _total_or_record(f"{text}; look for missing or wrong rows", record, *lines)
     options.summary.warn(text)
 
 
-def _total_or_record(cause: str, record: Record) -> OptionNeeded:
-    return OptionNeeded(f"{cause}; {_ANSWERS}", record.line, lines={str(record.line): "total"})
+def _total_or_record(cause: str, record: Record, *others: int) -> OptionNeeded:
+    answers = {str(it): "total" for it in (*others, record.line)}
+    return OptionNeeded(f"{cause}; {_ANSWERS}", record.line, lines=answers)
 
 
-def question_sum(found: Table, columns: tuple[Column, ...], options: Reading) -> None:
-    """Report a last or first row that equals the sum of the others, apart from their rounding,
-    or any that equals the sum of those above, unless it is certainly a record."""
-    key, rows = next((it.key for it in columns if it.summed), ""), found.records
-    if not key or "time" in found.headers or len(rows) < 3:
-        return
-    values = [_value(found, key, it) or Decimal(0) for it in rows]
-    sums, last = list(accumulate(values)), len(rows) - 1
-    for index in (last, 0, *range(2, last)) if len(rows) > 3 else (last,):
-        record, total, end = rows[index], values[index], index or last
-        rounding = (end + 1) * Decimal(1).scaleb(int(total.as_tuple().exponent)) / 2
-        is_sum = total > 0 and abs(sums[end] - 2 * total) <= min(rounding, total / 1000)
-        if is_sum and not _is_record(record, rows, options):
-            report = options.doubt if end == last else options.warn
-            cause = f"{quoted(' '.join(map(str, record.row)))} equals the sum of the "
-            cause += "other rows" if end == last else "rows above"
-            report(cause, _ANSWERS, record.line, lines={str(record.line): "total"})
+def question_sum(table: Table, rows: list[Record], options: Reading) -> bool:
+    """Report a last or first row that equals the sum of the others; return whether there is one."""
+    if "time" in table.headers or len(rows) < 3:
+        return False
+    values = [_value(table, "amount", it) or Decimal(0) for it in rows]
+    for index in (-1, 0) if len(rows) > 3 else (-1,):
+        record, total = rows[index], values[index]
+        is_sum = _agrees(total, sum(values) - total, len(rows) - 1)
+        if is_sum and _unlike_records([record.line], rows, options):
+            cause = f"{quoted(' '.join(map(str, record.row)))} equals the sum of the other rows"
+            options.doubt(cause, _ANSWERS, record.line, lines={str(record.line): "total"})
+            return True
+    return False
 
 
-def doubt_parts(
-    found: Table, left_out: list[Record], header: Header, read: set[int], options: Reading
+def doubt_double_counting(
+    table: Table,
+    totals: list[Record],
+    skipped: list[Record],
+    read: set[int],
+    header: Header,
+    options: Reading,
 ) -> None:
-    """Warn of the lines among those ``read`` that may be parts of others, like "of which"."""
-    value, below = partial(_value, found, "amount"), []
-    if totals := list(filter(value, left_out)):
-        bounds = [it.line for it in found.remarks] + [it.line for it in totals]
-        sums = _Sums(list(found.records), bounds, value)
-        below = sums.outside(r for r in totals if str(r.line) in options.lines or sums.rows_of(r))
-    lines = [n for n in read & {*below, *_indented(header, read)} if str(n) not in options.lines]
-    doubted = abridged(sorted(lines))
+    """Warn of the lines among those ``read`` that may be sums or parts of others, and of the
+    ``totals`` that an option names but that differ from their rows."""
+    value, rows = partial(_value, table, "amount"), list(table.records)
+    parts, totals = set(_indented(header, read)), list(filter(value, totals))
+    if totals or "time" not in table.headers:
+        firsts = {
+            r.cells[k].value: r.line - 1 for r in rows[::-1] for k in _GROUPING if k in r.cells
+        }
+        bounds = [*(it.line for it in table.remarks), *(it.line for it in totals), *firsts.values()]
+        sums, *_ = ledgers = _ledgers(rows, skipped, bounds, value)
+        totals = [it for it in totals if _verify(it, ledgers, options)]
+        verified = sums.included(totals)
+        if lines := [it for it in sums.subtotals(verified, options) if it in read]:
+            cause = (
+                f"a row that equals the sum of rows above it may be a total (line {listed(lines)})"
+            )
+            options.warn(cause, _ANSWERS, lines[0], lines={str(it): "total" for it in lines})
+        first = min((it.line for it in totals), default=rows[-1].line)
+        below = [it for it in read if it > max([first, *lines[-1:]])]
+        parts |= {*below, *_subordinate(table, options)} - verified - {*lines}
+    lines = sorted(it for it in read & parts if str(it) not in options.lines)
+    doubted = abridged(lines)
     if answers := {str(it): "record" for it in doubted if str(it) not in options.lines}:
-        cause = "a row below a total, or indented under another, may repeat a part of other rows"
+        cause = (
+            "a row below a total, or set off from the one above, may repeat a part of other rows"
+        )
         question = f"to keep such rows, set lines = {inline(answers)}; to leave them out"
-        options.warn(cause, question, min(lines), skip=doubted)
+        options.warn(cause, question, lines[0], skip=doubted)
+
+
+def _verify(record: Record, ledgers: list[_Sums], options: Reading) -> bool:
+    """Whether a total equals its rows. Warn if it doesn't, and only ``lines`` made it a total."""
+    if any(it.rows_of(record) or _agrees(*it.difference(record)) for it in ledgers):
+        return True
+    is_average = any(_STATISTIC.fullmatch(words(it)) for it in record.row)
+    if str(record.line) in options.lines and not is_average:
+        total, expected, _ = ledgers[0].difference(record)
+        cause = f"the total {_mismatch(total, expected)}; look for missing or repeated rows"
+        question = "to accept the difference, delete this entry of lines and, in its place"
+        options.warn(cause, question, record.line, skip=[record.line])
+    return False
+
+
+def _subordinate(table: Table, options: Reading) -> Iterator[int]:
+    """Yield the lines of new holders that have no more than a row above and, unlike that row, have
+    a colon, an opening bracket, a first word in lower case, or no id in a first column of ids."""
+    ids = [it.at(0) for it in table.records if it.at(0)]
+    has_ids = len(set(ids)) == len(ids) > 1 and all(re.search(r"\d$", it) for it in ids)
+    parent, usual = None, set[int]()
+    for row in (it for it in table.records if "owner" in it.cells):
+        name = row.cells["owner"].text
+        is_lower = " " in name and name.partition(" ")[0].islower()
+        signs = (":" in name, name.startswith("("), is_lower, has_ids and not row.at(0))
+        marks = {n for n, it in enumerate(signs) if it}
+        if not parent or marks <= usual or _is_declared(name, options):
+            parent, usual = row, marks
+        elif 0 < (_value(table, "amount", row) or 0) <= (_value(table, "amount", parent) or 0):
+            yield row.line
 
 
 def _indented(header: Header, read: set[int]) -> Iterator[int]:
@@ -249,19 +360,25 @@ def _indented(header: Header, read: set[int]) -> Iterator[int]:
         parents.append((depth, row.line))
 
 
-def _is_record(record: Record, rows: tuple[Record, ...], options: Reading) -> bool:
-    """Whether an option says so, or the row has no gap and no text that could be a label."""
-    directory, others = options.directory, [it for it in rows if it is not record]
+def _unlike_records(lines: Collection[int], rows: Sequence[Record], options: Reading) -> list[int]:
+    """Those of ``lines`` with a gap or an unknown text that occurs mainly on these lines, and so
+    could be a label. Lines that an option decides are left out."""
+    columns = range(next(len(it.row) for it in rows if it.line not in lines) if lines else 0)
+    excess = Counter[tuple[int, str]]()
+    for row, index in product(rows, columns):
+        excess[index, row.at(index)] += 1 if row.line in lines else -1
 
-    def is_usual(index: int, text: str) -> bool:
-        if not text:
-            return not all(it.at(index) for it in others)
-        is_known = text in options.names or directory.party(text) or directory.has_account(text)
+    def is_label(index: int, text: str) -> bool:
         is_figure = kind_of(text) != "text" or (written(text) and not text[0].isalpha())
-        return bool(is_known or is_figure) or any(it.at(index) == text for it in others)
+        return excess[index, text] > 0 and not (text and (is_figure or _is_declared(text, options)))
 
-    cells = map(record.at, range(len(others[0].row)))
-    return str(record.line) in options.lines or all(starmap(is_usual, enumerate(cells)))
+    undecided = (it for it in rows if it.line in lines and str(it.line) not in options.lines)
+    return [it.line for it in undecided if any(is_label(n, it.at(n)) for n in columns)]
+
+
+def _is_declared(text: str, options: Reading) -> bool:
+    directory = options.directory
+    return bool(text in options.names or directory.party(text) or directory.has_account(text))
 
 
 def _value(found: Table, key: str, record: Record) -> Decimal | None:
@@ -285,10 +402,9 @@ def _label(record: Record, key: str, options: Reading) -> str | None:
     filled = [cell for cell in record.row if cell != ""]
     if len(filled) == 1 and key in record.cells:
         return ""
-    directory = options.directory
     for cell in (*filled[:1], *(it.value for it in record.cells.values() if it.line)):
         if isinstance(cell, str) and _LABEL.search(cell) and cell not in options.names:
-            return None if directory.party(cell) or directory.has_account(cell) else cell
+            return None if _is_declared(cell, options) else cell
     return None
 
 

@@ -25,8 +25,8 @@ FIELDS = {
 
 def write(path, content):
     """Write a text file, or a workbook from rows whose cells may be pairs of value and style."""
-    if isinstance(content, str):
-        path.write_text(content, encoding="utf-8")
+    if isinstance(content, str | bytes):
+        path.write_bytes(content.encode() if isinstance(content, str) else content)
         return
     with xlsxwriter.Workbook(path) as book:
         sheet = book.add_worksheet()
@@ -65,6 +65,10 @@ PARTS = [
     ('No;Holder;Amount\n1;"Banques; caisses";420\n2;"\xa0dont Paris";60\n3;Fonds;310', 3),
     ("No, Holder, Amount\n1, Bancos, 420\n2,   Cajas, 60\n3, Fondos, 310", 3),
     ("Holder\tAmount\n銀行\t420\n\u3000うち海外\t60\n保険\t310", 3),
+    (HOLDERS + "Of which: foreign,60", 4),
+    (HOLDERS + "dont étrangers,60\ndont publics,70", 4),
+    (HOLDERS + "(うち海外),60", 4),
+    ("No,Holder,Amount\n1,銀行,420\n,うち海外,60\n2,保険,310", 3),
     (HOLDERS + "- di cui esteri,60", 4),
     (HOLDERS + "".join(f" Fonds {n},1\n" for n in range(12)), 4),
     ([HEADER, ["Banks", 420], [("Foreign", {"indent": 1}), 60], ["Funds", 310]], 3),
@@ -78,6 +82,7 @@ DOUBTS = [
     ("calendar", f"BEGIN:VCALENDAR\n{EVENTS}END:VCALENDAR", "", 2),
     ("balances", "Dalam jutaan Rupiah\n" + HOLDERS, NEW, 1),
     ("balances", [HEADER, ["Benki", 5], ["Kiasi kwa mamilioni"]], NEW, 3),
+    ("balances", HOLDERS + "Total,730\nKasy,15\nSkarb,26\nRazem,41", NEW, 7),
     ("bids", "Tuhansina euroina\nAmount,Price\n500000000,99", "", 1),
     ("bids", "Dealer,Amount,Price\nbank-a,500000000,99\n Kunden,100000000,99", "", 3),
     ("log", "Em milhares\n" + PAY, "", 1),
@@ -116,7 +121,114 @@ def test_total_in_an_unknown_language_and_the_row_below_it_are_doubted(load):
     assert sum(holdings(load("balances", content, NEW, total, part)).values()) == 730_00
 
 
+SUBTOTALS = [
+    ("A,40 B,20 小計,60 A,15 C,25 小計,40", 100),
+    ("A,40 B,20 Jumlah-I,60 C,15 D,25 Jumlah-II,40 Semua,100", 100),
+    ("A,7 Razem,7 B,40 C,20 Razem,60 D,9 Razem,9", 76),
+    ("A,20 B,20 Razem,40 C,3 D,3 E,5 Razem,11", 51),
+    ("A,1 B,2 C,3 Razem,6 C,15 D,25 Razem,40", 46),
+    ("A,4000 B,2000 Razem,6001 C,1500 D,2500 Razem,3999", 10_000),
+]
+
+
+def register(rows):
+    return "\n".join(["Holder,Amount", *rows.split()])
+
+
+@pytest.mark.parametrize(("rows", "total"), SUBTOTALS)
+def test_subtotals_in_any_language_can_be_left_out_or_confirmed(load, rows, total):
+    doubted = load("balances", register(rows), NEW)
+    remedy = advised(doubted, r"\d")
+    without = load("balances", register(rows), NEW, remedy)
+    kept = load("balances", register(rows), NEW, remedy.replace("total", "record"))
+    assert sum(holdings(without).values()) == total * 100
+    assert holdings(kept) == holdings(doubted)
+    assert (without.warnings, kept.warnings) == (None, None)
+
+
+def test_group_of_a_subtotal_may_begin_with_a_new_asset(load):
+    rows = "".join(f"\n{it}00000,{BOND}" for it in ("B,4", "C,2", "Razem,6"))
+    content = f"Holder,Amount,Asset\nA,70000,PKR{rows}"
+    assert not load("balances", content, NEW, advised(load("balances", content, NEW), 5)).warnings
+
+
+def test_question_about_a_grand_total_names_the_subtotals(load):
+    with pytest.raises(ScenarioErrors, match='4 = "total", 6 = "total", 7 = "total"'):
+        load("balances", register("A,4 B,2 Razem,6 C,9 Razem,9 Total,15"), NEW)
+
+
+def test_total_that_an_option_names_is_still_compared_with_its_rows(load):
+    content, answer = register("A,400 B,150 C,200 Total,600"), 'lines.5 = "total"'
+    doubted = load("balances", content, NEW, answer)
+    assert "is 600 where its rows add up to 750" in doubted.warnings[0]
+    assert not load("balances", content, NEW, advised(doubted, 5)).warnings
+    assert not load("balances", content, NEW, answer, "skip = [3]").warnings
+
+
+@pytest.mark.parametrize(
+    ("top", "scale"),
+    [
+        ("(Unit: 100 million rupees)\nHolder;Amount", 10**8),
+        ("in 10 thousand\nHolder;Amount", 10**4),
+        ("in 100s of millions\nHolder;Amount", 10**8),
+        ("in 100s of millions of rupees\nHolder;Amount", 10**8),
+        ("(1,000 million)\nHolder;Amount", 10**9),
+        ("In units of 100 PKR\nHolder;Amount", 100),
+        ("Stocks, billions\nHolder;Amount", 10**9),
+        ("Holder;Amount (100 million PKR)", 10**8),
+    ],
+)
+def test_suggested_scale_keeps_its_factor(load, top, scale):
+    content, column = f"{top}\nbank-a;5", "columns.amount = 2"
+    try:
+        (message,) = load("balances", content, column).warnings
+    except ScenarioErrors as error:
+        message = str(error)
+    scenario = load("balances", content, column, re.search(r"units = \{.*?\}", message)[0])
+    assert holdings(scenario) == {("bank-a/cash", "PKR"): 5_00 * scale}
+    assert not scenario.warnings
+
+
+@pytest.mark.parametrize("title", ["Unit: hundred million rupees", "Tens of millions of rupees"])
+def test_no_scale_is_suggested_if_its_factor_is_unknown(load, title):
+    assert advised(load("balances", f"{title}\n{HOLDERS}", NEW), 1) == 'units = { amount = "?" }'
+
+
+def test_ambiguous_encoding_is_shown_with_both_spellings(load):
+    content = "Holder;Amount\nCaisse de Trois-Rivières;4\nHélène Côté;5".encode("cp1252")
+    (warning,) = load("balances", content, NEW).warnings
+    assert all(it in warning for it in ("line 2", "Rivières", "Rivičres", 'encoding = "cp1252"'))
+    stated = load("balances", content, NEW, 'encoding = "cp1252"')
+    assert ("helene-cote/cash", "PKR") in holdings(stated)
+    assert not stated.warnings
+
+
+def test_calendar_offers_and_selects_its_sections(load):
+    content = "Holiday,Date\nCanada 2021,\nA,2021-09-06\n,6 Oct 2021\nU.S.,\nB,2021-11-25"
+    where, read = 'where = { section = "Canada 2021" }', []
+    with pytest.raises(ScenarioErrors, match=where):
+        load("calendar", content)
+    load("calendar", content, where, report=read.append)
+    assert "closed days: 2, from 2021-09-06 to 2021-10-06" in read[0].notes
+    with pytest.raises(ScenarioErrors, match='2021"; the lines that are read include no heading'):
+        load("calendar", content, where, "skip = [2, 5]")
+
+
+@pytest.mark.parametrize("value", ["007|008", "7|8", "007|8"])
+def test_where_matches_an_id_as_shown_or_as_stored(load, value):
+    rows = [[*HEADER, "Branch"], *(["bank-a", n, (n, {"num_format": "000"})] for n in (7, 8, 9))]
+    assert sum(holdings(load("balances", rows, f'where.Branch = "{value}"')).values()) == 15_00
+
+
 PLAIN = [
+    ("balances", register("A,5 B,5 C,5 D,5 E,5"), NEW),
+    ("balances", register("A,9 B,1 C,2 D,3 E,8"), NEW),
+    ("balances", register("A,1 B,2 C,3 D:E,2 Total,8"), NEW),
+    ("balances", register("A,1 B,2 C,4 Razem,7"), f'{NEW}, skip = [2], lines.5 = "total"'),
+    ("balances", register("A,1 B,3 Average,2"), f'{NEW}, lines.4 = "total"'),
+    ("balances", register("Fund:A,9 Fund:B,2"), NEW),
+    ("balances", HOLDERS + "de Volksbank,500", NEW),
+    ("balances", "Holder,Amount\nMüller,5".encode("cp1252"), NEW),
     ("calendar", "Date,Name\n2021-06-01,A\n2021-06-02,B", ""),
     ("calendar", "Date,Year\n2021-06-01,2021\n2021-06-02,2021\n2022-06-01,2022", ""),
     ("calendar", "Date,Holiday\n2021-05-03,Yes\n" + days(20, "{},No\n"), 'where.Holiday = "yes"'),
