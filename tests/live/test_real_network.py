@@ -181,6 +181,7 @@ def test_a_process_that_dies_ends_the_run(begin, tmp_path) -> None:
 
 
 @pytest.mark.skipif(not hasattr(psutil, "RLIMIT_FSIZE"), reason="needs Linux")
+@pytest.mark.usefixtures("children_without_coverage")
 def test_a_real_run_exits_70_naming_the_folder_if_a_write_fails(begin, tmp_path) -> None:
     run = begin("run", "./pair.toml", "--real")
     children(run)[0].rlimit(psutil.RLIMIT_FSIZE, (4_000, 4_000))

@@ -218,6 +218,7 @@ def test_help_imports_no_command_and_no_simulator(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("children_without_coverage")
 def test_single_run_imports_neither_sweeps_nor_planning(tmp_path: Path, small: str) -> None:
     unused = {"chainsim.explore", "chainsim.planning", "chainsim.report", "multiprocessing"}
     assert not imported_by(tmp_path, "run", small) & unused

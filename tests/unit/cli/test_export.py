@@ -11,6 +11,7 @@ import sqlite3
 import subprocess
 import sys
 import zipfile
+from contextlib import closing
 from datetime import date
 from pathlib import Path
 from xml.etree import ElementTree
@@ -179,7 +180,7 @@ def test_csv_export_writes_one_file_per_table(
 
 def test_workbook_text_never_becomes_a_formula_a_link_or_markup(tmp_path: Path) -> None:
     texts = ["{=1+1}", "=A1", "https://example.org", "<r><t>a</t></r>", "<r>&</r>", "_x0041_"]
-    with sqlite3.connect(tmp_path / "chain.sqlite") as connection:
+    with closing(sqlite3.connect(tmp_path / "chain.sqlite")) as connection, connection:
         for name in TABLES:
             connection.execute(f"CREATE TABLE {name} (what TEXT)")
         connection.executemany("INSERT INTO blocks VALUES (?)", zip(texts))
@@ -193,7 +194,7 @@ def test_workbook_text_never_becomes_a_formula_a_link_or_markup(tmp_path: Path) 
 
 def test_a_workbook_keeps_text_and_numbers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     texts = ["=1+1", "3-4", "007", "TRUE", "Zürich 🏦", " a ", "<b>&", "x" * 40_000]
-    with sqlite3.connect(tmp_path / "chain.sqlite") as connection:
+    with closing(sqlite3.connect(tmp_path / "chain.sqlite")) as connection, connection:
         for name in TABLES:
             connection.execute(f"CREATE TABLE {name} (what TEXT, amount INTEGER)")
         rows = [(text, 10 ** (2 * n + 2)) for n, text in enumerate(texts)]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import sys
 from pathlib import Path
 
 import pytest
@@ -102,7 +103,8 @@ def test_unreadable_runs_folder_is_named_in_the_error(
 
 
 def test_overlong_run_name_raises_run_not_found(tmp_path: Path) -> None:
-    with pytest.raises(RunNotFound, match="File name too long"):
+    reason = "File name too long" if sys.version_info < (3, 14) else 'run "qqq'
+    with pytest.raises(RunNotFound, match=reason):
         run_folder.find("q" * 5000, tmp_path)
 
 

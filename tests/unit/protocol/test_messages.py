@@ -137,7 +137,7 @@ def test_damaged_bytes_decode_to_a_message_or_raise_a_decode_error(
 def test_broken_text_in_a_tag_and_deep_nesting_are_decode_errors_too() -> None:
     good = encode(Prepare(b"", 0, "", 0, 0, b""))
     broken = good.replace(b"prepare", b"\xf0repare")
-    deep = bytes([good[0] + 1]) + good[1:] + b"\xa1x" + b"\x91" * 100_000 + b"\xc0"
+    deep = bytes([good[0] + 1]) + good[1:] + b"\xa1x" + b"\x91" * 1_000_000 + b"\xc0"
     for data in (broken, deep):
         assert data != good
         with pytest.raises(msgspec.DecodeError):
