@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Callable, Iterator, Sequence
-from itertools import product
+from datetime import datetime
+from itertools import product, starmap
 from typing import Final
 
 from chainsim.exit_codes import Refused
 from chainsim.external.commands import flag
-from chainsim.planning.ranges import expanded, is_range
+from chainsim.planning.ranges import expanded, is_range, untried_closing_start
 from chainsim.planning.ranking import BY_MONEY, BY_WAIT
 from chainsim.planning.screening.refusals import obstacle_in
 from chainsim.planning.variation import Point, Row, grid, require_small_grid
@@ -17,6 +18,7 @@ from chainsim.results.money.summary.values import IMPACT_FIGURES
 from chainsim.runs.baseline import BESIDE, is_comparison
 from chainsim.text.quantities import long_duration, plural
 from scenarios.errors import did_you_mean
+from scenarios.faults.base import Fault
 from scenarios.genesis import has_assets
 from scenarios.metrics import METRICS
 from scenarios.moved_outages import with_moved_outages
@@ -89,6 +91,20 @@ class Variants:
         count = len(self.scenarios[self.points[0]].faults)
         varied = sum(f"faults[{index}]" in paths for index in range(count))
         return count - varied if varied else 0
+
+    @property
+    def untried_start(self) -> datetime | None:
+        """A start that ends a varied outage at the close, if some market got no such outage."""
+        markets: dict[Point, tuple[Scenario, list[Fault]]] = {}
+        for point, scenario in self.scenarios.items():
+            paths = {setting.partition("=")[0] for setting in point}
+            _, outages = markets.setdefault(market_settings(point), (scenario, []))
+            outages += (
+                fault
+                for index, fault in enumerate(scenario.faults)
+                if f"faults[{index}].at" in paths
+            )
+        return next(filter(None, starmap(untried_closing_start, markets.values())), None)
 
     def long_run_warning(self, seeds: int, jobs: int) -> str:
         """A warning if the transactions of a stress test take long to run in full; else empty."""

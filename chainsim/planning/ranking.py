@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from copy import copy
+from datetime import datetime
 from typing import Final, NamedTuple
 
 from chainsim.planning.variation import Point, Row
@@ -40,6 +41,7 @@ class Ranking:
         *,
         is_complete: bool = True,
         settings: Settings | None = None,
+        untried_start: datetime | None = None,
     ) -> None:
         self.figure: Final = figure
         self.rows: Final = rows
@@ -48,6 +50,8 @@ class Ranking:
         """False after an interruption, when the worst run may be missing."""
         self.settings: Final = settings or Settings()
         """The wording of the varied settings."""
+        self.untried_start: Final = untried_start
+        """A start at which an outage would end at the close, if none of the runs has one."""
         self.node_label: Callable[[str], str] = shown_node
         self.is_screened: Final = any(it.is_screened or it.estimate is not None for it in rows)
         self.fixed_faults: Final = fixed_faults

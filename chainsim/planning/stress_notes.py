@@ -58,6 +58,11 @@ def _gaps(ranking: Ranking) -> Iterator[str]:
     rows = ranking.rows
     if unknown := sum(ranking.value(row, ranking.assets[0]) is None for row in rows):
         yield f"{ranking.figure} is unknown in {plural(unknown, 'run')}, ranked last."
+    if ranking.untried_start and ranking.is_money:
+        yield (
+            "The worst outage may be missing. One that ends just at the close often makes most "
+            f"money late, so also try starts at {ranking.untried_start:%H:%M}."
+        )
     if ranking.fixed_faults:
         faults = plural(ranking.fixed_faults, "other fault")
         yield f"The figures include the harm of the scenario's {faults}."

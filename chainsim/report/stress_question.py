@@ -13,6 +13,7 @@ from chainsim.text.moments import clock_of
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import long_duration, plural
 from scenarios.schema import Scenario, seats
+from scenarios.workload.auction import Auction
 
 QUESTIONS: Final = {
     "value_failed_or_late": "Which outage makes the most value fail or settle late?",
@@ -71,6 +72,11 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
         yield (
             "Each run is compared with the same run without faults, and only the difference "
             "counts. Amounts are the gross value of settlements, which is not a financial loss."
+        )
+    if any(isinstance(workload, Auction) for workload in used[0].workload):
+        yield (
+            "If the network or the central bank is down during the bidding, an auction closes "
+            "later. It does not wait for a bidder that is down while the market works."
         )
     seeds = listed(first_few(str(row.seed) for row in ranking.rows))
     yield (

@@ -10,6 +10,7 @@ import pytest
 
 import chainsim as api
 from chainsim.api import varying
+from chainsim.api.variants import Variants
 from chainsim.exit_codes import Refused
 from chainsim.planning.ranges import expanded
 from chainsim.runs.build import Simulation
@@ -187,8 +188,19 @@ def test_another_faults_harm_is_not_presented_as_the_targets(chainsim, tmp_path)
     ranked = ("--rank", "value_failed_or_late", "--chart", "map.svg")
     shown = chainsim(*RUN, "--set", both, *varied, *ranked).stdout
     assert "harmful starts" not in shown
+    assert "The worst outage may be missing" in shown
     for text in (shown, (tmp_path / "map.svg").read_text()):
         assert "1 other fault" in text
+
+
+@pytest.mark.parametrize(
+    ("step", "lengths", "untried"),
+    [("4h", "4h", "12:00"), ("1h", "4h", None), ("2h", "2h,3h", "13:00"), ("3h", "9h", None)],
+)
+def test_a_stress_test_names_the_untried_start_that_ends_at_the_close(step, lengths, untried):
+    varied = [("faults[0].at", [f"every:{step}"]), ("faults[0].for", lengths.split(","))]
+    start = Variants(lambda point: market(*point), varied).untried_start
+    assert (start and f"{start:%H:%M}") == untried
 
 
 def test_a_narrow_table_drops_the_year_before_it_cuts_a_date(chainsim, monkeypatch):
