@@ -15,6 +15,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted
+from scenarios.files.double_counting import doubt_double_counting
 from scenarios.files.formats import Dates, Numbers, written
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, Places
 from scenarios.files.options import OptionNeeded, Reading, SkippedLines
@@ -32,7 +33,7 @@ from scenarios.files.sheets import (
     words,
 )
 from scenarios.files.summary import listed
-from scenarios.files.totals import doubt_double_counting, question_sum, without_totals
+from scenarios.files.totals import question_sum, without_totals
 
 MAX_REMARK: Final = 5_000
 """The maximum length of a title or note."""
