@@ -16,7 +16,7 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel, model_of
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep import runner
 from chainsim.explore.sweep.journal import Journal, folder_of, job_digest
-from chainsim.explore.sweep.outcome import run_scenario
+from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.states import ProtocolStates
@@ -97,8 +97,9 @@ def test_first_seed_changes_the_journal_digest_only_for_the_coverage_strategy() 
 
 
 @pytest.mark.slow
-def test_a_coverage_failure_stores_a_scenario_that_reproduces_it() -> None:
-    groups = whole().findings.groups
+def test_a_coverage_failure_stores_a_scenario_that_reproduces_it(monkeypatch) -> None:
+    monkeypatch.setattr(Outcome, "key", property(lambda run: run.seed))  # a group for each failure
+    groups = sweep(a_job(COVERAGE, mutant=COMMIT_BUG), 0, SEEDS, Here()).findings.groups
     later = [group for group in groups if group.seed >= CHUNK]
     assert later, "a bug that is found again and again"
     for group in (groups[0], *later[:2]):
