@@ -498,5 +498,6 @@ class Client:
                 effects.append(Broadcast(self.committee.ids + others, self._proof_query(new_key)))
         self._timer_due_us = min((o.due_us for o in self._outstanding.values()), default=None)
         if self._timer_due_us is not None:
-            effects.append(SetTimer(RETRANSMIT, max(1, self._timer_due_us - now_us)))
+            assert self._timer_due_us > now_us, "each overdue request has a new due time"
+            effects.append(SetTimer(RETRANSMIT, self._timer_due_us - now_us))
         return effects

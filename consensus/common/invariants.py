@@ -9,15 +9,22 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from copy import copy
+from functools import partial
 from typing import Any, Final
 
+from msgspec.structs import replace
+
+from consensus.certificates import mask_to_bytes
 from consensus.common.ballot import Ballot
 from consensus.common.catch_up import STATUS
 from consensus.common.core import Core
+from consensus.common.rehearsals import wrong_answers
 from consensus.common.requests import FORWARD
 from consensus.common.state_transfer import TRANSFER
 from consensus.effects import Broadcast, Effect, Send, SetTimer, SupplyBlocks, TimerKey
+from consensus.evidence import Rules, verify
 from consensus.messages import Message, Proposal, SlotStatus, StateProof, Status
+from consensus.misbehaviour import Misbehaviour
 from consensus.promises import Promises
 from consensus.types import Digest
 
@@ -25,6 +32,10 @@ Timers = Collection[TimerKey]
 """The keys of a replica's running timers."""
 REHEARSAL_ODDS: Final = 8
 """The costlier invariants are evaluated at one in this many opportunities."""
+CONVERSATION_ODDS: Final = 31
+"""The odds for those that take several steps. A prime doesn't follow the period of any timer."""
+_CHOICES: Final = 1009
+"""The number of different conversations that the time selects among; also a prime."""
 
 
 def promises(core: Core, **agreement: Any) -> Promises:
@@ -48,9 +59,17 @@ def signs(core: Core) -> bool:
     return core.votes and not (core.muted or core.transferring)
 
 
+def is_sampled(core: Core) -> bool:
+    """Whether to evaluate the costliest invariants at this opportunity."""
+    return core.now_us % CONVERSATION_ODDS == 0
+
+
 def violations(core: Core, timers: Timers) -> Iterator[str]:
     """Describe each broken invariant of catching up and of checkpoints."""
-    yield from unset(timers, {STATUS: True, TRANSFER: core.transferring})
+    is_fetching = core.transferring or core.transfer.backlog is not None
+    if is_fetching:
+        yield from _transfer(core)
+    yield from unset(timers, {STATUS: True, TRANSFER: is_fetching})
     if (core.requests._due_us is not None) != (FORWARD in timers):
         yield "is wrong about whether its forward timer runs"
     if not signs(core):
@@ -61,6 +80,8 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         yield from forged(core, (it for table in tables for it in table.values()))
         yield from _unanswered(core)
         yield from _unforwarded(core)
+    if is_sampled(core):
+        yield from wrong_answers(core, core.now_us % _CHOICES)
     interval = core.parameters.checkpoint_interval
     for sequence in range(core.stable + interval, core.executed + 1, interval):
         if sequence not in core.checkpoints.own:
@@ -83,6 +104,20 @@ def _double(component: Any) -> Any:
     double = copy(component)
     vars(double).update({k: copy(v) for k, v in vars(component).items() if type(v) in (dict, set)})
     return double
+
+
+def _transfer(core: Core) -> Iterator[str]:
+    """Describe each step of a state transfer that is left to its timer (rule 22)."""
+    sources, target = core.transfer.sources, core.transfer.target
+    for source in sources.open.values():
+        if source in sources.refused or source in sources.without:
+            yield f"waits for a piece from {source}, which cannot supply it (rule 22)"
+    # The members of a newly proven committee are asked only at the next step.
+    if target is not None and not core.configurations.boundaries:
+        double = _double(sources)
+        double.asked.clear()  # its inner tables are the original's
+        if _effects(core, partial(double.ask, target.sequence, core.transfer._missing())):
+            yield "has not asked a free source for a missing piece (rule 22)"
 
 
 def _unanswered(core: Core) -> Iterator[str]:
@@ -182,3 +217,52 @@ def withheld(
     for message in owed:
         if message.sender != peer and message not in resent:
             yield f"would not resend {message.sender}'s {message.TYPE.upper()} if {peer} lacked it"
+    if is_sampled(core):
+        current = [each for each in owed if each.sender != peer and each.slot()[0] == core.view]
+        yield from _inexact(core, current, resend, status)
+
+
+def _inexact(
+    core: Core, owed: list[Message], resend: Callable[[Status, Status], None], empty: Status
+) -> Iterator[str]:
+    """Simulate peers that report what this replica would, except for one kind of message. That kind
+    alone must be resent, and only after two such STATUS. ``empty`` reports no message at all."""
+    changes, slots = mask_to_bytes(core.catch_up.view_changes()), core.catch_up.slots()
+    full = replace(empty, view_changes=changes, slots=slots)
+    cases = [("", full, empty), ("", empty, full)]
+    for field in dict.fromkeys(map(_reported_in, owed)):
+        if field == "view_changes":
+            status = replace(full, view_changes=b"")
+        else:
+            blank = {field: getattr(empty.slots[0], field)}
+            status = replace(full, slots=tuple(replace(slot, **blank) for slot in slots))
+        cases.append((field, status, status))
+    for field, before, now in cases:
+        effects = _effects(core, partial(resend, before, now))
+        resent = [effect.message for effect in effects if type(effect) is Send]
+        for message in owed:
+            what = f"{message.sender}'s {message.TYPE.upper()}"
+            if _reported_in(message) == field and message not in resent:
+                yield f"would not resend {what} to a peer that lacks only that (rule 17)"
+            elif _reported_in(message) != field and message in resent:
+                yield f"would resend {what} to a peer that has it (rule 17)"
+
+
+def _reported_in(message: Message) -> str:
+    """The field of a STATUS, or of its slots, that says whether ``message`` has arrived."""
+    if isinstance(message, Proposal):
+        return "has_pre_prepare"
+    return {"prepare": "prepares", "commit": "commits"}.get(message.TYPE, "view_changes")
+
+
+def framed(
+    core: Core, firsts: Iterable[Message], second: Message, proofs: tuple[Message, ...] = ()
+) -> Iterator[str]:
+    """Describe each misbehaviour of which the replica could be convicted by pairing one of its own
+    messages in ``firsts`` with ``second``. Anyone can submit such a pair as evidence (rule 33)."""
+    window, kinds = core.parameters.window, core._kinds
+    rules = Rules(core.committee, window, core.authentic, core.valid_stable_proof, kinds)
+    for first in (message for message in firsts if message.sender == core.id):
+        for kind in kinds:
+            if verify(Misbehaviour(kind, core.id, first, second, proofs), rules).holds:
+                yield f"could be convicted of {kind} by its own {second.TYPE.upper()} (rule 33)"

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import islice
+from typing import Final
 
 from consensus.common import invariants as common
 from consensus.common.invariants import Timers, signs, support
@@ -13,6 +15,9 @@ from consensus.pbft.proposing import BATCH, PACE
 from consensus.pbft.slot import Phase, Slot
 from consensus.pbft.timeouts import FILL, NEW_VIEW, REQUEST
 from consensus.promises import Promises
+
+_SLOTS_TRIED: Final = 4
+"""The number of slots whose COMMITs are tried as evidence against the replica."""
 
 
 def promises(core: Core) -> Promises:
@@ -56,6 +61,8 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
             yield from _slot(core, slot)
     if not signs(core):
         return
+    if common.is_sampled(core):
+        yield from _evidence(core)
     wanted = [change.view for change in core.views.received.values()]
     if wanted and sum(view > core.view for view in wanted) > core.committee.f:
         yield "has not joined f+1 others that ask for a later view (rule 19)"
@@ -81,6 +88,18 @@ def _buffers(core: Core) -> Iterator[str]:
     for entry in core.entrance.entries.values():
         if (entry.new_view.view, False) < (core.view, core.active):
             yield f"still examines the NEW-VIEW of the past view {entry.new_view.view} (rule 12)"
+
+
+def _evidence(core: Core) -> Iterator[str]:
+    began, left = core.current_view.began, core.current_view.left
+    changes = (*(began.view_changes if began else ()), *([left.view_change] if left else ()))
+    for change in (change for change in changes if change.sender == core.id):
+        for slot in islice(core.slots.values(), _SLOTS_TRIED):
+            votes = slot.decision.commits if slot.decision else slot.commits.votes.values()
+            yield from common.framed(core, votes, change)
+    if began is not None:
+        for proofs in began.view_changes, began.view_changes[:1]:
+            yield from common.framed(core, [began.new_view], began.new_view, proofs)
 
 
 def _slot(core: Core, slot: Slot) -> Iterator[str]:

@@ -11,6 +11,7 @@ from consensus.promises import Promises
 from consensus.qbft.agreement import HELD
 from consensus.qbft.core import Core
 from consensus.qbft.height import Height
+from consensus.qbft.messages import RoundChange
 from consensus.qbft.proposing import BLOCK
 from consensus.qbft.rounds import ROUND
 from consensus.qbft.schedule import EMPTY
@@ -59,6 +60,8 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         yield from _votes(core, current)
         yield from _round(core, current, timers)
         yield from common.stranded(core, [current.proposal])
+        if current.own is not None and core.options.remember_round:
+            yield from _evidence(core, current, current.own)
         if core.options.resend:
             yield from common.withheld(core, _owed(core, current), core.catch_up.resend)
         if core.options.gossip:
@@ -111,6 +114,13 @@ def _round(core: Core, current: Height, timers: Timers) -> Iterator[str]:
     is_scheduled = BLOCK in timers and (core.view == 0 or options.execute_before_voting)
     if (core.view == 0 or present >= committee.quorum) and not is_scheduled:
         yield f"may propose in round {core.view}, has work, and doesn't propose (rules 3 and 9)"
+
+
+def _evidence(core: Core, current: Height, change: RoundChange) -> Iterator[str]:
+    votes = [vote for ballot in current.commits.values() for vote in ballot.votes.values()]
+    if seals := core.agreement.decisions.get(core.executed):
+        votes += seals.commits
+    return common.framed(core, votes, change.header)
 
 
 def _owed(core: Core, current: Height) -> list[Message]:

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any, Final
 
 import msgspec
 
+from consensus.common.backlog import BLOCK
 from consensus.encoding import encode
-from consensus.messages import Message, State
+from consensus.messages import CertifiedBatch, Message, State
 from consensus.types import NodeId
 from nodes.block import HEADERS
 from nodes.byzantine.base import Rewriter
+from nodes.byzantine.malformed import SHAPE, malformed
 from nodes.snapshots import HEADER
 from nodes.tree_pieces import Piece
 from nodes.wal import decoded
@@ -21,12 +24,19 @@ _VALUES: Final = msgspec.msgpack.Decoder()
 
 class BogusState(Rewriter):
     """Falsifies responses to FETCH-STATE with probability ``chance``: a value that is one too high,
-    a missing entry, a header with another time, or undecodable bytes."""
+    a missing entry, a header with another time, or undecodable bytes.
+
+    With ``changes = ["shape"]``, it sends several malformed copies of a piece instead, and a piece
+    in place of a block.
+    """
 
     STOPPED_BY = (22,)
+    CHANGES = (SHAPE,)
     IDLE = "it served no state, or no response was drawn for forgery"
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        if SHAPE in self.attacker.options.changes:
+            return list(self._malformed(message)) or [message]
         if not isinstance(message, State) or not message.piece:
             return [message]
         draws = self.attacker.draws
@@ -41,6 +51,16 @@ class BogusState(Rewriter):
         else:  # the checkpoint's summary, or what another behaviour has garbled
             piece = message.piece + b"\x00"
         return [self.attacker.sign(message, piece=piece, signature=b"")]
+
+    def _malformed(self, message: Message) -> Iterable[Message]:
+        attacker = self.attacker
+        is_answer = isinstance(message, State | CertifiedBatch)
+        if not is_answer or not attacker.draws.chance(attacker.options.chance_ppm):
+            return ()
+        if not isinstance(message, CertifiedBatch):
+            return malformed(message)
+        origin, height = (message.chain, message.epoch, message.sender), message.sequence
+        return [attacker.sign(State(*origin, height - 1, f"{BLOCK}{height}", encode(Piece())))]
 
     def _changed(self, piece: Piece) -> Piece:
         """Return a well-formed piece with different content."""

@@ -12,8 +12,10 @@ from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, Sta
 from consensus.types import NodeId
 from nodes.block import HEADERS
 from nodes.byzantine.base import Attacker, Rewriter
+from nodes.byzantine.malformed import SHAPE, malformed
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Balance
+from nodes.wal import decoded
 
 _RECEIPTS: Final = msgspec.msgpack.Decoder(Receipt)
 _BALANCES: Final = msgspec.msgpack.Decoder(Balance)
@@ -21,9 +23,14 @@ _MILLION: Final = 1_000_000
 
 
 class FalseProofs(Rewriter):
-    """Falsifies and signs a response to a light observer, with probability ``chance``."""
+    """Falsifies and signs a response to a light observer, with probability ``chance``.
+
+    With ``changes = ["shape"]``, malformed copies precede the true response instead, and receipts
+    come one block at a time.
+    """
 
     STOPPED_BY = (29,)
+    CHANGES = (SHAPE,)
     IDLE = "it served no light observer, or no response was drawn for forgery"
 
     def __init__(self, attacker: Attacker) -> None:
@@ -43,7 +50,12 @@ class FalseProofs(Rewriter):
         )
         if forgeries is None or not draws.chance(self.attacker.options.chance_ppm):
             return [message]
-        return [self.attacker.sign(draws.pick(forgeries)(message))]
+        if SHAPE not in self.attacker.options.changes:
+            return [self.attacker.sign(draws.pick(forgeries)(message))]
+        if isinstance(message, ReceiptProof) and message.first < message.through:
+            first = tuple(each for each in message.receipts if each.height == message.first)
+            return [self.attacker.sign(message, through=message.first, receipts=first)]
+        return [*malformed(message), message]
 
     def _other_state(self, proof: StateProof) -> Message:
         """Alter the last state so that it no longer matches its CHECKPOINTs."""
@@ -66,7 +78,9 @@ class FalseProofs(Rewriter):
         if not answer.headers:
             return answer
         headers = list(answer.headers)
-        header = HEADERS.decode(headers[place])
+        header = decoded(headers[place], HEADERS)
+        if header is None:  # another behaviour has garbled it
+            return answer
         root = digest_of("lie", header.state_root)
         headers[place] = encode(msgspec.structs.replace(header, state_root=root))
         return msgspec.structs.replace(answer, headers=tuple(headers))
@@ -80,7 +94,9 @@ class FalseProofs(Rewriter):
         if not answer.receipts:
             return answer
         first = answer.receipts[0]
-        receipt = _RECEIPTS.decode(first.receipt)
+        receipt = decoded(first.receipt, _RECEIPTS)
+        if receipt is None:
+            return answer
         code = "E_FROZEN" if receipt.code == "OK" else "OK"
         forged = encode(msgspec.structs.replace(receipt, code=code))
         receipts = (msgspec.structs.replace(first, receipt=forged), *answer.receipts[1:])
@@ -92,7 +108,7 @@ class FalseProofs(Rewriter):
 
     def _richer(self, answer: BalanceProof) -> Message:
         """Add a million minor units to the balance."""
-        held = _BALANCES.decode(answer.value) if answer.value else Balance()
+        held = decoded(answer.value, _BALANCES) or Balance()
         more = encode(msgspec.structs.replace(held, free=held.free + _MILLION))
         return msgspec.structs.replace(answer, value=more)
 

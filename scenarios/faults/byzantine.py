@@ -75,7 +75,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     changes: tuple[str, ...] = ()
     """The parts of messages to alter. For equivocate: order, time or request of the second group's
     batch, or certificate (the V of its NEW-VIEW); by default order and time. For stale-replay:
-    epoch or view, set to the current value; by default neither. For wrong-field: type.field=value,
+    epoch or view, set to the current value; by default neither. For bogus-state and false-proofs:
+    shape, which sends malformed answers instead of false ones. For wrong-field: type.field=value,
     like "commit.epoch=next" or "view-change.checkpoints.sequence=older"; by default a random field.
     Values are next, previous, far, reversed, repeated, empty, another (from a peer's latest
     message) and older (from the validator's own). For alter-messages: replay, echo, or

@@ -277,4 +277,5 @@ def test_a_back_off_of_an_hour_violates_liveness(protocol: str) -> None:
     with swapped((back_off, "IDLE_INTERVALS", 3600), (back_off, "VALID_INTERVALS", 3604)):
         result, _ = outcome(given)
     (liveness,) = (check for check in result.checks if not check.ok)
-    assert [(it.node, it.category) for it in liveness.findings] == [("v3", "laggard")]
+    stalls = [each for each in liveness.findings if each.category != "broken-invariant"]
+    assert [(each.node, each.category) for each in stalls] == [("v3", "laggard")]

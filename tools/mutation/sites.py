@@ -25,7 +25,7 @@ AREAS: Final = (
 """A file belongs to the first area that contains it."""
 ADVERSARIES: Final = ("nodes/byzantine/", "nodes/hostile_clients/")
 """Code that attacks the code under test, and is not mutated."""
-CHECKERS: Final = ("/invariants.py", "ledger/audit.py")
+CHECKERS: Final = ("/invariants.py", "/rehearsals.py", "ledger/audit.py")
 """Code that only judges the code under test, and is not mutated either."""
 
 GUARD: Final = "dropped guard"

@@ -51,12 +51,16 @@ class Connectivity:
         self._slow: frozenset[NodeId] = frozenset()
         self._impaired: frozenset[_Link] = frozenset()
         self._cut: frozenset[_Link] = frozenset()
-        """The cut links as (sender, receiver); all other sets of links here are undirected."""
+        """The cut links as (sender, receiver); ``_impaired`` is undirected."""
+        self._unreliable: dict[_Link, tuple[str, ...] | None] = {}
+        """The message types that each impaired (sender, receiver) may lose; None means all."""
         self._node_since: dict[NodeId, int] = {}
         self._link_since: dict[_Link, int] = {}
         self._quorums: tuple[Quorum, ...] | None = None
         self.changed_us = 0
         """Time of the last change to any process or impairment."""
+        self.impaired_us = 0
+        """Time of the last record of impairments, even if it only changed the types of message."""
 
     def node_changed(self, record: NodeChanged) -> None:
         if record.state in ("up", "resumed"):
@@ -74,6 +78,9 @@ class Connectivity:
         for link in impaired ^ self._impaired:
             self._link_since[link] = self.changed_us = record.at_us
         self._slow, self._impaired, self._cut = slow, impaired, frozenset(record.cut)
+        self.impaired_us = record.at_us
+        self._unreliable = dict.fromkeys(record.lines)
+        self._unreliable |= {(sender, to): types for sender, to, types in record.selective}
         self._quorums = None
 
     def committee_changed(self, at_us: int, committee: Committee) -> None:
@@ -141,6 +148,14 @@ class Connectivity:
     def is_clear(self, one: NodeId, other: NodeId) -> bool:
         """Whether no fault cuts or impairs the link between two nodes, in either direction."""
         return not self.is_cut(one, other) and _link(one, other) not in self._impaired
+
+    def carries(self, one: NodeId, other: NodeId, types: frozenset[str]) -> bool:
+        """Whether messages of these types pass between two nodes, whatever happens to others."""
+        links = (one, other), (other, one)
+        losses = (self._unreliable.get(link, ()) for link in links)
+        return self._cut.isdisjoint(links) and all(
+            lost is not None and types.isdisjoint(lost) for lost in losses
+        )
 
     def clear_group(self) -> frozenset[NodeId]:
         """The largest group of honest, healthy validators with no impaired link among them."""

@@ -17,6 +17,7 @@ from chainsim.checks.liveness.timer_rules import (
     ViewTimeouts,
 )
 from chainsim.checks.liveness.view_causes import ViewChanges
+from chainsim.checks.liveness.way_back import WayBack
 from consensus.declaration import Declaration
 
 
@@ -35,8 +36,10 @@ VIEWS: Final = Profile(
     ProgressBound, (ClientTimers, ViewsSettle, ViewTimeouts), ViewChanges, Causes
 )
 ROUNDS: Final = Profile(RoundBound, (ClientTimers, RoundsSettle), None, RoundCauses)
-PBFT: Final = Profile(PbftBound, (*VIEWS.rules, Invariants), ViewChanges, Causes)
-QBFT: Final = Profile(RoundBound, (*ROUNDS.rules, RoundRules, Invariants), RoundChanges, QbftCauses)
+PBFT: Final = Profile(PbftBound, (*VIEWS.rules, Invariants, WayBack), ViewChanges, Causes)
+QBFT: Final = Profile(
+    RoundBound, (*ROUNDS.rules, RoundRules, Invariants, WayBack), RoundChanges, QbftCauses
+)
 
 
 def profile_of(protocol: Declaration) -> Profile:

@@ -86,6 +86,11 @@ def _of_pool(pool: Mempool, limits: Limits) -> Iterator[Bound]:
         "the size of the unproposed requests",
         lambda t: t == sum(request.wire_size for request in fresh if pool._counts_bytes),
     )
+    yield Bound(
+        {"pool.proposed": pool._proposed},
+        "no request that can still be selected",
+        lambda t: t.isdisjoint((request.sender, request.number) for request in fresh),
+    )
     yield at_most("pool.proposed", pool._proposed, limits, "pool_proposed")
 
 
@@ -174,6 +179,12 @@ def _of_client(node: Client, limits: Limits) -> Iterator[Bound]:
             len(it.views) == len(it.answers) <= node.committee.n and len(it.later) <= LATER_REPLIES
             for it in t.values()
         ),
+    )
+    timer_us = node._timer_due_us
+    yield Bound(
+        outstanding,
+        "no request that is due before the retransmission timer",
+        lambda t: all(timer_us is not None and timer_us <= each.due_us for each in t.values()),
     )
     text = "the open requests"
     yield Bound({"log.open": node._log.open}, text, lambda t: t.keys() == node.open_numbers)

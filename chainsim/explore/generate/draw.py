@@ -135,6 +135,11 @@ class Draw:
         self.hostile.append(victim)
         return {"node": victim}
 
+    def forger(self, among: tuple[str, ...]) -> str | None:
+        """A validator that is Byzantine already, or else one of ``among`` if the budget allows."""
+        forger = next((id_ for id_ in self.hostile if id_ in self.cast.ids), None)
+        return forger or (self.make_byzantine(among)["node"] if self.budget > 0 else None)
+
     def ends(self) -> dict[str, Any]:
         """Pick the endpoints of a link fault, as its ``from`` field, ``to`` field, or both."""
         which = self.stream.below(3)

@@ -1,7 +1,7 @@
 """Draws observers, and faults of the nodes without a vote: observers and clients.
 
 They are added to a scenario whose other faults are drawn already, from streams of their own. All
-these faults end, and none counts against f.
+these faults end, and only a validator that forges proofs counts against f.
 """
 
 from __future__ import annotations
@@ -13,12 +13,14 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.drawing import drawn_kinds
-from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, possible
+from chainsim.explore.generate.model import BYZANTINE, FaultModel, possible
 from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, Reply, StateProof
+from nodes.byzantine.malformed import SHAPE
 from nodes.byzantine.one_change import changes_of
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.base import SENT
 from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.network import Mangle
 from scenarios.genesis import merged, plain_clients
 from scenarios.plan.attackers import client_parties, hostile_parties
 from scenarios.rng import PPM, Stream
@@ -40,6 +42,8 @@ LATE_CHANCE: Final = 200_000
 committee replaced."""
 KINDS: Final = ("crash", "crash", "restart", "power-loss", "isolate", "pause")
 """The kinds of fault that are drawn here, weighted by repetition."""
+FORGERS: Final = ("false-proofs", "wrong-field")
+"""The behaviours that forge proofs, unless the fault model names others."""
 FORGED_COPIES: Final = 12
 """The number of altered copies that accompany a proof; the first to arrive counts."""
 _Types = tuple[type[Message], ...]
@@ -106,7 +110,8 @@ def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario
         for _ in range(stream.between(1, 3)):
             some = stream.sample(clients, stream.between(1, len(clients)))
             faults += _outage(draw, stream.pick(kinds), "client", tuple(sorted(some)))
-    faults += _forgeries(draw, scenario.faults[len(base.faults) :], bool(light_observers(scenario)))
+    lights = tuple(node.id for node in light_observers(scenario))
+    faults += _forgeries(draw, scenario.faults[len(base.faults) :], lights)
     return replace(scenario, faults=(*scenario.faults, *faults))
 
 
@@ -149,18 +154,30 @@ def _outage(draw: Draw, kind: str, node_kind: str, nodes: tuple[str, ...]) -> li
     return faults
 
 
-def _forgeries(draw: Draw, drawn: Iterable[Fault], has_light: bool) -> list[Fault]:
+def _forgeries(draw: Draw, drawn: Iterable[Fault], lights: tuple[str, ...]) -> list[Fault]:
     """Generate faults with which Byzantine validators forge proofs for observers and clients."""
-    stream, faults = draw.stream, list[Fault]()
-    known = possible(behaviours_of(draw.model), draw.cast.protocol)
+    stream, faults, has_light = draw.stream, list[Fault](), bool(lights)
+    known = possible(draw.model.behaviours or FORGERS, draw.cast.protocol)
+    if set(known).isdisjoint(FORGERS):
+        return []
     types = _LIGHT_PROOFS if has_light else _CLIENT_PROOFS
     byzantine = dict.fromkeys(it.selectors()[0] for it in drawn if it.kind == BYZANTINE)
+    may_add = draw.model.byzantine and BYZANTINE in drawn_kinds(draw.model)
+    if has_light and may_add and not byzantine and (forger := draw.forger(draw.cast.ids)):
+        byzantine[forger] = None
+    if has_light and byzantine and "mangle" in drawn_kinds(draw.model) and stream.chance(PPM // 2):
+        # An observer keeps asking the validator that proved the checkpoint.
+        honest = tuple(id_ for id_ in draw.cast.ids if id_ not in byzantine)
+        during: dict[str, Any] = {"at": 1, "for_": draw.cast.busy_us}
+        faults.append(Mangle(type=StateProof.TYPE, from_=honest, to=lights, drop=True, **during))
     for node in byzantine if has_light or draw.changes else ():
         # A validator that is caught is not asked again, so each forges one type of message.
         kind = stream.pick(types)
-        if "false-proofs" in known and has_light and stream.chance(PPM // 3):
-            options: dict[str, Any] = {"types": (kind.TYPE,), "chance": PPM}
-            faults.append(ByzantineFault(node=node, behaviour="false-proofs", **options))
+        if "false-proofs" in known and has_light and stream.chance(PPM * 2 // 3):
+            options: dict[str, Any] = stream.pick(({"types": (kind.TYPE,)}, {"changes": (SHAPE,)}))
+            faults.append(
+                ByzantineFault(node=node, behaviour="false-proofs", chance=PPM, **options)
+            )
         elif "wrong-field" in known:
             depth = stream.pick((1, 1, 2, 9))  # nested fields are many
             changes = [name for name in changes_of(kind) if name.count(".") <= depth]

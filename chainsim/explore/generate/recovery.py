@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.drawing import DRAWERS, drawn_kinds
+from chainsim.explore.generate.laggards import draw_laggard
 from chainsim.explore.generate.reconfiguration import may_change
 from chainsim.explore.generate.transfers import draw_transfer
 from scenarios.faults import FAULTS, Fault, When
@@ -35,7 +36,8 @@ def draw_recovery(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
     kinds = set() if draw.cast.protocol.opaque else set(drawn_kinds(draw.model))
     patterns = [pattern for pattern, needs in _PATTERNS if needs <= kinds]
     if not patterns or len(draw.cast.ids) < 2 or not draw.stream.chance(CHANCE):
-        return draw_transfer(draw, scenario)
+        scenario, faults = draw_transfer(draw, scenario)
+        return (scenario, faults) if faults else draw_laggard(draw, scenario)
     consensus = scenario.consensus
     interval = max(1, consensus.checkpoint_interval // 2)
     window = max(2 * interval, consensus.window // 2)

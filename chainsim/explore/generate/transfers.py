@@ -15,6 +15,7 @@ from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.drawing import drawn_kinds
 from chainsim.explore.generate.limits import may_shrink_windows, with_small_pieces
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of
+from nodes.byzantine.malformed import SHAPE
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
@@ -56,11 +57,9 @@ def draw_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
             Mangle(type="state", delay=cast.timeout_us, from_=draw.some(2), **during),
         )
         faults += [fault for fault in troubles if stream.chance(PPM // 2)]
-    forgers = [id_ for id_ in draw.hostile if id_ in cast.ids]
-    if BYZANTINE in kinds and FORGER in behaviours_of(draw.model):
-        if draw.budget > 0 and not forgers:
-            forgers = [draw.make_byzantine(tuple(it for it in honest if it != victim))["node"]]
-        chance = stream.pick((PPM // 4, PPM))
-        faults += [ByzantineFault(node=it, behaviour=FORGER, chance=chance) for it in forgers[:1]]
+    may_forge = BYZANTINE in kinds and FORGER in behaviours_of(draw.model)
+    if may_forge and (forger := draw.forger(tuple(id_ for id_ in honest if id_ != victim))):
+        chance, changes = stream.pick((PPM // 4, PPM)), stream.pick(((), (), (SHAPE,)))
+        faults.append(ByzantineFault(node=forger, behaviour=FORGER, chance=chance, changes=changes))
     consensus = replace(scenario.consensus, checkpoint_interval=1, window=2)
     return with_small_pieces(replace(scenario, consensus=consensus), draw.model), faults

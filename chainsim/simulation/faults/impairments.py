@@ -36,7 +36,7 @@ def hindered(
     """The record of nodes and links that the ``active`` faults impair. ``occupied`` hosts still
     count, because they are finishing work that began while they were slow."""
     machines: dict[str, None] = dict.fromkeys(host.id for host in occupied)
-    impaired: dict[tuple[int, int], None] = {}
+    impaired: dict[tuple[int, int], tuple[str, ...] | None] = {}  # message types; None means all
     cut: dict[tuple[int, int], None] = {}
     lost: dict[tuple[int, int], int] = {}
     flapping: dict[Flapping, list[tuple[int, int]]] = {}
@@ -73,9 +73,11 @@ def hindered(
             if not window.touched.counts:
                 continue
             impairs, rule_us = _impairs(rule), _latency_us(rule)
+            types = rule.mangler.action.types if rule.mangler else ()
             for link in links:
                 if impairs or link in cut:
-                    impaired[link] = None
+                    known = impaired.get(link, ())
+                    impaired[link] = (*known, *types) if types and known is not None else None
                     continue
                 latency_us = max(latency_us, rule_us)
                 if selected.isdisjoint(link):
@@ -111,6 +113,11 @@ def hindered(
         named(degraded),
         (shared_us, loss_ppm(shared)),
         tuple((types, named(links)) for types, links in dropped),
+        tuple(
+            (names[source], names[target], types)
+            for (source, target), types in impaired.items()
+            if types and (source, target) not in lost
+        ),
     )
 
 

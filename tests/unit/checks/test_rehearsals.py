@@ -6,7 +6,12 @@ import pytest
 
 from chainsim.explore.sweep.outcome import run_scenario
 from consensus.common import catch_up, invariants
+from consensus.common.back_off import BackOff
+from consensus.common.block_feed import BlockFeed
+from consensus.common.leases import Leases
 from consensus.common.requests import Requests
+from consensus.pbft import evidence
+from consensus.pbft import invariants as pbft
 from scenarios.loader import load
 from tests.mutants.edits import Edit, table
 
@@ -18,6 +23,13 @@ LAPSES: dict[str, Edit] = {
     "repeated at once": (catch_up.CatchUp, "on_status", "core.now_us - soonest <", "0 >"),
     "would not forward": (Requests, "forward", "digest not in self", "digest in self"),
     "its forward timer": (Requests, "timer_fired", "self._due_us = None", "pass"),
+    "intervals, instead of 2": (catch_up.CatchUp, "is_my_turn", "% n <", "% n <="),
+    "would not lease": (Leases, "heights", "now_us < until_us", "True"),
+    "once while a peer asks": (BlockFeed, "answer", "max(sent, before.sent)", "sent"),
+    "its idle STATUS": (BackOff, "tick", "peer not in heard_us", "peer in heard_us"),
+    "older than": (catch_up, "_follows", "now.executed >= before.executed", "True"),
+    "a peer that has it": (catch_up.CatchUp, "has_mine", "in_mask(self.core.position, mask)", "0"),
+    "could be convicted": (evidence, "_selection", "offered == selected", "False"),
 }
 
 
@@ -27,9 +39,10 @@ def test_broken_replica_invariant_is_reported_even_if_all_requests_become_final(
     expected: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     said: list[str] = []
-    violations = invariants.violations
+    violations = pbft.violations
     monkeypatch.setattr(invariants, "REHEARSAL_ODDS", 1)
-    monkeypatch.setattr(invariants, "violations", lambda *it: said.extend(violations(*it)) or said)
+    monkeypatch.setattr(invariants, "CONVERSATION_ODDS", 1)
+    monkeypatch.setattr(pbft, "violations", lambda *it: said.extend(violations(*it)) or said)
     (mutant,) = table(0, [(expected, "liveness", (LAPSES[expected],))]).values()
     assert mutant.apply is not None
     with mutant.apply():
@@ -44,6 +57,7 @@ def test_invariant_probes_on_correct_code_report_nothing_and_leave_the_run_uncha
     outcomes = []
     for odds in (1, 10**12):
         monkeypatch.setattr(invariants, "REHEARSAL_ODDS", odds)
+        monkeypatch.setattr(invariants, "CONVERSATION_ODDS", odds)
         outcomes.append(run_scenario(load("explore-base", LOSSY)))
     assert outcomes[0] == outcomes[1]
     assert not outcomes[0].found

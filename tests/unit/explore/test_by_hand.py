@@ -34,7 +34,8 @@ def test_a_reference_scenario_fails_only_with_its_mutant_and_names_the_cause(
     scenario = load_text(BY_HAND[number])
     with planted(Planted("tests.mutants", number)):
         found = run_scenario(scenario).found
-    assert any(words in each.detail for each in found), [each.detail for each in found]
+    details = [detail for each in found for detail in (each.detail, *each.others)]
+    assert any(words in detail for detail in details), details
     assert run_scenario(scenario).found == ()
 
 

@@ -46,7 +46,11 @@ def others(scenario: Scenario) -> list[Fault]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("strategy", DRAWING)
-def test_adding_rare_faults_leaves_the_other_faults_of_a_seed_unchanged(strategy: str) -> None:
+def test_adding_rare_faults_leaves_the_other_faults_of_a_seed_unchanged(
+    strategy: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # A wrong clock and a forger of proofs share the budget of f.
+    monkeypatch.setattr("chainsim.explore.generate.other_nodes.FORGERS", ())
     for seed in range(sized(15, 40)):
         with chance(0):
             without = drawn(strategy, seed)

@@ -7,6 +7,7 @@ from functools import cache
 
 import pytest
 
+from chainsim.checks.liveness.way_back import intervals_per_step
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.strategies import drawn
@@ -74,3 +75,17 @@ def isolates_for_long(fault: Fault) -> bool:
 @pytest.mark.parametrize("wanted", [replays, damages_the_log, isolates_for_long, compacts])
 def test_sweeps_generate_the_faults_that_expose_the_recovery_mutants(wanted: Wanted) -> None:
     assert having(wanted)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("behaviour", ["bogus-state", "false-proofs"])
+def test_plain_sweeps_forge_both_the_content_and_the_shape_of_answers(behaviour: str) -> None:
+    faults = (fault for scenario in scenarios() for fault in scenario.faults)
+    forgers = (fault for fault in faults if getattr(fault, "behaviour", "") == behaviour)
+    assert {fault.changes for fault in forgers} == {(), ("shape",)}
+
+
+@pytest.mark.slow
+def test_some_laggards_keep_a_single_source_beyond_their_deadline() -> None:
+    deadline_us = intervals_per_step(4) * scenarios()[0].consensus.status_interval
+    assert having(lambda fault: len(getattr(fault, "bridge", ())) == 1 and fault.for_ > deadline_us)

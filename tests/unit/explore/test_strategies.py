@@ -77,7 +77,7 @@ def test_the_random_strategy_reaches_every_fault_kind_behaviour_and_size() -> No
         scenario = shipped_draw("random", seed)
         seen |= {getattr(fault, "behaviour", fault.kind) for fault in scenario.faults}
         sizes.add(len(scenario.validators))
-    alone = set(IN_COMPANY) - {COALITION}
+    alone = set(IN_COMPANY) - {COALITION, "false-proofs"}
     assert sizes == {4, 5, 6, 7, 10}
     drawn = {*DRAWERS, *RARE, *BEHAVIOURS, "twins"}
     assert seen == drawn - {*alone, *BY_ROUND, *UNDRAWN, ALTER}
@@ -117,8 +117,8 @@ def test_an_equivocators_target_groups_sometimes_overlap() -> None:
     shared = apart = 0
     for seed in range(100):
         for fault in STRATEGIES["random"].draw(base, model, seed).faults:
-            first, second = getattr(fault, "groups", ()) or ((), ())
-            if fault.kind == BYZANTINE and first:
+            if fault.kind == BYZANTINE and fault.groups:
+                first, second = fault.groups
                 assert first != second
                 assert fault.node not in (*first, *second)  # type: ignore[attr-defined]
                 shared += not set(first).isdisjoint(second)
@@ -131,12 +131,14 @@ def test_an_equivocators_target_groups_sometimes_overlap() -> None:
 def test_swarm_uses_fewer_fault_kinds_per_run_than_random(monkeypatch) -> None:
     monkeypatch.setattr(timed, "draw_other_nodes", lambda _draw, _base, drawn: drawn)
     base = shipped_base()
+    # A few faults rarely repeat a kind, under either strategy.
+    model = msgspec.structs.replace(model_of(base), min_faults=12, max_faults=12)
     several = [
-        {fault.kind for fault in STRATEGIES["swarm"].draw(base, model_of(base), seed).faults}
+        {fault.kind for fault in STRATEGIES["swarm"].draw(base, model, seed).faults}
         for seed in range(100)
     ]
     by_random = [
-        {fault.kind for fault in STRATEGIES["random"].draw(base, model_of(base), seed).faults}
+        {fault.kind for fault in STRATEGIES["random"].draw(base, model, seed).faults}
         for seed in range(100)
     ]
     assert sum(map(len, several)) < sum(map(len, by_random))

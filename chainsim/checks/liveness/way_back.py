@@ -1,0 +1,122 @@
+"""One honest source is enough for a lagging node to catch up (PBFT rules 17 and 22).
+
+Blocks and states prove themselves, so a laggard needs neither a quorum nor any vote. It has a *way
+back* if a member at the tip of the chain has what it needs next, and their link carries the
+messages that fetch it. One link may be too narrow for a growing chain, so the deadline counts from
+the source's last block.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from chainsim.checks.base import Finding, moment, seconds
+from chainsim.checks.context import RunEnd
+from chainsim.checks.liveness.bounds import REJOIN_INTERVALS
+from chainsim.checks.liveness.catching_up import PIECES_FETCHED
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.liveness.progress_bound import ProgressBound
+from chainsim.checks.liveness.rules import Rules
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Installed, Reached
+from consensus.messages import CertifiedBatch, FetchState, State, StateProof, Status
+from consensus.types import NodeId, Sequence
+from scenarios.rng import PPM
+
+BY_BLOCKS: Final = frozenset((Status.TYPE, StateProof.TYPE, CertifiedBatch.TYPE))
+BY_STATE: Final = frozenset((Status.TYPE, StateProof.TYPE, FetchState.TYPE, State.TYPE))
+"""The message types that each way back needs."""
+_STABLE: Final = "checkpoint-stable"
+_HALTED: Final = "halted"
+
+
+def intervals_per_step(members: int) -> int:
+    """The status intervals within which a laggard with one source must come closer. Each other
+    member may have its turn to answer first, and then leave a request open for two intervals."""
+    return REJOIN_INTERVALS + 3 * members
+
+
+class WayBack(Rules):
+    """Finds laggards that reach no live quorum, and don't use the way back that they have."""
+
+    def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
+        super().__init__(cluster, bound)
+        self._stable: Final[dict[NodeId, Sequence]] = {}
+        self._installed: Final[dict[NodeId, Sequence]] = {}
+        """The last state that each node has installed; it may lack the blocks up to that one."""
+        self._step_us: Final[dict[NodeId, int]] = {}
+        """When each node last fetched pieces of a state, or made a checkpoint stable."""
+        self._halted: Final[set[NodeId]] = set()
+        self._shortest_us: Final = REJOIN_INTERVALS * self._context.parameters.status_interval_us
+        if self._context.lossless:
+            cluster.before_change.append(self._check_deadlines)
+
+    def listen(self, recorder: Recorder) -> None:
+        recorder.subscribe(Reached, self._on_milestone, (_STABLE, _HALTED, PIECES_FETCHED))
+        recorder.subscribe(Installed, self._on_installed)
+
+    def _on_milestone(self, record: Reached) -> None:
+        self._step_us[record.node] = record.at_us
+        if record.event == _STABLE:
+            self._stable[record.node] = record.sequence
+        elif record.event == _HALTED:
+            self._halted.add(record.node)
+
+    def _on_installed(self, record: Installed) -> None:
+        self._installed[record.node] = record.sequence
+
+    def at_end(self, end: RunEnd) -> Iterable[Finding]:
+        if self._context.lossless:
+            self._check_deadlines(end.at_us)
+        return super().at_end(end)
+
+    def _check_deadlines(self, now_us: int) -> None:
+        cluster, connectivity = self._cluster, self._cluster.connectivity
+        if now_us - cluster.block_us[cluster.top] < self._shortest_us:
+            return
+        for node, height, _ in cluster.laggards():
+            served = (connectivity.connected_since(node, each) for each in connectivity.quorums())
+            if self._works(node) and all(since_us is None for since_us in served):
+                for source in connectivity.committee.ids:
+                    if self._is_source(source, node, height):
+                        self._check_deadline(node, source, now_us)
+
+    def _works(self, node: NodeId) -> bool:
+        return self._cluster.has_reliable_timers(node) and node not in self._halted
+
+    def _is_source(self, source: NodeId, node: NodeId, height: Sequence) -> bool:
+        """Whether ``source`` offers a way back to ``node``, which is at ``height``."""
+        cluster = self._cluster
+        needs_state = self._stable.get(source, 0) - height > self._context.parameters.window
+        return (
+            source in self._context.honest
+            and self._works(source)
+            and cluster.validators[source].height == cluster.top
+            and all(source in committee for committee in cluster.epochs.all())
+            and (needs_state or self._installed.get(source, 0) <= height)
+            and cluster.connectivity.carries(node, source, BY_STATE if needs_state else BY_BLOCKS)
+        )
+
+    def _check_deadline(self, node: NodeId, source: NodeId, now_us: int) -> None:
+        cluster, both = self._cluster, (node, source)
+        since_us = max(
+            cluster.connectivity.changed_us,
+            cluster.connectivity.impaired_us,
+            *(cluster.validators[each].height_us for each in both),
+            *(self._step_us.get(each, 0) for each in both),
+        )
+        conditions = cluster.bounds.conditions(both, since_us)
+        interval_us = self._context.parameters.status_interval_us + conditions.step_us
+        bound_us = intervals_per_step(cluster.connectivity.committee.n) * interval_us
+        bound_us = max(bound_us + self._context.link_recovery_us, self._context.within_us or 0)
+        if conditions.delivery_ppm == PPM and since_us + bound_us < now_us:
+            what = (
+                f"came no closer to height {cluster.top} within {seconds(bound_us)}, although "
+                f"{source} could have served it since {moment(self._context.clock, since_us)}; "
+                "one honest source is enough (rules 17 and 22)"
+            )
+            height = cluster.validators[node].height
+            finding = Finding(since_us + bound_us, node, height, what, Failure.LAGGARD)
+            self._first.setdefault(node, finding)

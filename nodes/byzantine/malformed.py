@@ -1,0 +1,73 @@
+"""Malformed copies of state pieces and of proofs, which a verifier must reject without raising.
+
+A receiver stops asking a source that has signed a forgery, so a signed one tests a single check.
+These copies keep the original's signature, which proves nothing against their sender.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from hashlib import sha256
+from typing import Any, Final
+
+import msgspec
+from msgspec.structs import replace
+
+from consensus.encoding import encode
+from consensus.messages import BalanceProof, Headers, Message, State
+from nodes.ledger.state import key_bytes
+from nodes.state_tree import MAX_DEPTH, hash_of
+from nodes.wal import decoded
+
+SHAPE: Final = "shape"
+"""The value of ``changes`` that selects these copies."""
+_VALUES: Final = msgspec.msgpack.Decoder()
+_HUGE: Final = 1 << 40
+
+
+def malformed(message: Message) -> Iterator[Message]:
+    """Yield the malformed copies of a piece, of headers or of a balance; none for other types."""
+    if isinstance(message, State):
+        for piece in misshapen(decoded(message.piece, _VALUES)):
+            yield replace(message, piece=encode(piece))
+    elif isinstance(message, Headers):
+        for headers in misshapen(message.headers):
+            yield replace(message, headers=headers)
+    elif (
+        isinstance(message, BalanceProof) and message.value and 0 < len(message.levels) < MAX_DEPTH
+    ):
+        *upper, (bitmap, others) = levels = message.levels
+        yield replace(message, levels=levels * (MAX_DEPTH + 1))
+        for wrong in misshapen(bitmap):
+            yield replace(message, levels=(*upper, (wrong, others)))
+        yield from _denials(message)
+
+
+def misshapen(value: Any) -> Iterator[Any]:
+    """Yield copies of a decoded value in which one part is too short, too long or out of range.
+    Of a sequence, only the first two items and the last are altered."""
+    if not value:  # the receiver may ignore an unused field, and accept the copy
+        return
+    if isinstance(value, int):
+        yield from (value - _HUGE, value + _HUGE)
+    elif isinstance(value, bytes | list | tuple):
+        yield value[:-1]
+        yield value + value[-1:]  # type: ignore[operator]
+    if isinstance(value, list | tuple):
+        for place, item in enumerate(value):
+            for wrong in misshapen(item) if place in (0, 1, len(value) - 1) else ():
+                yield (*value[:place], wrong, *value[place + 1 :])
+
+
+def _denials(proof: BalanceProof) -> Iterator[BalanceProof]:
+    """Yield proofs that an existing balance is absent. They present its leaf as that of another
+    key or as a sibling, so that they still hash to the true root."""
+    key = key_bytes(("balance", proof.account, proof.asset))
+    path, value_hash = sha256(key).hexdigest(), sha256(proof.value).digest()
+    denial = replace(proof, value=b"")
+    yield replace(denial, neighbour=(path, value_hash))
+    yield replace(denial, neighbour=(path + value_hash[:1].hex(), value_hash[1:]))
+    *upper, (bitmap, others) = proof.levels
+    place = (bitmap % (1 << int(path[len(upper)], 16))).bit_count()
+    children = (*others[:place], hash_of((key, proof.value)), *others[place:])
+    yield replace(denial, levels=(*upper, (bitmap, children)))
