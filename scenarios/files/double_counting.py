@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator
+from decimal import Decimal
 from functools import partial
 from typing import Final
 
@@ -39,7 +41,9 @@ def doubt_double_counting(
     """Warn of the lines among those ``read`` that may be sums or parts of others, and of the
     ``totals`` that an option names but that differ from their rows."""
     value, rows = partial(amount_of, table, "amount"), list(table.records)
-    parts, totals = set(_indented(header, read)), list(filter(value, totals))
+    parents = dict(_indented(header, read))
+    _doubt_headings(table, parents, options)
+    parts, totals = set(parents), list(filter(value, totals))
     if totals or "time" not in table.headers:
         firsts = {
             r.cells[k].value: r.line - 1 for r in rows[::-1] for k in _GROUPING if k in r.cells
@@ -64,6 +68,20 @@ def doubt_double_counting(
         )
         question = f"to keep such rows, set lines = {inline(answers)}; to leave them out"
         options.warn(cause, question, lines[0], skip=doubted)
+
+
+def _doubt_headings(table: Table, parents: dict[int, int], options: Reading) -> None:
+    """Warn of rows that equal the sum of the confirmed records that are indented under them."""
+    sums = defaultdict[int, Decimal](Decimal)
+    for row in table.records:
+        if row.line in parents and options.lines.get(str(row.line)) == "record":
+            sums[parents[row.line]] += amount_of(table, "amount", row) or 0
+    undecided = (
+        it for it in table.records if it.line in sums and str(it.line) not in options.lines
+    )
+    if lines := [it.line for it in undecided if amount_of(table, "amount", it) == sums[it.line]]:
+        cause = "a row that equals the sum of the rows indented under it may be a total"
+        options.warn(cause, ANSWERS, lines[0], lines={str(it): "total" for it in lines})
 
 
 def _verify(record: Record, ledgers: list[Sums], options: Reading) -> bool:
@@ -98,12 +116,12 @@ def _subordinate(table: Table, options: Reading) -> Iterator[int]:
             yield row.line
 
 
-def _indented(header: Header, read: set[int]) -> Iterator[int]:
-    """Yield the lines whose party is indented under that of a line that is ``read``."""
+def _indented(header: Header, read: set[int]) -> Iterator[tuple[int, int]]:
+    """Pair each line with the ``read`` lines under which its party is indented, nearest last."""
     columns = [n for n, (key, _) in header.places.items() if key in _PARTIES]
     parents: list[tuple[int, int]] = []
     for row in header.sheet.rows[header.index + 1 :]:
         depth = sum(it for n, it in enumerate(row.indents) if n in columns)
         parents = [it for it in parents if it[0] < depth]
-        yield from (row.line for _, line in parents if line in read)
+        yield from ((row.line, line) for _, line in parents if line in read)
         parents.append((depth, row.line))

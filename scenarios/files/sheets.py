@@ -346,7 +346,8 @@ def same(one: Cell, other: Cell) -> bool:
 
 def folded(cell: Cell) -> str:
     """Normalise a cell by removing letter case and spaces, for comparisons by ``where``."""
-    return "".join(trimmed(str(cell)).casefold().split())
+    text = trimmed(str(cell)).upper().replace("İ", "I")  # Turkish has two pairs of the letter i
+    return "".join(text.casefold().split())
 
 
 def _workbook(data: bytes) -> list[Sheet]:

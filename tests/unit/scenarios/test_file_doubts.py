@@ -335,3 +335,15 @@ def test_titles_and_header_of_a_workbook_do_not_count_towards_its_limit(load, mo
     assert len(load("log", [["in PKR"], header, *[row] * 4]).workload[1].rows) == 4
     with pytest.raises(ScenarioErrors, match="more than 4 rows"):
         load("log", [header, *[row] * 5])
+
+
+def test_confirming_indented_rows_casts_doubt_on_the_sum_above_them(load):
+    content = "Holder,Amount\nBankalar,730\n  Ege,420\n  Marmara,310\nFonlar,55"
+    confirmed = 'lines = { 3 = "record", 4 = "record" }'
+    assert advised(load("balances", content, NEW, confirmed), 2) == 'lines = { 2 = "total" }'
+    assert not load("balances", content, NEW, confirmed.replace("{", '{ 2 = "total",')).warnings
+
+
+@pytest.mark.parametrize(("one", "other"), [("TATİL", "Tatil"), ("KAPALI", "Kapal\u0131")])
+def test_where_ignores_the_case_of_turkish_letters(one, other):
+    assert sheets.folded(one) == sheets.folded(other)
