@@ -29,7 +29,7 @@ from scenarios.metrics import METRICS
 MAX_TARGETS: Final = 30
 FEW_TARGETS: Final = 12
 """With more targets, a map leaves out those whose figure is zero at every start."""
-MAX_TICKS: Final = 24
+MAX_TICKS: Final = 15
 WIDTH_INCHES: Final = 10
 WIDE_RANGE: Final = 100
 """Colours are logarithmic if the largest value is more than this multiple of the smallest."""
@@ -182,11 +182,11 @@ def _label_starts(panel: Any, starts: Sequence[str]) -> None:
             panel.axvline(first, color="0.3", linewidth=0.8)
         first += count
     below = panel.secondary_xaxis("bottom")
-    shown = days[:: -(-4 * len(days) // MAX_TICKS)]
+    shown = days[:: -(-3 * len(days) // MAX_TICKS)]
     below.set_xticks(
         [it for it, _ in shown],
         [day and f"\n{date.fromisoformat(day):%a} {day}" for _, day in shown],
     )
-    below.tick_params(length=0, pad=6)
+    below.tick_params(length=0, pad=6, labelsize=8.5)
     below.spines[:].set_visible(False)
     below.set_xlabel("start of the fault", labelpad=4 if days[0][1] else 14)

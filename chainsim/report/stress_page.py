@@ -57,6 +57,7 @@ def stress_page(
         question=question(ranking),
         trial=trial(ranking, scenarios),
         cases=list(_worst_cases(ranking)),
+        failures=list(_largest_failures(ranking)),
         alternatives=[grid for it in tables.values() if (grid := it.alternatives())],
         maps=[(it.title, b64encode(svg(figure_of([it])).encode()).decode()) for it in maps],
         worst={name: it.worst() for name, it in tables.items()},
@@ -79,6 +80,15 @@ def _worst_cases(ranking: Ranking) -> Iterator[WorstCase]:
         assets = [it for it in worst if worst[it] is row]
         if name == assets[0]:
             yield WorstCase(row, assets, cases(ranking)[row.point].alternative)
+
+
+def _largest_failures(ranking: Ranking) -> Iterator[WorstCase]:
+    """Yield the run of each asset in which most value fails, unless it is also the worst run."""
+    for name in ranking.assets[:MAX_ASSETS]:
+        order = ranking.orders[name]
+        failed = [row.money.amount(name, "value_failed") or 0 for row in order]
+        if place := failed.index(max(failed)):
+            yield WorstCase(order[place], [name], cases(ranking)[order[place].point].alternative)
 
 
 def _recoveries(ranking: Ranking) -> dict[str, Counter[bool | None]]:

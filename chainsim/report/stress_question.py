@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
@@ -9,6 +10,7 @@ from chainsim.planning.ranking import Ranking
 from chainsim.planning.stress_labels import Axes, cases, labels, other_settings
 from chainsim.planning.variation import Point
 from chainsim.report.narrative import ASSUMED
+from chainsim.results.story.names import city_name
 from chainsim.text.moments import clock_of
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import long_duration, plural
@@ -67,12 +69,11 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
     sizes = _either(str(len(seats(it))) for it in used)
     protocols = _either(it.consensus.protocol for it in used)
     yield f"The network has {sizes} validators, which run {protocols}. {ASSUMED['simulated']}"
+    if places := _either(filter(None, map(_places, used))):
+        yield f"Validators are the machines that keep the ledger. There are {places}."
     if ranking.is_money:
         yield sentences([f"money is late after its deadline, or else {_either(map(_close, used))}"])
-        yield (
-            "Each run is compared with the same run without faults, and only the difference "
-            "counts. Amounts are the gross value of settlements, which is not a financial loss."
-        )
+        yield "Each run is compared with the same run without faults; only the difference counts."
     if any(isinstance(workload, Auction) for workload in used[0].workload):
         yield (
             "If the network or the central bank is down during the bidding, an auction closes "
@@ -83,6 +84,14 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
         f"The business is that of the scenario, with the random draws of seed {seeds}. "
         "An outage at another time, of another length or of more targets may cost more."
     )
+
+
+def _places(scenario: Scenario) -> str:
+    """The number of validators in each city; empty unless all of them have one."""
+    counts = Counter(validator.city for validator in seats(scenario))
+    if not all(counts):
+        return ""
+    return listed([f"{count} in {city_name(city)}" for city, count in counts.items()])
 
 
 def _close(scenario: Scenario) -> str:

@@ -61,9 +61,17 @@ def test_page_has_the_question_the_remedy_the_worst_outage_and_the_assumptions(r
         "within two hours: yes in 3, no in 1.",
         "1 USD = 0.9 EUR",
         "10:00-16:00",
+        "2 in North",
+        "not a financial loss",
     ):
         assert part in text
     assert "screened" not in text
+
+
+def test_the_page_also_tells_of_the_largest_failure_if_a_delay_ranks_above_it(rows):
+    heading, failure = "The outage in which most EUR fails", costing(rows[1], failed=5)
+    assert heading in text_of(ranked([costing(rows[0], late=9), failure]))
+    assert heading not in text_of(ranked([costing(rows[0], late=4), failure]))
 
 
 def test_failed_and_late_value_have_a_column_and_a_map_each_and_failure_ranks_first(rows):
