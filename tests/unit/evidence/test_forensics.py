@@ -268,3 +268,25 @@ def test_rule_34_reporting_a_certificate_older_than_ones_commit_is_misbehaviour(
     )
     assert found.culprits == ("r1", "r2")
     assert {proof.kind for proof in found.proofs} == {"forgotten-commit"}
+
+
+def test_rule_34_fork_in_an_epoch_with_unknown_keys_is_reported_without_culprits() -> None:
+    bench = Bench(4)
+    logs = [log("r3", decision(bench, batch, ("r0", "r1", "r2"))) for batch in batches(bench)]
+    findings = investigate(logs, lambda _epoch: None, PBFT.forensics)
+    assert (len(findings.forks), findings.culprits) == (1, ())
+
+
+def test_rule_34_new_view_before_the_decision_and_signers_of_one_batch_are_not_accused() -> None:
+    """Both batches were prepared in view 1, and r3 voted only for the second."""
+    bench = Bench(4)
+    one, other = batches(bench)
+    shown = (certificate(bench, other, 1, voters=("r2", "r3")),)
+    before = started(bench, [view_change(bench, name) for name in ("r0", "r1", "r2")])
+    after = started(bench, [view_change(bench, name, 2, shown) for name in ("r1", "r2", "r3")], 2)
+    findings = judged(
+        bench,
+        log("r0", before, decision(bench, one, ("r0", "r1", "r2"), view=1)),
+        log("r3", after, decision(bench, other, ("r1", "r2", "r3"), view=2)),
+    )
+    assert findings.culprits == ("r1", "r2")

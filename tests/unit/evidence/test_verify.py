@@ -284,3 +284,32 @@ def test_rule_34_view_change_need_only_report_uncheckpointed_commits_of_earlier_
         what = msgspec.structs.replace(true, first=commit)
         assert not verify(what, rules(bench)).holds
     assert verify(view_changes(bench), rules(bench)).holds
+
+
+def test_rule_33_evidence_with_messages_of_the_wrong_type_is_rejected() -> None:
+    bench = Bench(4)
+    mislabelled = msgspec.structs.replace(two(bench, Prepare), kind="conflicting-commit")
+    only_prepared = msgspec.structs.replace(forgotten(bench), first=vote(bench, Prepare, "r3", A))
+    assert not verify(mislabelled, rules(bench)).holds
+    assert not verify(only_prepared, rules(bench)).holds
+
+
+@pytest.mark.parametrize(("sender", "holds"), [("r1", True), ("r2", False)])
+def test_rule_33_malformed_new_view_convicts_only_the_views_primary(
+    sender: str, holds: bool
+) -> None:
+    bench = Bench(4)
+    message = signed(NewView(CHAIN, 0, sender, 1, (), ()), bench.signers[sender])
+    assert (
+        verify(Misbehaviour("bogus-new-view", sender, message, message), rules(bench)).holds
+        == holds
+    )
+
+
+@pytest.mark.parametrize(("count", "holds"), [(WINDOW, False), (WINDOW + 1, True)])
+def test_rule_33_new_view_with_more_proposals_than_the_window_needs_no_further_proof(
+    count: int, holds: bool
+) -> None:
+    bench = Bench(4)
+    evidence = bogus(bench, tuple((sequence + 1, A) for sequence in range(count)))
+    assert verify(msgspec.structs.replace(evidence, proofs=()), rules(bench)).holds == holds

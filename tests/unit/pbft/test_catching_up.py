@@ -6,9 +6,20 @@ from collections import Counter
 
 import pytest
 
+from consensus.checkpoint_state import CheckpointState
 from consensus.common.leases import LEASE_INTERVALS
+from consensus.common.membership import LATER_EPOCHS
 from consensus.common.sources import FIRST_DEPTH
-from consensus.messages import CertifiedBatch, FetchState, Message, State, Status, signed
+from consensus.encoding import encode
+from consensus.messages import (
+    CertifiedBatch,
+    Checkpoint,
+    FetchState,
+    Message,
+    State,
+    Status,
+    signed,
+)
 from consensus.parameters import Limits
 from nodes.chain import weight_of
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
@@ -175,3 +186,24 @@ def test_rule_22_replica_that_has_installed_the_newest_state_asks_for_the_blocks
     bench.rule = lambda _from, _to, m: isinstance(m, FetchState | State | CertifiedBatch)
     bench.run_for(4 * SECOND)
     assert bench["r3"].height == 21
+
+
+@pytest.mark.parametrize(("blocks", "proofs"), [(1, 0), (2, 1)])
+def test_rule_29_committees_are_proven_only_once_a_checkpoint_is_stable(
+    blocks: int, proofs: int
+) -> None:
+    bench = TransferBench()
+    bench.blocks(1, blocks)
+    ask(bench, 0, LATER_EPOCHS)
+    assert bench.sent["state-proof"] == proofs
+
+
+def test_rule_22_attested_state_without_validators_is_refused() -> None:
+    bench = TransferBench()
+    host, chain = bench["r3"], bench.genesis.hash
+    state = CheckpointState(20, bytes(32), bytes(32), 0, ())
+    for name in ("r0", "r1"):
+        host.receive(signed(Checkpoint(chain, 0, name, 20, state.digest), bench.signers[name]))
+    (source,) = (to for _, to, message in bench.queue if isinstance(message, FetchState))
+    host.receive(signed(State(chain, 0, source, 20, "", encode(state)), bench.signers[source]))
+    assert len(host.reached("state-piece-refused")) == 1

@@ -6,6 +6,7 @@ import pytest
 
 from consensus.checkpoint_state import CheckpointState
 from consensus.effects import Broadcast, Compact, Persist
+from consensus.errors import ConfigurationError
 from consensus.messages import Checkpoint, signed
 from consensus.records import CheckpointRecord, StableRecord
 from consensus.types import ScheduledChange
@@ -159,3 +160,13 @@ def test_rule_10_nothing_is_discarded_before_a_checkpoint_is_stable(bench: Bench
     left = host.replica.core.current_view.left
     assert left is not None
     assert [certificate.sequence for certificate in left.view_change.prepared] == [1]
+
+
+@pytest.mark.parametrize(
+    ("interval", "window", "message"), [(0, 4, "at least 1"), (3, 5, "at least twice")]
+)
+def test_replica_refuses_a_checkpoint_interval_that_does_not_fit_its_window(
+    interval: int, window: int, message: str
+) -> None:
+    with pytest.raises(ConfigurationError, match=message):
+        Bench(4, checkpoint_interval=interval, window=window)

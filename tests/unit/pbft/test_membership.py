@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from consensus.configurations import boundary_after
+from consensus.events import Boot
 from consensus.messages import (
     Checkpoint,
     Commit,
@@ -367,3 +368,35 @@ def test_rule_32_replayed_state_proof_costs_no_signature_check(bench: Bench) -> 
     assert (
         bench["r1"].receive(signed(StateProof(CHAIN, 1, "r0", states), bench.signers["r0"])) == []
     )
+
+
+def test_rule_27_replica_boots_into_the_epoch_of_a_state_that_is_newer_than_its_log(
+    bench: Bench,
+) -> None:
+    bench.rule = lambda source, to, _m: "r3" not in (source, to)
+    order(bench, *old(bench)[::-1])
+    (installed,) = bench["r0"].replica.states_since(0)
+    bench["r3"].handle(Boot(bench.now_us, base=installed))
+    assert bench["r3"].replica.committee == bench["r0"].replica.committee
+    assert bench["r3"].replica.status() == (0, True, 6, 6)
+
+
+@pytest.mark.parametrize(("sender", "is_answered"), [("watcher", True), ("stranger", False)])
+def test_rule_29_unsigned_status_is_answered_only_for_a_known_node(
+    bench: Bench, sender: str, is_answered: bool
+) -> None:
+    bench.submit(1)
+    bench.run_for(10)
+    for host in bench.hosts.values():
+        host.receive(Status(CHAIN, 0, sender, 0, True, 0, 0, b"", b"", ()))
+    assert bool(bench.sent["certified-batch"]) == is_answered
+
+
+def test_rule_29_long_invalid_proof_prompts_no_query_for_later_epochs(bench: Bench) -> None:
+    joiner = bench.observe("r4")
+    joiner.start()
+    order(bench, *old(bench)[::-1])
+    unproven = replace(bench["r0"].replica.states_since(0)[0], proof=())
+    states = (unproven,) * (bench.parameters.limits.epochs_per_proof + 1)
+    joiner.receive(signed(StateProof(CHAIN, 1, "r0", states), bench.signers["r0"]))
+    assert not bench.sent["fetch-state"]

@@ -520,3 +520,46 @@ def test_rule_17_status_masks_work_for_more_than_64_validators() -> None:
     bench.rule = lambda _from, _to, _m: True
     bench.run_for(3 * SECOND)
     assert len(bench["r69"].blocks) == 1
+
+
+def test_rule_13_certificate_for_the_proposal_of_a_backup_is_invalid(bench: Bench) -> None:
+    true = certificate(bench, Batch(0, (bench.request(1),)))
+    usurped = signed(msgspec.structs.replace(true.pre_prepare, sender="r3"), bench.signers["r3"])
+    assert valid(bench, view_change(bench, "r3", 1, (true,)))
+    assert not valid(
+        bench, view_change(bench, "r3", 1, (PreparedCertificate(usurped, true.prepares),))
+    )
+
+
+def test_rule_15_forged_copy_of_a_named_view_change_does_not_discredit_the_new_view(
+    bench: Bench,
+) -> None:
+    host, voters = bench["r2"], [view_change(bench, name) for name in ("r0", "r1", "r3")]
+    forged = msgspec.structs.replace(voters[0], signature=bytes(16))
+    for message in (new_view(bench, voters), forged, *voters):
+        host.receive(message)
+    assert (host.replica.view, host.replica.active, host.reports) == (1, True, [])
+
+
+@pytest.mark.parametrize("is_prepared", [False, True])
+def test_rule_22_primary_that_fetches_a_state_sends_no_new_view(
+    bench: Bench, is_prepared: bool
+) -> None:
+    host = bench["r1"]
+    host.replica.core.views.start(1, "test")
+    host.replica.core.transferring = True
+    shown = (certificate(bench, Batch(0, (bench.request(1),))),) if is_prepared else ()
+    for name in ("r2", "r3"):
+        host.receive(view_change(bench, name, 1, shown))
+    assert (host.replica.active, bench.sent["new-view"]) == (False, 0)
+
+
+def test_rule_20_new_view_is_kept_if_its_only_request_has_expired(bench: Bench) -> None:
+    host, voters = bench["r2"], [view_change(bench, name) for name in ("r0", "r1", "r3")]
+    host.is_open = lambda _request: bench.now_us < SECOND
+    host.start()
+    bench.rule = lambda _from, _to, _message: False
+    for message in (bench.request(1), *voters, new_view(bench, voters)):
+        host.receive(message)
+    bench.run_for(10 * SECOND)
+    assert (host.replica.view, host.replica.active) == (1, True)

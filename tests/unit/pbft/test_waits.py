@@ -27,6 +27,7 @@ from consensus.pbft.view_change import ViewChanger
 from consensus.types import Member
 from tests.mutants.log import stable_at_weak
 from tests.unit.pbft.bench import CHAIN, Bench
+from tests.unit.pbft.test_view_change import certificate, view_change
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
 
 IDLE = "nothing: no open request is known here"
@@ -362,3 +363,56 @@ def test_asking_a_replica_what_it_waits_for_does_not_change_the_run(bench: Bench
     assert [host.log for host in bench.hosts.values()] == [
         host.log for host in other.hosts.values()
     ]
+
+
+def attested_by_two() -> TransferBench:
+    """r3 has begun to fetch the state at 20, for which it has f+1 CHECKPOINTs."""
+    bench = TransferBench()
+    bench.without("r3")
+    bench.blocks(1, 20)
+    bench.heal()
+    for vote in bench["r0"].replica.core.checkpoints.proof[:2]:
+        bench["r3"].receive(vote)
+    return bench
+
+
+def test_diagnosis_names_the_missing_proof_of_a_fetched_state() -> None:
+    bench = attested_by_two()
+    bench.settle()
+    assert waits(bench, "r3") == {
+        "a quorum of CHECKPOINTs for the state at 20, which it has (rule 22)"
+    }
+
+
+def test_diagnosis_names_the_source_of_a_wrong_state_piece() -> None:
+    bench = attested_by_two()
+    _, source, question = bench.queue.pop()
+    answer = State(question.chain, 0, source, 20, question.path, b"junk")
+    bench["r3"].receive(signed(answer, bench.signers[source]))
+    assert waits(bench, "r3").pop().endswith(f"; {source} sent wrong ones (rule 22)")
+
+
+@pytest.mark.parametrize(
+    ("flaw", "text"),
+    [
+        ({"voters": ("r2",)}, "has no valid certificate for slot 1 in P"),
+        ({"view": 1}, "has a P beyond its window or its view"),
+    ],
+)
+def test_diagnosis_names_the_flaw_in_its_own_prepared_certificates(
+    bench: Bench, flaw: dict, text: str
+) -> None:
+    bench.crash("r0")
+    for host in bench.hosts.values():
+        host.replica.core.slot(1).certificate = certificate(bench, Batch(0, ()), **flaw)
+    bench.submit(1, to="all")
+    bench.run_for(10 * SECOND)
+    assert f"refused, as even its own {text}" in waits(bench, "r3").pop()
+
+
+def test_inside_view_shows_a_halt_the_view_changes_and_an_empty_log(bench: Bench) -> None:
+    bench["r1"].receive(view_change(bench, "r2"))
+    bench["r1"].replica.core.halt("a fork")
+    rows = dict(bench["r1"].replica.inside(10))
+    assert (rows["halted"], rows["view chg."]) == ("a fork", "holds VIEW-CHANGEs of r2 for 1")
+    assert "   the log is empty" in rows

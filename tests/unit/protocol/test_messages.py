@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from consensus.crypto import Ed25519Scheme, FastScheme
 from consensus.encoding import canonical, digest_of, encode
+from consensus.external import field_at
 from consensus.messages import (
     MESSAGE_TYPES,
     NULL_BATCH,
@@ -233,3 +234,10 @@ def test_the_canonical_encoding_is_injective(
     equal = (tag, typed(fields)) == (other_tag, typed(others))
     assert (canonical(tag, *fields) == canonical(other_tag, *others)) == equal
     assert (digest_of(tag, *fields) == digest_of(other_tag, *others)) == equal
+
+
+@pytest.mark.parametrize("path", [("votes", "first"), ("votes", 0, 0), ("votes", 1), (0,)])
+def test_path_that_does_not_fit_a_packets_data_is_a_lookup_error(path: tuple) -> None:
+    assert field_at({"votes": ["yes"]}, ("votes", 0)) == "yes"
+    with pytest.raises(LookupError):
+        field_at({"votes": ["yes"]}, path)

@@ -88,3 +88,10 @@ def test_committees_are_equal_by_epoch_and_members() -> None:
     assert one != Committee(2, members)
     assert one != Committee(1, reversed(members))
     assert one != "v0"
+
+
+def test_committee_shows_its_members_and_cannot_be_a_key() -> None:
+    alone = Committee(2, [Member("a", bytes(32))])
+    assert repr(alone) == "Committee(epoch=2, ids=('a',), quorum=1)"
+    with pytest.raises(TypeError, match="use its epoch as the key"):
+        dict.fromkeys([alone])

@@ -244,3 +244,18 @@ def test_signatures_cover_the_round_the_height_and_the_block(bench: Bench) -> No
     for changed in ({"view": 1}, {"sequence": 2}, {"digest": b"x" * 32}, {"epoch": 1}):
         other = msgspec.structs.replace(vote, **changed)
         assert signed(other, bench.signers["r0"]).signature != vote.signature
+
+
+@pytest.mark.parametrize(("numbers", "is_accepted"), [((1, 2), True), ((1, 2, 3), False)])
+def test_rule_04_proposal_with_too_many_requests_is_refused(numbers, is_accepted) -> None:
+    bench = Bench(4, block_max_txs=2)
+    assert bool(said(bench["r1"], bench.proposal(bench.block(*numbers)), Prepare)) == is_accepted
+
+
+def test_rule_04_second_proposal_from_the_future_does_not_replace_the_postponed_one() -> None:
+    bench = Bench(4)
+    first, second = (bench.block(number, time_us=5 * SECOND) for number in (1, 2))
+    for block in (first, second):
+        assert not said(bench["r1"], bench.proposal(block), Prepare)
+    bench.run_for(5 * SECOND)
+    assert [each.digest for each in bench["r1"].reached("pre-prepare-accepted")] == [first.digest]

@@ -10,7 +10,7 @@ from consensus.qbft.messages import Commit, Prepare, RoundChange
 from consensus.qbft.records import AcceptedRecord, PreparedRecord, RoundChangeRecord
 from consensus.qbft.replica import Replica
 from tests.unit.pbft.test_cuts import Cutting, effects_of, hosts, play
-from tests.unit.qbft.bench import SECOND, Bench
+from tests.unit.qbft.bench import SECOND, Bench, said
 
 
 class CuttingQbft(Cutting):
@@ -166,3 +166,13 @@ def test_rule_13_replica_that_lost_blocks_does_not_propose_at_compacted_heights(
     bench.run_for(20 * SECOND)
     assert host.history == bench["r0"].history
     assert len(host.blocks) == 8
+
+
+def test_round_that_was_entered_through_its_proposal_survives_a_restart() -> None:
+    bench = Bench(4)
+    host, changes = bench["r3"], tuple(bench.change(name, 1) for name in ("r0", "r1", "r2"))
+    first, second = (bench.proposal(bench.block(n, by="r1"), 1, changes=changes) for n in (1, 2))
+    assert said(host, first, Prepare)
+    host.start()
+    assert host.replica.view == 1
+    assert not said(host, second, Prepare)

@@ -45,3 +45,19 @@ def test_rule_09_two_digests_for_one_prepared_round_are_rejected_in_any_order(or
     changes = [bench.change("r0", 1, block), bench.change("r1", 1, other), bench.change("r2", 1)]
     headers = [changes[index].header for index in order]
     assert not is_accepted(bench, block, headers, bench.prepares(block, ALL[:3]))
+
+
+def test_rule_09_round_change_that_still_carries_its_block_justifies_nothing() -> None:
+    bench = Bench(4)
+    block = bench.block(1)
+    changes, prepares = [bench.change(name, 1, block) for name in ALL], bench.prepares(block, ALL)
+    assert not is_accepted(bench, block, changes, prepares)
+    assert is_accepted(bench, block, [change.header for change in changes], prepares)
+
+
+@pytest.mark.parametrize(("prepared", "valid"), [(-1, False), (0, True), (1, False)])
+def test_rule_09_prepared_round_must_precede_the_proposals_round(prepared, valid) -> None:
+    bench = Bench(4)
+    block = bench.block(1)
+    changes = [bench.change(name, 1, block, prepared).header for name in ALL]
+    assert is_accepted(bench, block, changes, bench.prepares(block, ALL, prepared)) == valid

@@ -6,6 +6,7 @@ import msgspec
 import pytest
 
 from consensus.messages import Batch, CertifiedBatch, Message, signed
+from consensus.parameters import QbftOptions
 from consensus.qbft.messages import Commit, Prepare, Proposal, RoundChange
 from consensus.qbft.rounds import ROUND
 from tests.unit.pbft.bench import CHAIN
@@ -271,3 +272,37 @@ def test_late_commits_of_the_prepared_round_still_decide_after_a_round_change(be
     assert host.replica.view == 1
     host.receive(bench.vote(Commit, "r1", block))
     assert host.blocks[0].certificate.view == 0
+
+
+@pytest.mark.parametrize(("remembers", "view"), [(True, 0), (False, 1)])
+def test_rule_19_members_lowest_repeated_round_counts_only_if_restarts_forget_rounds(
+    remembers: bool, view: int
+) -> None:
+    bench = Bench(4, qbft=QbftOptions(remember_round=remembers, early_round_change=False))
+    for sender, wanted in (("r0", 5), ("r0", 1), ("r0", 2), ("r1", 1), ("r2", 1)):
+        bench["r3"].receive(bench.change(sender, wanted))
+    assert bench["r3"].replica.view == view
+
+
+def test_rule_11_quorum_of_round_changes_during_a_state_transfer_is_joined_after_it() -> None:
+    bench = Bench(4, qbft=QbftOptions(early_round_change=False))
+    core = bench["r3"].replica.core
+    core.transferring = True
+    for sender in ("r0", "r1", "r2"):
+        bench["r3"].receive(bench.change(sender, 1))
+    assert core.view == 0
+    core.transferring = False
+    core.vote_again()
+    assert core.view == 1
+
+
+def test_rule_10_round_does_not_change_if_its_only_request_has_expired() -> None:
+    bench = Bench(4)
+    host = bench["r3"]
+    host.is_open = lambda _request: bench.now_us < SECOND
+    host.start()
+    bench.rule = lambda _from, _to, _message: False
+    bench.submit(1, to="r3")
+    assert len(host.pool) == 1
+    bench.run_for(5 * SECOND)
+    assert (host.replica.view, len(host.pool)) == (0, 0)

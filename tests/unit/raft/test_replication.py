@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 from consensus.checkpoint_state import CheckpointState
 from consensus.common.submitter import BATCH, RESUBMIT
 from consensus.events import LinkChanged, Receive
-from consensus.messages import NULL_BATCH, Batch, Request
+from consensus.limits import MAX_OPERATION_BYTES
+from consensus.messages import NULL_BATCH, Batch, Request, signed
 from consensus.opaque import Decision
 from consensus.raft import leader as leading
 from consensus.raft.log import Entry
 from consensus.raft.messages import AppendEntries, AppendReply
 from consensus.records import ExecutedBlock
-from tests.unit.raft.bench import Node, leader, request
+from tests.unit.raft.bench import CHAIN, SIGNERS, Node, leader, request
 
 
 def appended(node: Node) -> list[list[int]]:
@@ -177,3 +179,46 @@ def test_rule_18_follower_forwards_a_request_that_has_timed_out() -> None:
     assert node.sent(Request) == []
     node.expire(RESUBMIT)
     assert node.sent(Request) == [request(1)]
+
+
+def test_leader_ignores_an_acknowledgement_beyond_its_log() -> None:
+    node = leader()
+    node.get_reply(2)
+    assert node.delivered == []
+    node.get_reply(1)
+    assert node.delivered == [1]
+
+
+@pytest.mark.parametrize(
+    ("chain", "sender", "term"),
+    [(CHAIN, "a", 5), (b"other", "a", 0), (CHAIN, "client", 0)],
+    ids=["member", "other chain", "no member"],
+)
+def test_heartbeat_counts_only_from_a_member_of_this_chain(
+    chain: bytes, sender: str, term: int
+) -> None:
+    node = Node()
+    heartbeat = AppendEntries(chain, 0, sender, 5, 0, previous_term=0, entries=(), commit_index=0)
+    node.handle(Receive(0, signed(heartbeat, SIGNERS[sender])))
+    assert node.replica.view == term
+
+
+@pytest.mark.parametrize(("excess", "proposed"), [(0, [[2]]), (1, [])])
+def test_oversized_request_is_not_proposed(excess: int, proposed: list[list[int]]) -> None:
+    node = pipelining()
+    large = replace(request(1), operation=bytes(MAX_OPERATION_BYTES + excess))
+    node.expire(BATCH)
+    node.handle(Receive(0, signed(large, SIGNERS["client"])))
+    assert appended(node) == proposed
+
+
+def test_follower_is_idle_only_once_it_knows_a_leader() -> None:
+    node = Node()
+    assert node.replica.idle(0) is None
+    node.append(1, (0, 0))
+    assert node.replica.idle(0) is not None
+
+
+def test_inside_view_of_a_leader_shows_each_followers_progress() -> None:
+    followers = [text for label, text in pipelining().replica.inside(10) if label == "follower"]
+    assert followers == ["a has stored up to 1", "c has stored up to 0"]
