@@ -88,6 +88,8 @@ class StoreFile:
         """The number of records and entries in the base that the last compaction wrote."""
         self._recorded: frozenset[int] = frozenset()
         """The checkpoints after the boot snapshot whose snapshots were already in the file."""
+        self._stored_height = 0
+        """The height of the last block that the boot replays from the file."""
 
     # -- writing ------------------------------------------------------------------------
 
@@ -162,6 +164,7 @@ class StoreFile:
         if self._backs is not None:
             backed = records[: _backed(records, log, self._owner, self._backs)]
         start = self._read(backed, log)
+        self._stored_height = start.blocks[-1].header.height if start.blocks else 0
         if len(backed) < len(records) and start.reset is None:
             return msgspec.structs.replace(start, reset=Compact(tuple(backed), "blocks"))
         return start
@@ -189,9 +192,13 @@ class StoreFile:
         )
 
     def replayed(self, snapshot: Snapshot) -> list[Effect]:
-        """Return the write that stores a snapshot rebuilt at boot, if the crash had lost it."""
-        if snapshot.state.sequence not in self._recorded:
-            return [self.snapshot(snapshot)]
+        """Return the write that stores a snapshot rebuilt at boot, if the crash had lost it.
+
+        It is never appended behind later blocks, which a boot from it would not find.
+        """
+        sequence = snapshot.state.sequence
+        if sequence not in self._recorded:
+            return [self.snapshot(snapshot)] if sequence >= self._stored_height else []
         self._last = snapshot.trees
         return []
 
@@ -199,6 +206,7 @@ class StoreFile:
         """Return the write that removes a wrong block, and all later ``records``, at boot."""
         kept = tuple(records[: records.index(first)])
         self._recorded = frozenset(n for n in self._recorded if n < first.header.height)
+        self._stored_height = first.header.height - 1
         return Compact(kept, "blocks")
 
     def _fold(self, records: Sequence[Any]) -> Snapshot | None:
