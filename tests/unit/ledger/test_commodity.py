@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from datetime import date
+from decimal import Decimal
 from typing import Any
 
 import pytest
 
+from nodes.ledger.instruments import bonds
 from tests.unit.ledger.samples import (
     GOLD_E4,
     attest_vault,
@@ -198,3 +200,18 @@ def redeem_sample() -> Any:
     from msgspec.structs import replace
 
     return sender, replace(body, amount=1), *cosigners
+
+
+def test_gold_is_minted_without_a_price_if_the_programme_has_no_cap() -> None:
+    desk = Desk(with_policies(programme_cap_cents=None))
+    desk.send(*attest_vault(desk)[:2])
+    assert mint(desk, 1_000) == "OK"
+    assert desk.ledger.balance("exchange-a/main", "gold") == 1_000
+
+
+def test_gold_has_neither_a_coupon_nor_a_yield() -> None:
+    gold = attested().ledger.get("series", "gold")
+    with pytest.raises(ValueError, match="has no coupon"):
+        bonds.coupon_e4(gold, 1)
+    with pytest.raises(ValueError, match="has no yield"):
+        bonds.yield_of(gold, SETTLEMENT_DAY, Decimal(100))

@@ -11,7 +11,9 @@ from msgspec.structs import fields, replace
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Predecessor, Seat
 from nodes.ledger.records import MAX_SUPPLY, Account, FederalAsset, FxFix
-from tests.unit.ledger.support import GENESIS, PIB, key, party, voter, with_party
+from nodes.ledger.terms import MAX_HOLDER_RATES, CountryRate, Fixing, HolderRate, Tax, Terms
+from nodes.ledger.versions import LATEST_RULES
+from tests.unit.ledger.support import BILL, GENESIS, PIB, key, party, voter, with_party
 from tests.unit.ledger.test_parties import REAL_LEI
 
 REAL_ISIN = "US0378331005"
@@ -133,3 +135,59 @@ def test_opening_state_sums_balances_and_uses_the_latest_rate() -> None:
 def test_first_committee_is_the_genesis_validators() -> None:
     assert GENESIS.committee.ids == tuple(f"node-{n}" for n in range(1, 6))
     assert GENESIS.committee.public_key("node-2") == voter(2).public_key
+
+
+TAX = Tax(account="mof/proceeds", rate_e4=100_000)
+ROAD = FederalAsset(id="m-2", title="deed", value=PIB.denomination - 1)
+
+
+def holding(asset: str = PIB.id, **changes: Any) -> dict[str, Any]:
+    """The genesis field for a single opening balance."""
+    return {
+        "balances": (
+            OpeningBalance(account="sbp/main", asset=asset, amount=PIB.denomination, **changes),
+        )
+    }
+
+
+def bond(**changes: Any) -> dict[str, Any]:
+    """The genesis field for a single series."""
+    return {"series": (replace(PIB, **changes),)}
+
+
+def taxed(**changes: Any) -> dict[str, Any]:
+    return bond(terms=Terms(tax=replace(TAX, **changes)))
+
+
+SUKUK = bond(instrument="sukuk", underlying=ROAD.id)
+INCONSISTENT: dict[str, dict[str, Any]] = {
+    "rules_version: this release knows": {"rules_version": LATEST_RULES + 1},
+    "cap_cents: needed before version 5": {
+        "rules_version": 4,
+        "policies": Policies(programme_cap_cents=None),
+    },
+    "weekend: must be at most six days": {"weekend": (6, 5)},
+    "issue_price: needed": {"series": (replace(BILL, terms=Terms(tax=TAX)),), **holding(BILL.id)},
+    "underlying: must be valued in PKR": {"assets": (replace(ROAD, currency="USD"),), **SUKUK},
+    "than its asset is worth": {"assets": (ROAD,), **SUKUK, **holding()},
+    "metal is minted against an attestation": bond(instrument="commodity", metal="gold"),
+    "frozen_by: only a party with the role": holding(frozen_by="mof"),
+    "fx_rate_e4: must not be negative": holding(fx_rate_e4=-1),
+    "terms: these need rules version 2": {"rules_version": 1, **bond(instrument="bond")},
+    "terms.tax: this needs rules version 3": {"rules_version": 2, **taxed()},
+    "denomination: must be above 0": bond(denomination=0),
+    "numbers must ascend, from 1 to 6": bond(
+        terms=Terms(coupon_type="floating", fixings=(Fixing(7, 0),))
+    ),
+    "a country is listed twice": taxed(countries=(CountryRate("AE", 0),) * 2),
+    "holders: at most": taxed(
+        holders=tuple(HolderRate(f"p{n}", 0) for n in range(MAX_HOLDER_RATES + 1))
+    ),
+    "validators: at least one": {"predecessor": OTHER["predecessor"], "validators": ()},
+}
+
+
+@pytest.mark.parametrize("message", INCONSISTENT)
+def test_ledger_refuses_a_genesis_with_inconsistent_terms_or_holdings(message: str) -> None:
+    with pytest.raises(ValueError, match=message):
+        Ledger(replace(GENESIS, **INCONSISTENT[message]))

@@ -93,3 +93,26 @@ def test_auction_buyer_who_paid_accrued_interest_keeps_the_coupon_over_a_new_hol
     pay_coupon(desk)
     assert income(desk)["dealer-2"] == COUPON - paid
     assert desk.violations() == {}
+
+
+def test_trade_due_on_a_record_date_that_becomes_a_holiday_keeps_the_coupon_under_rules_2():
+    desk = TracedDesk(replace(GENESIS, rules_version=2, first_business_day=WEDNESDAY))
+    desk.open_day(WEDNESDAY)
+    desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(LOT))
+    propose(desk, "dealer-1", "dealer-2", due=RECORD_DAY)
+    desk.ok("dealer-2", "DVP_ACCEPT", id="dealer-1")
+    desk.ok("sbp", "HOLIDAYS_ADD", dates=[RECORD_DAY])
+    desk.open_day(COUPON_DAY)
+    desk.ok("dealer-2", "DVP_SETTLE", id="dealer-1")
+    pay_coupon(desk)
+    assert income(desk) == {"dealer-2": COUPON, "exchange-a": COUPON}
+    assert desk.violations() == {}
+
+
+def test_expired_calendar_under_rules_1_does_not_suggest_adding_holidays_by_transaction():
+    last, christmas = date(2020, 12, 31), date(2020, 12, 25)
+    desk = TracedDesk(
+        replace(GENESIS, rules_version=1, first_business_day=last, holidays=(christmas,))
+    )
+    desk.open_day(last)
+    assert desk.do("sbp", "DAY_OPEN", date=date(2021, 1, 1)).detail.endswith("to genesis.calendar")

@@ -194,3 +194,29 @@ def test_an_exchange_mints_and_burns_only_its_token_within_its_limit_until_revok
     desk.ok("sbp", "MINTER_REVOKE", party="exchange-a", currency="PKRT")
     assert send("CASH_MINT", 1) == "E_ROLE"
     assert held(desk, "client-a", "PKRT").free == 60
+
+
+@pytest.mark.parametrize(
+    ("sender", "price_e4", "code"),
+    [("mof", 10**9, "OK"), ("mof", 10**9 + 1, "E_TERMS"), ("province", 940_000, "E_ROLE")],
+)
+def test_offer_is_refused_from_another_ministry_or_above_the_price_limit(
+    sender: str, price_e4: int, code: str
+) -> None:
+    desk = Desk(replace(GENESIS, parties=(*GENESIS.parties, party("province", "mof"))))
+    desk.open_day()
+    terms = {"price_e4": price_e4, "settlement_date": SETTLEMENT_DAY}
+    assert (
+        desk.do(sender, "OFFER_OPEN", "sbp", id="o", amount=money(UNIT, BILL.id), **terms).code
+        == code
+    )
+
+
+def test_series_is_not_redeemed_while_a_buy_back_is_open() -> None:
+    desk = offered(UNIT, buyback=True)
+    desk.skip_to(BILL.maturity_date)
+    receipt = desk.do("sbp", "REDEEM", series=BILL.id)
+    assert (receipt.code, receipt.detail) == (
+        "E_NOT_DUE",
+        "buy-back o is settled or cancelled first",
+    )

@@ -6,11 +6,11 @@ import pytest
 from msgspec.structs import replace
 
 from nodes.ledger.later_rules import advice
-from nodes.ledger.records import Party
+from nodes.ledger.records import OPEN_ENDED, Party
 from nodes.ledger.terms import MAX_HOLDER_RATES
 from nodes.ledger.transactions import Transaction, body_of
 from tests.unit.checks.ledger_story import TracedDesk
-from tests.unit.ledger.support import GENESIS, PIB, Desk
+from tests.unit.ledger.support import GENESIS, PIB, SETTLEMENT_DAY, Desk, money
 
 QUORUM = ("node-2", "node-3", "node-4")
 
@@ -85,3 +85,42 @@ def test_advice_names_an_upgrade_only_if_that_lifts_the_refusal(
     assert text.endswith(f"RULES_UPGRADE with version = {needed}") if needed else not text
     upgraded = Desk(replace(genesis, rules_version=needed or 4)).do(sender, kind, **fields)
     assert (upgraded.detail != receipt.detail) == bool(needed)
+
+
+def test_series_whose_tax_goes_to_an_unknown_account_is_refused() -> None:
+    fields = taxed() | {"terms": {"tax": {"account": "lost"}}}
+    receipt = Desk().do("mof", "SERIES_DEFINE", "sbp", **fields)
+    assert receipt.detail == "terms.tax.account: there is no account lost"
+
+
+GOLD = replace(
+    PIB,
+    id="gold",
+    instrument="commodity",
+    metal="gold",
+    maturity_date=OPEN_ENDED,
+    coupon_e4=0,
+    denomination=1,
+)
+ONE_BOND = {"amount": money(PIB.denomination, PIB.id)}
+OFFER = {"id": "new", "price_e4": 1_000_000, "settlement_date": SETTLEMENT_DAY, **ONE_BOND}
+ORDER = {"offer": "o", "cash_account": "sara/main", "securities_account": "sara/main", **ONE_BOND}
+
+
+@pytest.mark.parametrize(
+    ("sender", "kind", "fields"),
+    [
+        ("mof", "OFFER_OPEN", OFFER | {"amount": money(1, "gold")}),
+        ("mof", "OFFER_OPEN", OFFER | {"exchanges": ["dealer-1"]}),
+        ("sara", "SUBSCRIBE", ORDER),
+    ],
+)
+def test_advice_names_version_3_for_offers_of_metal_or_through_banks(sender, kind, fields) -> None:
+    genesis = replace(GENESIS, rules_version=2, series=(PIB, GOLD))
+    desk = Desk(genesis)
+    desk.open_day()
+    desk.ok("mof", "OFFER_OPEN", "sbp", **OFFER | {"id": "o"})
+    detail = desk.do(sender, kind, "sbp", **fields).detail
+    assert advice(genesis, sender, Transaction(body_of(kind, fields)), detail).endswith(
+        "version = 3"
+    )

@@ -267,3 +267,9 @@ def test_sukuk_rental_accrues_by_actual_days_over_365() -> None:
     assert sukuk.coupon_e4(series, 1) == Fraction(73_000 * 184, 365)
     assert sukuk.coupon_e4(series, 2) == Fraction(73_000 * 181, 365)
     assert sukuk.accrued_e4(series, date(2021, 3, 14)) == 2_000
+
+
+def test_sukuk_needs_an_asset_in_its_own_currency() -> None:
+    made = Desk(replace(GENESIS, currencies=("PKR", "USD")))
+    made.ok("mof", "ASSET_REGISTER", "sbp", id="m-2", title="deed", value=money(MILLION, "USD"))
+    assert (define(made), define(made, currency="USD")) == ("E_BACKING", "OK")

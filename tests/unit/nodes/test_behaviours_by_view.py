@@ -24,6 +24,7 @@ from consensus.messages import (
 )
 from consensus.types import Committee, Member
 from nodes.byzantine import Attacker, Options, Twins
+from nodes.byzantine.bogus_new_view import MAX_REMEMBERED, BogusNewView
 from nodes.byzantine.mutate_round import DROPPED, MUTABLE, MutateRound
 from scenarios.rng import Stream
 
@@ -163,3 +164,16 @@ def test_mutate_round_attack_leaves_a_message_without_the_chosen_field_unchanged
     bare = signed(NewView(b"chain", 0, "v0", 1, views, ()), KEYS["v0"])
     changed = seen(bare, field=field)
     assert (changed == [bare]) == (field not in ("view", "view_changes"))
+
+
+def test_bogus_new_view_in_some_views_fills_the_quorum_with_the_view_change_that_it_sent() -> None:
+    behaviour, filled = BogusNewView(attacker()), []
+    honest = tuple((name, bytes(32)) for name in OTHERS)
+    for view in range(MAX_REMEMBERED + 1):
+        change = ViewChange(b"chain", 0, "v0", view, 0, (), ())
+        (sent,) = behaviour.rewrite("v1", change)
+        assert behaviour.rewrite("v2", change) == [sent]
+        (forged,) = behaviour.rewrite("v1", NewView(b"chain", 0, "v0", view, honest, ()))
+        filled.append(forged.view_changes == (("v0", sent.digest_bytes),) * 3)
+    assert set(filled) == {False, True}
+    assert len(behaviour._kinds) == MAX_REMEMBERED

@@ -392,3 +392,14 @@ def test_rule_21_the_first_result_after_a_long_outage_restores_the_usual_interva
     effects = bench.receive(bench.reply("v1"), bench.reply("v2"), now_us=1001 * RETRY_US)
     assert [timer.delay_us for timer in only(effects, SetTimer)] == [2 * RETRY_US]
     assert retransmitted(bench, 1003 * RETRY_US) == [2]
+
+
+def test_rule_32_client_checks_no_proof_with_more_votes_than_members(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    bench = Bench()
+    monkeypatch.setattr(bench.client._configurations, "is_valid", lambda _state: True)
+    bench.receive(next_committee(bench, (*bench.names, "v0")))
+    assert bench.client.committee.epoch == 0
+    bench.receive(next_committee(bench, bench.names))
+    assert bench.client.committee.epoch == 1

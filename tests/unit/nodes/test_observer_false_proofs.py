@@ -22,10 +22,13 @@ from consensus.messages import (
     signed,
 )
 from nodes.block import Header
+from nodes.byzantine import Attacker, Options
+from nodes.byzantine.false_proofs import FalseProofs
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Balance
 from nodes.light_proofs import evidence_of
 from nodes.observer import Phase
+from scenarios.rng import Stream
 from tests.unit.nodes.observer_bench import ACCOUNT, NAMES, OTHER, World, changed, only
 
 
@@ -276,3 +279,62 @@ def test_rule_29_observer_rejects_more_headers_than_it_requested() -> None:
     world.poll()
     assert world.caught() == ["v2 sent more headers than were asked for"]
     assert world.steps == [(5, 5, 0), (10, 5, 0)]
+
+
+def test_rule_32_observer_blames_the_sender_of_a_proof_with_more_votes_than_members() -> None:
+    world = World()
+    true = world.grow()
+    padded = replace(true, proof=true.proof * 2)
+    world.forgeries["v1"] = only(StateProof, lambda answer: replace(answer, states=(padded,)))
+    world.poll()
+    assert (world.observer.height, world.observer.roster.byzantine) == (5, {"v1"})
+
+
+def test_rule_29_validator_that_completes_anothers_false_list_of_receipts_is_not_blamed() -> None:
+    world = World()
+    world.grow()
+    world.poll()
+    world.grow()
+
+    def omit_a_block_and_fall_silent(answer: ReceiptProof) -> Message:
+        world.down.add("v2")
+        return replace(answer, receipts=(), through=answer.first)
+
+    world.forgeries["v2"] = only(ReceiptProof, omit_a_block_and_fall_silent)
+    world.poll()
+    assert (world.down, world.caught()) == ({"v2"}, [])
+    assert world.receipts == world.expected(ACCOUNT)
+
+
+def test_rule_29_observer_asks_the_next_non_member_if_one_shows_no_later_state() -> None:
+    world = World(directory=("v4", "v5"))
+    world.grow(names=("v2", "v3", "v4", "v5"))
+    world.down.update(NAMES)
+    world.forgeries["v4"] = only(StateProof, lambda answer: replace(answer, states=()))
+    world.poll()
+    assert world.observer.committee.epoch == 1
+
+
+@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("kind", [Headers, ReceiptProof])
+def test_rule_29_observer_catches_the_false_proofs_behaviour(
+    kind: type[Message], seed: int
+) -> None:
+    world = World()
+    world.grow()
+    world.poll()
+    world.grow()
+    attacker = Attacker(
+        id="v2",
+        chain=world.chain,
+        committee=world.committee,
+        signer=world.keys["v2"],
+        draws=Stream(seed, "draws"),
+        options=Options(chance_ppm=1_000_000),
+    )
+    world.forgeries["v2"] = only(
+        kind, lambda true: FalseProofs(attacker).rewrite("auditor", true)[0]
+    )
+    world.poll()
+    assert world.observer.roster.byzantine == {"v2"}
+    assert world.receipts == world.expected(ACCOUNT)

@@ -207,3 +207,23 @@ def test_rule_22_attested_state_without_validators_is_refused() -> None:
     (source,) = (to for _, to, message in bench.queue if isinstance(message, FetchState))
     host.receive(signed(State(chain, 0, source, 20, "", encode(state)), bench.signers[source]))
     assert len(host.reached("state-piece-refused")) == 1
+
+
+def test_rule_22_piece_of_the_state_is_refused_before_the_header_that_proves_it() -> None:
+    bench = TransferBench()
+    bench.blocks(1, 2)
+    piece, store = (
+        bench["r0"].validator.snapshots.piece(2, "state/"),
+        bench["r3"].validator.snapshots,
+    )
+    assert piece
+    assert store.add("state/", piece) is False
+    assert list(store.missing()) == ["header"]
+
+
+def test_checkpoint_far_above_the_tip_prunes_no_block() -> None:
+    bench = TransferBench()
+    bench.blocks(1, 2)
+    chain = bench["r0"].validator.chain
+    chain.forget_below(20)
+    assert len(chain) == 2

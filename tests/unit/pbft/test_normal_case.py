@@ -430,3 +430,10 @@ def test_rule_32_a_later_vote_never_replaces_a_valid_one(bench: Bench, batch: Ba
     host.receive(prepare(bench, "r3", batch.digest))
     assert slot.prepares.votes[3].digest == b"x" * 32  # the first, whatever it says
     assert not host.reached("prepared")
+
+
+def test_rule_24_primary_does_not_propose_in_a_slot_for_which_it_has_signed_another_batch() -> None:
+    bench = Bench(4)
+    assert bench["r0"].replica.core.sign(PrePrepare(CHAIN, 0, "r0", 0, 1, b"x" * 32))
+    bench.submit(1)
+    assert not bench.sent["pre-prepare"]

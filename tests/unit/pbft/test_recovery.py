@@ -6,6 +6,7 @@ import pytest
 
 from consensus.messages import Batch, Checkpoint, Commit, Message, PrePrepare, ViewChange, signed
 from consensus.pbft.core import SignGuard
+from consensus.records import CheckpointRecord, PreparedRecord
 from tests.unit.pbft.bench import CHAIN, Bench
 
 SECOND = 1_000_000
@@ -194,3 +195,19 @@ def test_rule_23_truncating_the_log_keeps_a_pending_view_change() -> None:
     host.start()
     assert host.replica.status() == (1, False, 5, 4)
     assert host.replica.core.current_view.left == pending
+
+
+def test_records_below_the_stable_checkpoint_are_ignored_at_boot() -> None:
+    bench = Bench(4, checkpoint_interval=1)
+    bench.submit(1)
+    bench.settle()
+    host, logged = bench["r1"], bench["r1"].log
+    bench.submit(2)
+    bench.run_for(200_000)
+    stale = [record for record in logged if isinstance(record, CheckpointRecord | PreparedRecord)]
+    assert len(stale) == 2
+    host.log += stale
+    host.start()
+    assert host.replica.status() == (0, True, 2, 2)
+    assert not host.replica.core.slots
+    assert not host.replica.core.checkpoints.own

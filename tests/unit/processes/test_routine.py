@@ -355,3 +355,9 @@ def compare_with_the_register(seed: int) -> int:
 @pytest.mark.slow
 def test_every_due_obligation_of_generated_markets_has_a_step() -> None:
     assert sum(map(compare_with_the_register, range(3))) > 0
+
+
+def test_no_step_is_due_before_the_first_business_day() -> None:
+    ledger, first = Ledger(GENESIS), GENESIS.first_business_day
+    assert steps_due(ledger, first - timedelta(1)) == []
+    assert steps_due(ledger, first)[0].type == "DAY_OPEN"

@@ -11,7 +11,10 @@ from chainsim.testing.errors import WrongUse
 from chainsim.trace.records import Signed
 from consensus.declaration import Declaration
 from consensus.encoding import encode
+from consensus.errors import ConfigurationError
+from consensus.external import name_of
 from consensus.messages import NULL_BATCH, Batch, CertifiedBatch, Commit, Message, read
+from consensus.protocol import find_protocol
 
 HEAD = (b"chain", 0, "r0")
 PROOF = Assents(0, 0, 7, b"digest", (Assent(*HEAD, 0, 7, b"digest", b"signature"),))
@@ -111,3 +114,8 @@ def test_protocol_declaration_translates_pbft_terms_in_text_and_drops_rule_numbe
     assert Declaration().say(text) == text
     own = Declaration(words={"view": "round", "primary": "proposer"})
     assert own.say(text) == "2 Rounds have a proposer, overviews (of round 1) don't"
+
+
+def test_external_protocol_has_no_replica_outside_a_simulation() -> None:
+    with pytest.raises(ConfigurationError, match="runs only in a simulation"):
+        find_protocol(name_of("./node", "crash", "ordered", 0))

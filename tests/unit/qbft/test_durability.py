@@ -176,3 +176,12 @@ def test_round_that_was_entered_through_its_proposal_survives_a_restart() -> Non
     host.start()
     assert host.replica.view == 1
     assert not said(host, second, Prepare)
+
+
+def test_rule_13_proposer_does_not_propose_in_a_round_in_which_it_has_signed_another_block() -> (
+    None
+):
+    bench = Bench(4)
+    assert bench["r0"].replica.core.sign(bench.proposal(bench.block(2)))
+    bench.submit(1)
+    assert not bench.sent["proposal"]

@@ -72,3 +72,10 @@ def test_rule_23_member_that_left_the_deciding_round_is_sent_the_block_once(coun
     bench.decide(1)
     effects = [it for view in (1, 2) for it in bench["r1"].receive(bench.change("r2", view))]
     assert [it for it in effects if isinstance(it, SupplyBlocks)] == sent
+
+
+@pytest.mark.parametrize(("n", "is_relayed"), [(2, False), (3, True)])
+def test_gossip_relays_a_proposal_only_if_there_is_a_third_member(n, is_relayed) -> None:
+    bench = Bench(n, qbft=QbftOptions(gossip=True))
+    proposal = bench.proposal(bench.block(1))
+    assert (proposal in said(bench["r1"], proposal)) == is_relayed
