@@ -81,7 +81,7 @@ def _doubt_headings(table: Table, parents: dict[int, int], options: Reading) -> 
     )
     if lines := [it.line for it in undecided if amount_of(table, "amount", it) == sums[it.line]]:
         cause = "a row that equals the sum of the rows indented under it may be a total"
-        options.warn(cause, ANSWERS, lines[0], lines={str(it): "total" for it in lines})
+        options.warn(cause, ANSWERS, lines[0], skip=lines)
 
 
 def _verify(record: Record, ledgers: list[Sums], options: Reading) -> bool:

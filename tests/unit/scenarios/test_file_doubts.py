@@ -340,8 +340,8 @@ def test_titles_and_header_of_a_workbook_do_not_count_towards_its_limit(load, mo
 def test_confirming_indented_rows_casts_doubt_on_the_sum_above_them(load):
     content = "Holder,Amount\nBankalar,730\n  Ege,420\n  Marmara,310\nFonlar,55"
     confirmed = 'lines = { 3 = "record", 4 = "record" }'
-    assert advised(load("balances", content, NEW, confirmed), 2) == 'lines = { 2 = "total" }'
-    assert not load("balances", content, NEW, confirmed.replace("{", '{ 2 = "total",')).warnings
+    assert advised(load("balances", content, NEW, confirmed), 2) == "skip = [2]"
+    assert not load("balances", content, NEW, confirmed, "skip = [2]").warnings
 
 
 @pytest.mark.parametrize(("one", "other"), [("TATİL", "Tatil"), ("KAPALI", "Kapal\u0131")])
