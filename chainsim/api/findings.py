@@ -133,12 +133,15 @@ class Saver:
         on_ledger = group.ledger_only and group.repeat
         line = on_ledger or _continuation(small, target, observer)
         _write(small, target, line)
-        group.shrunk = target.as_posix()
+        group.shrunk, group.shrunk_failure = target.as_posix(), failure
         lines = [f"Shrunk the violation of {group.check}.", *remaining_lines(small.scenario)]
         lines += (f"It also needs {each}." for each in needs)
-        lines.append("Findings:")
-        for found in small.outcome.found:
-            lines += (f"  {found.check}: {text}" for text in (found.detail, *found.others))
+        further = []
+        for found in small.outcome.found:  # the sweep's report shows the failure itself
+            texts = found.others if found is failure else (found.detail, *found.others)
+            further += [f"  {found.check}: {text}" for text in texts]
+        if further:
+            lines += "Further findings:", *further
         observer.note("\n".join(lines))
         if not small.complete:
             observer.note(f"Shrinking ran out of time. Continue with: {line}")

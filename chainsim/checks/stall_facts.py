@@ -36,9 +36,12 @@ class FaultPeriod(Struct, frozen=True):
 
 
 class ByzantineActs(Struct, frozen=True):
-    """The messages that a Byzantine validator altered or replayed, with its note on the last."""
+    """The messages of one kind that a Byzantine validator altered or replayed, with its note on
+    the last. ``kind`` and ``receivers`` are empty for acts that send nothing."""
 
     node: NodeId
+    kind: str
+    receivers: Nodes
     count: int
     first_us: int
     last_us: int
@@ -105,6 +108,10 @@ class OngoingKind(Struct, frozen=True, kw_only=True):
     """The number of recent messages, counted once for each receiver."""
     answered: int
     """The number of them on which the receiver sent anything."""
+    answered_us: int | None
+    """When the last one that got a response arrived, recently or not; None if none was seen."""
+    is_one_way: bool
+    """Whether none got a response, though most working validators sent some during progress."""
     is_repeated: bool
     """Whether most of these messages equal an earlier one on the same link."""
     reactions: tuple[tuple[NodeId, tuple[str, ...]], ...]
@@ -157,6 +164,8 @@ class StallFacts(Struct, frozen=True, kw_only=True):
     quorum: int
     faults: tuple[FaultPeriod, ...]
     nodes: tuple[NodeFacts, ...]
+    byzantine: Nodes
+    """The validators that don't count as honest, even while none of their faults is active."""
     loss_ppm: int
     mostly_copies: bool
     """Whether blocks are still decided, and most of their requests had been decided before."""

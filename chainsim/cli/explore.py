@@ -196,22 +196,6 @@ def _show(reports: list[SweepReport], plans: list[Job], *, as_json: bool) -> Non
 
     flags = [flag(job.base.consensus.protocol) for job in plans]
     output.console().print(render(reports, output.invocation(), flags), crop=False)
-    for report in reports:
-        _show_stall(report)
-
-
-def _show_stall(report: SweepReport) -> None:
-    """Print the facts about a sweep's first saved stall, if its protocol is opaque."""
-    from chainsim.report.observed import read_summary
-    from chainsim.terminal.stall import observations
-
-    for group in report.groups:
-        if group.kind == "liveness" and group.run_dir:
-            first = read_summary(Path(group.run_dir)).first_violation
-            if first and first.stall and first.stall.observations:
-                output.console().print(f"\nFacts about seed {group.seed}", style="bold")
-                output.console().print(observations(first.stall.observations))
-                return
 
 
 # -- options ---------------------------------------------------------------------------

@@ -37,8 +37,8 @@ def watching_sweep(
 
 
 def _failure_text(group: Group) -> str:
-    faults = ", ".join(group.faults) or ("ledger alone" if group.ledger_only else "no faults")
-    return f"seed {group.seed} violates {group.check} ({faults}): {group.detail}"
+    what = group.category if group.stall else group.detail  # the report describes a stall
+    return f"seed {group.seed} violates {group.check} ({group.conditions}): {what}"
 
 
 def _progress_text(found: Sweep, total: int) -> str:

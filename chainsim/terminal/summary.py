@@ -185,7 +185,9 @@ def _nodes(summary: RunSummary, nodes: Sequence[NodeLine], marks: Marks, *, wide
         elif node.height < top:
             state = Text(f"{marks.bad} {top - node.height} behind", style="yellow")
         elif summary.ends_stalled:
-            state = Text(f"{marks.bad} stalled", style="yellow")
+            is_growing = summary.service.periods[-1].reason.kind == "empty-blocks"
+            words = "decides only empty blocks" if is_growing else "stalled"
+            state = Text(f"{marks.bad} {words}", style="yellow")
         else:
             state = Text(f"{marks.good} caught up", style="green")
         if node.up and not node.active and node in summary.nodes:
@@ -309,13 +311,24 @@ def _counts(counts: Mapping[str, int], first: tuple[str, ...] = ()) -> Columns:
     return Columns([f"{name} {counts[name]:,}" for name in names], padding=(0, 3))
 
 
+def _findings(check: CheckLine) -> list[str]:
+    """The text of each finding. A stall like the one before it only says who is stuck."""
+    texts, previous = [], None
+    for finding in check.findings:
+        stall = finding.stall
+        diagnosis = stall and (finding.category, finding.height, stall.cause)
+        texts.append(stall.stuck if stall and diagnosis == previous else finding.text)
+        previous = diagnosis
+    return texts
+
+
 def _checks(checks: Iterable[CheckLine], marks: Marks) -> Table:
     table = grid("", "", "", header=False)
     for check in checks:
         if check.judged:
             table.add_row(_mark(check.ok, marks), check.name, check.detail)
-            for finding in check.findings[1:]:  # the detail has the first
-                table.add_row("", "", Text(f"{marks.dot} {finding.text}"))
+            for text in _findings(check)[1:]:  # the detail has the first
+                table.add_row("", "", Text(f"{marks.dot} {text}"))
             if check.findings_omitted:
                 table.add_row("", "", Text(f"{check.findings_omitted:,} not listed", style="dim"))
         else:

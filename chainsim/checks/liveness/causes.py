@@ -61,6 +61,11 @@ class Wait(NamedTuple):
     restarts: int | None = None
     """The restarts of the validator's state transfer; None if it has none."""
 
+    @property
+    def recent_us(self) -> int:
+        """The start of the last three quarters of the wait."""
+        return (3 * self.since_us + self.now_us) // 4
+
 
 class Cause(NamedTuple):
     """The likely cause of a stall: its name, an explanation, and the related setting and faults."""

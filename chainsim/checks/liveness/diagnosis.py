@@ -19,7 +19,7 @@ from chainsim.checks.stall_facts import StallFacts
 from chainsim.text.names import names
 from chainsim.text.quantities import long_duration, plural
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, Installed, Reached
+from chainsim.trace.records import Executed, Installed, Reached, Signed
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import NodeId, Sequence, View
 
@@ -79,7 +79,6 @@ class Diagnosis:
         self._seen: Final[dict[NodeId, Observation]] = {}
         self._views: Final[dict[View, int]] = {}
         """The views tried since the last block, each with the time of its first attempt."""
-        self._block_view: View = 0
         self._transfers: Final[dict[NodeId, list[int]]] = {}
         """The starts of each validator's state transfers since it was last caught up."""
         self._outage_us = cluster.bounds.shortest_us
@@ -124,7 +123,6 @@ class Diagnosis:
                     )
                     self.outage += self._causes.likely(Wait("", 0, since_us, record.at_us)).remark
         self._views.clear()
-        self._block_view = record.block.certificate.view if record.block else 0
 
     def stall(self, stuck: str, since_us: int, seen: Observation) -> Stall:
         """Build the explanation of a stall from its first sentence and the diagnosis ``seen``."""
@@ -205,7 +203,7 @@ class Diagnosis:
         conditions = bounds.conditions(group, wait.since_us, wait.since_us)
         drained_us = wait.since_us + max(bounds.timeout_us, bounds.needed_timeout_us(conditions))
         if cluster.requests.ordered_us > drained_us:
-            return Failure.STARVATION, "other requests were being decided"
+            return Failure.STARVATION, self._other_requests(wait)
         if wait.attempts >= 2:
             begun = self._say("{:,} views had begun (a livelock)").format(wait.attempts)
             return Failure.LIVELOCK, f"{no_block}, although {begun}"
@@ -215,6 +213,16 @@ class Diagnosis:
             if cluster.empty_blocks > 1:
                 return Failure.EMPTY_BLOCKS, f"the last {cluster.empty_blocks:,} blocks were empty"
         return Failure.DEADLOCK, no_block
+
+    def _other_requests(self, wait: Wait) -> str:
+        """A clause on the requests that were decided during a wait."""
+        cluster, ordered_us = self._cluster, self._cluster.requests.ordered_us
+        if ordered_us >= wait.recent_us:
+            return "other requests were being decided"
+        clause = f"other requests had been decided until {self._context.clock.at(ordered_us)}"
+        if cluster.empty_blocks > 1:
+            clause += f", and the last {cluster.empty_blocks:,} blocks were empty"
+        return clause
 
     def lost_clients(self) -> str:
         """Name the clients that are down or cut off, and count their open requests."""
@@ -270,10 +278,23 @@ class OpaqueDiagnosis(Diagnosis):
         super().__init__(cluster, causes)
         self._collector: Final = Collector(cluster)
         self._facts: Final[dict[Stall, Callable[[], StallFacts] | None]] = {}
+        self._block_term: View = 0
+        self._terms: Final[dict[View, int]] = {}
+        """When an honest message first showed each term after that of the last block."""
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
         self._collector.listen(recorder)
+        recorder.subscribe(Signed, self._on_message)
+
+    def _on_message(self, record: Signed) -> None:
+        if record.view > self._block_term and record.node in self._context.honest:
+            self._terms.setdefault(record.view, record.at_us)
+
+    def _on_block(self, record: Executed) -> None:
+        super()._on_block(record)
+        self._terms.clear()
+        self._block_term = record.block.certificate.view if record.block else 0
 
     def _describe(self, wait: Wait) -> Observation:
         seen = super()._describe(wait)
@@ -294,6 +315,8 @@ class OpaqueDiagnosis(Diagnosis):
         return replace(stall, facts=facts, observations=sections)
 
     def _attempts(self, wait: Wait) -> int:
-        """The number of terms that have begun; one without a winner leaves no record."""
-        terms = (it.view for node, it in wait.statuses.items() if node in self._context.honest)
-        return max(super()._attempts(wait), max(terms, default=0) - self._block_view)
+        """The number of terms that have begun during the wait; 0 if none began recently."""
+        starts_us = (self._views | self._terms).values()
+        if all(at_us < wait.recent_us for at_us in starts_us):
+            return 0
+        return sum(at_us >= wait.since_us for at_us in starts_us)

@@ -7,7 +7,8 @@ from collections.abc import Iterable
 
 import msgspec
 
-from chainsim.explore.sweep.outcome import SEVERITY, Outcome
+from chainsim.checks.base import Stall
+from chainsim.explore.sweep.outcome import SEVERITY, Found, Outcome
 
 
 class Group(msgspec.Struct, kw_only=True):
@@ -35,6 +36,21 @@ class Group(msgspec.Struct, kw_only=True):
     """Whether its first failure occurred on a ledger without a network."""
     repeat: str = ""
     """The command that repeats such a failure, if no run folder shows it."""
+    stall: Stall | None = None
+    """The diagnosis and facts of its first failure, if that is a lack of progress."""
+    shrunk_failure: Found | None = None
+    """The violation in the scenario ``shrunk``."""
+
+    @property
+    def title(self) -> str:
+        """The check, with the category unless that is the place of an error."""
+        has_category = self.category and self.kind != "error"
+        return f"{self.check}: {self.category}" if has_category else self.check
+
+    @property
+    def conditions(self) -> str:
+        """The faults of its first failure, in words."""
+        return "ledger alone" if self.ledger_only else ", ".join(self.faults) or "no faults"
 
 
 class Findings:
@@ -78,4 +94,5 @@ def _group(outcome: Outcome) -> Group:
         scenario=outcome.scenario,
         category=first.category,
         ledger_only=outcome.ledger_only,
+        stall=first.stall,
     )

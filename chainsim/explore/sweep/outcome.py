@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 
 from chainsim.checks import SPECIFICATION, CheckResult
+from chainsim.checks.base import Stall
 from chainsim.checks.safety.claims import Claims
 from chainsim.explore.sweep.coverage import Coverage
 from chainsim.explore.sweep.effect import Effect, effect_of
@@ -62,6 +63,8 @@ class Found(msgspec.Struct, frozen=True):
     """The class of the first failure (``Finding.category``); for an exception its type and line."""
     others: tuple[str, ...] = ()
     """The check's next few findings, which ``detail`` only counts."""
+    stall: Stall | None = None
+    """The diagnosis and facts of the first failure, if that is a lack of progress."""
 
     @property
     def is_late(self) -> bool:
@@ -238,11 +241,14 @@ def unexpected(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Fou
 def _violations(check: CheckResult) -> Iterator[Found]:
     """Yield at most two violations of a failed check: one missed deadline, one of another kind."""
     category = check.findings[0].category if check.findings else ""
-    others = tuple(str(finding)[:DETAIL] for finding in check.findings[1 : 1 + OTHERS])
-    yield Found(check.name, check.kind, check.detail[:DETAIL], category, others)
+    stall = check.findings[0].stall if check.findings else None
+    distinct = [f for f in check.findings[1:] if not (stall and f.category == category)]
+    others = tuple(str(finding)[:DETAIL] for finding in distinct[:OTHERS])
+    yield Found(check.name, check.kind, check.detail[:DETAIL], category, others, stall)
     for finding in check.findings:
         if (finding.category == LATE) != (category == LATE):
-            yield Found(check.name, check.kind, str(finding)[:DETAIL], finding.category)
+            detail = str(finding)[:DETAIL]
+            yield Found(check.name, check.kind, detail, finding.category, stall=finding.stall)
             return
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 import msgspec
 from rich.console import Group as Lines
 from rich.console import RenderableType
+from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
@@ -26,6 +27,7 @@ from chainsim.explore.sweep.untried import (
 )
 from chainsim.explore.sweep.worst import Worst, worst_lines
 from chainsim.terminal.layout import grid
+from chainsim.terminal.stall import observations
 from chainsim.text.quantities import plural
 from scenarios.schema import declared
 
@@ -251,9 +253,8 @@ def _sweep(one: SweepReport, program: str, flag: str) -> RenderableType:
     if one.lost:
         kept = "Finished seeds are kept: repeat the command with --resume."
         lines.append(Text(f"  Aborted: {one.lost}. {kept}", style="bold red"))
-    if one.groups:
-        lines.append(_groups(one))
     for group in one.groups[:GROUPS_SHOWN]:
+        lines += _failure(group)
         if group.repeat:
             where = " on the ledger alone" if group.ledger_only else ""
             lines.append(_unbroken(f"  repeat it{where}: {group.repeat}"))
@@ -266,6 +267,10 @@ def _sweep(one: SweepReport, program: str, flag: str) -> RenderableType:
         if group.run_dir and (flag or group.kind in ("safety", "liveness")):
             which = "  # the run before shrinking" if group.shrunk else ""
             lines.append(_unbroken(f"  {program} replay {group.run_dir} --timeline{which}", "dim"))
+    if more := one.groups[GROUPS_SHOWN:]:
+        lines.append(Text(f"\nand {plural(len(more), 'more group')} (see --json)"))
+    if one.groups:
+        lines.append(Text())
     if one.worst and (one.runs or one.worst.baseline != Effect()):
         lines += worst_lines(one.worst, program, flag)
     if one.runs:
@@ -370,20 +375,15 @@ def _verdict(one: SweepReport) -> Text:
     return Text(head, style="bold green")
 
 
-def _groups(one: SweepReport) -> Table:
-    table = grid("violated", ">runs", ">seed", "its faults", "its message")
-    for group in one.groups[:GROUPS_SHOWN]:
-        faults = "ledger alone" if group.ledger_only else ", ".join(group.faults)
-        what = group.check
-        if group.category and group.kind != "error":
-            what += f": {group.category}"
-        table.add_row(
-            Text(what, style="red"), str(group.count), str(group.seed), faults, group.detail
-        )
-    more = len(one.groups) - GROUPS_SHOWN
-    if more > 0:
-        table.add_row("…", "", "", f"and {more} more groups", "")
-    return table
+def _failure(group: Group) -> Iterator[RenderableType]:
+    """A group's heading, then the message and facts of its shrunk run, or else of its first."""
+    runs = f" in {plural(group.count, 'run')}, first with seed {group.seed} ({group.conditions})"
+    yield Text.assemble("\n", (group.title, "red"), runs)
+    shown = group.shrunk_failure or group
+    label = "After shrinking: " if group.shrunk_failure else ""
+    yield Padding(Text(label + shown.detail), (0, 0, 0, 2))
+    if shown.stall:
+        yield observations(shown.stall.observations)
 
 
 def _speed(one: SweepReport) -> str:

@@ -21,7 +21,7 @@ from chainsim.results.request_log import Agreement, RequestLog
 from chainsim.results.service.absences import Absences
 from chainsim.results.service.blockages import Blockages
 from chainsim.results.service.elections import explained, is_planned
-from chainsim.results.service.periods import Period, append_uncovered
+from chainsim.results.service.periods import Period, append_uncovered, overlay
 from chainsim.results.service.reasons import Kind, Reason
 from chainsim.results.service.saturation import Saturation
 from chainsim.results.spans import NEVER_US
@@ -220,7 +220,8 @@ class Gaps:
         if blockage := self._blockages.first(since_us, until_us):
             from_us = max(due_us, blockage.from_us)
             parts = self._stall(since_us, due_us, from_us, self._replaced)
-            return parts + self._recovery(blockage, from_us, until_us)
+            recovery = self._recovery(blockage, from_us, until_us)
+            return parts + overlay(recovery, self._stall_after(blockage, from_us, until_us))
         stall = self._stall(self._led_us, self._led_us + self._interval_us, until_us)
         if stall and (change := self._stall(since_us, due_us, stall[0].from_us, self._replaced)):
             return change + stall
@@ -229,7 +230,7 @@ class Gaps:
     def _recovery(self, blockage: Period, from_us: int, until_us: int) -> list[Period]:
         """The outage from the start of a blockage until service resumes."""
         conduct = self._context.conduct
-        kind: Kind = "recovering"
+        kind: Kind = "unexplained" if self._context.protocol.opaque else "recovering"
         if blockage.reason.kind == "clients-cut-off":
             kind = "reconnecting" if self._context.link_recovery_us else kind
         elif not (conduct.joins_early and conduct.resends):
@@ -241,6 +242,16 @@ class Gaps:
                 reason = Reason("leader-abandoned", reason.nodes)  # it is back with the quorum
             return self._stall(self._since_us, from_us, until_us, reason)
         return [Period("stalled", from_us, until_us, reason=Reason(kind))]
+
+    def _stall_after(self, blockage: Period, from_us: int, until_us: int) -> list[Period]:
+        """The stall of an opaque protocol that has got back its quorum, and any leader it had."""
+        since_us, leader = max(from_us, blockage.until_us), self._history.elected
+        if self._led_us != NEVER_US:
+            since_us = max(since_us, self._led_us)
+        elif leader and leader not in self._blockages.working:
+            return []
+        stall = self._stall(since_us, since_us, until_us) if self._context.protocol.opaque else []
+        return [period for period in stall if period.state == "stalled"]
 
     def _stall(
         self, since_us: int, due_us: int, until_us: int, replaced: Reason | None = None

@@ -75,7 +75,9 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
         )
         text = "; ".join(filter(None, parts))
         if self.elections:
-            text += f"{', and ' * bool(text)}{plural(self.elections, 'election')} failed"
+            failed = f"{plural(self.elections, 'election')} failed"
+            leaderless = f"{plural(self.elections, 'term')} passed without an honest leader"
+            text += ", and " * bool(text) + (failed if self.outlasted_us else leaderless)
         if self.outlasted_us:
             text += " because" if self.elections else " while"
             text += f" fsyncs outlast the time-out of {seconds(self.outlasted_us)}"

@@ -99,6 +99,7 @@ def test_a_stall_exits_4_and_is_shrunk_and_saved_as_a_regression(
     assert "--strategy swarm, seed" in kept.read_text()
     assert "[cpu]" not in kept.read_text()
     assert "Shrunk the violation of liveness.\nRemaining faults:\n  crash" in done.stderr
+    assert "After shrinking: at " in done.stdout
     assert "liveness: " in done.stdout, "and which kind of stall"
     (folder,) = [path for path in Path("runs").iterdir() if not path.name.startswith(".")]
     assert f"smallest: {folder.as_posix()}/smallest.toml" in " ".join(done.stdout.split())

@@ -60,7 +60,7 @@ def test_overdue_request_finding_says_when_the_wait_began_and_that_recovery_was_
     finding = next(it for it in result.checks if it.name == "liveness").findings[0]
     assert finding.category == "deadlock"
     assert finding.what.startswith("From 1 s on, ")
-    assert "not replaced it, although a correct protocol would have recovered" in finding.what
+    assert "a was down. A stable quorum had time to recover" in finding.what
 
 
 @pytest.mark.slow

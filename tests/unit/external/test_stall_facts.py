@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 import subprocess
 import sys
@@ -67,17 +68,46 @@ request_timeout = "200ms"
 view_change_timeout = "200ms"
 signatures = "fast"
 """
+# All nodes gossip, and change their term until a given time. No request is decided, or just one.
+IDLE_CHILD = """
+import json, sys
+bug, until_ms = sys.argv[1].split(":")
+ids, tokens = {}, []
+def timer(name, ms): return dict(type="timer", name=name, after_us=1000 * ms)
+for event in map(json.loads, sys.stdin):
+    kind, me, out = event["type"], ids.get(event.get("instance")), []
+    now_ms = event.get("now_us", 0) // 1000
+    if kind == "hello":
+        out = dict(version=1, fault_model="byzantine", links="datagram", progress_us=2_000_000)
+        out["features"] = ["mempool"]
+    elif kind == "boot":
+        ids[event["instance"]] = event["id"]
+        out = [timer("tick", 100), timer("once", 10)]
+    elif kind == "submit":
+        tokens += [event["token"]] * (event["token"] not in tokens)
+    elif kind == "timer" and event["name"] == "tick":
+        term = 1 + min(now_ms, int(until_ms)) // 300
+        out = [timer("tick", 100), dict(type="leader", term=term, id=f"v{term % 4}")]
+        for name in ["gossip"] + ["intro"] * (now_ms < 150):
+            to, data = f"v{(int(me[1]) + 1) % 4}", dict(n=now_ms)
+            out += [dict(type="send", to=to, kind=name, term=term, data=data, mutable={"n": ["n"]})]
+        if bug == "empty":
+            token = tokens[1] if now_ms // 100 == 7 else None
+            out += [dict(type="decide", index=now_ms // 100, token=token)]
+    print(json.dumps(out), flush=True)
+"""
+SPLIT = 'faults=[{kind="partition", groups=[["v0", "v2"], ["v1", "v3"]], at="%s", until="1s"}]'
 Run = Callable[..., RunSummary]
 
 
 @pytest.fixture
 def run(tmp_path: Path) -> Iterator[Run]:
-    def with_bug(bug: str, *overrides: str) -> RunSummary:
+    def with_bug(bug: str, *overrides: str, child: str = CHILD) -> RunSummary:
+        (tmp_path / "child.py").write_text(child, "utf-8")
         command = shlex.join([sys.executable, "-S", str(tmp_path / "child.py"), bug])
         scenario = load_text(SCENARIO, overrides=[setting(command), *overrides])
         return summarise(scenario, build(scenario).run(), 0)
 
-    (tmp_path / "child.py").write_text(CHILD, "utf-8")
     yield with_bug
     commands.revoke()
 
@@ -148,8 +178,52 @@ def test_a_sweep_prints_the_facts_of_its_first_stall(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "chainsim", "explore", str(tmp_path / "facts.toml")]
     command += ["--exec", child, "--seeds=1", "--jobs=1", "--no-shrink", f"--out={tmp_path}"]
     output = subprocess.run(command, capture_output=True, text=True, check=False).stdout
-    assert "Facts about seed 0" in output
+    assert "in 1 run, first with seed 0" in output
     assert "poll: at v1, v2, v3 it keeps firing" in output
+    done = subprocess.run([*command, "--json"], capture_output=True, check=False)
+    [sweep] = json.loads(done.stdout)["sweeps"]
+    assert sweep["groups"][0]["stall"]["facts"]["quorum"] == 3
+    assert b"waited" not in done.stderr
+
+
+@pytest.mark.parametrize(("until_ms", "category"), [(700, "deadlock"), (60_000, "livelock")])
+def test_only_terms_that_still_change_are_a_livelock(
+    run: Run, until_ms: int, category: str
+) -> None:
+    summary = run(f"idle:{until_ms}", SPLIT % "650ms", child=IDLE_CHILD)
+    assert [check.categories for check in summary.checks if not check.ok] == [(category,)]
+    if category == "deadlock":
+        last = summary.service.periods[-1]
+        assert (last.state, last.reason.kind, last.from_us) == ("stalled", "unexplained", 10**6)
+
+
+def test_every_lost_message_is_listed_and_nobody_is_said_to_catch_up(run: Run) -> None:
+    text = printed(run("idle:0", SPLIT % "0s", child=IDLE_CHILD))
+    assert all(f"that of v{n} never reached v{(n + 1) % 4}" in text for n in range(4))
+    assert "No response was ever seen to: gossip." in text
+    assert "catch up" not in text
+    assert text.count("suspect") == 2  # in the table of checks, and as the first violation
+
+
+def test_timers_that_were_last_set_at_different_times_are_not_merged(run: Run) -> None:
+    text = printed(run("idle:0", child=IDLE_CHILD))
+    assert "v2 it was last set at 0 s, and has fired; at v3 it was last set at 260 ms" in text
+
+
+def test_a_chain_of_empty_blocks_is_not_said_to_stand_or_to_serve_others(run: Run) -> None:
+    summary = run("empty:0", "faults=[]", child=IDLE_CHILD)
+    assert "other requests had been decided until 70" in stall_of(summary).activity
+    assert "blocks were empty" in stall_of(summary).activity
+    assert printed(summary).count("decides only empty blocks") == 4
+    assert "No response" not in printed(summary)
+
+
+def test_byzantine_acts_are_listed_by_kind_with_their_receivers(run: Run) -> None:
+    fault = 'faults=[{kind="byzantine", behaviour="alter-messages", node="v3", until="2s"}]'
+    summary = run("idle:0", fault, child=IDLE_CHILD)
+    [gossip] = [acts for acts in facts_of(summary).acts if acts.kind == "gossip"]
+    assert "v0" in gossip.receivers
+    assert "none. A fault at another time makes v3 count as Byzantine." in printed(summary)
 
 
 def test_the_facts_say_when_early_steps_were_not_kept(

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
+from itertools import pairwise
 from typing import Final
 
 from msgspec.structs import replace
@@ -12,12 +13,13 @@ from msgspec.structs import replace
 from chainsim.checks.liveness.causes import Wait
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.facts.claims import conflicts, last_claims
-from chainsim.checks.liveness.facts.messages import Traffic
+from chainsim.checks.liveness.facts.messages import Traffic, kind_of
 from chainsim.checks.liveness.facts.timers import Timers
 from chainsim.checks.stall_facts import (
     ByzantineActs,
     FaultPeriod,
     NodeFacts,
+    Nodes,
     RequestFacts,
     StallFacts,
 )
@@ -25,7 +27,7 @@ from chainsim.trace.activity import Activity, Step
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, NodeChanged, Skipped, TimerExpired
 from consensus.declaration import LEADER_ELECTED
-from consensus.effects import Milestone
+from consensus.effects import Milestone, Send
 from consensus.events import Boot
 from consensus.external import NOTE, token_of
 from consensus.types import NodeId
@@ -91,18 +93,20 @@ class Collector:
         cluster, steps = self._cluster, self._activity.steps
         from_us = self._progress_us(wait.node, wait.number)
         observed_us = steps[0][0] if steps else wait.now_us
-        recent_us = max(observed_us, (3 * wait.since_us + wait.now_us) // 4)
+        recent_us = max(observed_us, wait.recent_us)
         ended = (period for period in self._ended if (period.until_us or 0) >= from_us)
         faults = sorted((*ended, *self._active.values()), key=lambda period: period.from_us)
+        committee = cluster.connectivity.committee
         state = StallFacts(
             height=cluster.top,
             decided_us=cluster.block_us[cluster.top],
             from_us=from_us,
             recent_us=recent_us,
             observed_us=observed_us,
-            quorum=cluster.connectivity.committee.quorum,
+            quorum=committee.quorum,
             faults=tuple(faults),
             nodes=tuple(self._nodes(wait)),
+            byzantine=tuple(node for node in committee.ids if node not in self._context.honest),
             loss_ppm=cluster.bounds.loss_ppm(wait.since_us),
             mostly_copies=cluster.requests.excess_copies > 0 and cluster.filled_us > recent_us,
         )
@@ -140,7 +144,7 @@ class Collector:
             nodes.append(replace(node, claims=last_claims(own), timers=timers.facts(running)))
             sync_us = max(sync_us, timers.sync_us)
         traffic = Traffic(steps, [node.node for node in nodes], state.recent_us)
-        elections = _milestones(steps, LEADER_ELECTED, state.recent_us)
+        hostile = (step for step in steps if step[0] >= state.from_us and step[1] not in honest)
         # A validator that boots repeats the claims of heights that are decided.
         undecided = [
             step for step in steps if step[0] >= state.decided_us and type(step[2]) is not Boot
@@ -148,13 +152,9 @@ class Collector:
         return replace(
             state,
             nodes=tuple(nodes),
-            acts=tuple(
-                ByzantineActs(node, len(notes), notes[0][0], *notes[-1])
-                for node, notes in _milestones(steps, NOTE, state.from_us).items()
-                if node not in honest
-            ),
-            leaders=tuple(sorted(elections)),
-            ongoing=tuple(traffic.ongoing(honest)),
+            acts=tuple(_acts(hostile)),
+            leaders=_elected(step for step in steps if step[0] >= state.recent_us),
+            ongoing=tuple(traffic.ongoing(honest, state.decided_us)),
             stopped=tuple(traffic.stopped(honest)),
             conflicts=conflicts(undecided),
             request=self._request(wait, requests, traffic),
@@ -178,11 +178,28 @@ class Collector:
         return RequestFacts(len(requests), tuple(sorted({node for node, _ in own})), carriers)
 
 
-def _milestones(steps: list[Step], event: str, from_us: int) -> dict[NodeId, list[tuple[int, str]]]:
-    """The time and the cause of each validator's milestones ``event``, from ``from_us`` on."""
-    reached = defaultdict(list)
+def _elected(steps: Iterable[Step]) -> Nodes:
+    """The validators that became leader."""
+    leaders = {
+        node
+        for _, node, _, effects in steps
+        for effect in effects
+        if isinstance(effect, Milestone) and effect.event == LEADER_ELECTED
+    }
+    return tuple(sorted(leaders))
+
+
+def _acts(steps: Iterable[Step]) -> Iterator[ByzantineActs]:
+    """Group the notes of Byzantine validators by the kind of the message that follows each."""
+    notes: dict[tuple[NodeId, str], list[tuple[int, str]]] = defaultdict(list)
+    receivers: dict[tuple[NodeId, str], set[NodeId]] = defaultdict(set)
     for at_us, node, _, effects in steps:
-        for effect in effects:
-            if isinstance(effect, Milestone) and effect.event == event and at_us >= from_us:
-                reached[node].append((at_us, effect.cause))
-    return reached
+        for note, send in pairwise([*effects, None]):
+            if isinstance(note, Milestone) and note.event == NOTE:
+                kind = ""
+                if isinstance(send, Send):
+                    kind = kind_of(send.message)
+                    receivers[node, kind].add(send.to)
+                notes[node, kind].append((at_us, note.cause))
+    for key, acts in notes.items():
+        yield ByzantineActs(*key, tuple(sorted(receivers[key])), len(acts), acts[0][0], *acts[-1])

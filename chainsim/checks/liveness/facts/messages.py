@@ -84,8 +84,9 @@ class Traffic:
                 return flight
         return None
 
-    def ongoing(self, honest: Collection[NodeId]) -> Iterator[OngoingKind]:
-        """Yield the kinds that honest validators sent recently, then those of Byzantine ones."""
+    def ongoing(self, honest: Collection[NodeId], decided_us: int) -> Iterator[OngoingKind]:
+        """Yield the kinds that honest validators sent recently, then those of Byzantine ones.
+        The network made progress until ``decided_us``."""
         responses = {
             response
             for flights in self._kinds.values()
@@ -100,6 +101,8 @@ class Traffic:
                     is_repeated = len(recent) > 2 * len(distinct)
                     # A node may just have had no occasion to send any other kind.
                     is_routine = not is_byzantine and (is_repeated or kind in responses)
+                    answers_us = [sent.arrived_us or 0 for sent in own if sent.reactions]
+                    early = {sent.sender for sent in own if 0 < (sent.arrived_us or 0) < decided_us}
                     yield OngoingKind(
                         kind=kind,
                         is_byzantine=is_byzantine,
@@ -107,6 +110,8 @@ class Traffic:
                         receivers=tuple(sorted({sent.to for sent in recent})),
                         count=len(recent),
                         answered=sum(bool(sent.reactions) for sent in recent),
+                        answered_us=max(answers_us, default=None),
+                        is_one_way=not answers_us and 2 * len(early) > len(self._working),
                         is_repeated=is_repeated,
                         reactions=self._reactions(recent),
                         lapsed=self._lapsed(own, recent) if is_routine else (),

@@ -44,6 +44,7 @@ class Wording:
         parts = {
             "Honest nodes that stand out": self._lapses(),
             "History": self._history(),
+            "Byzantine acts": self._acts(),
             f"Messages still sent after {recent}": self._ongoing(),
             "Messages that honest nodes no longer send": self._stopped(),
             f"Timers after {recent}": self._timers(),
@@ -75,14 +76,15 @@ class Wording:
         yield f"{last if facts.height else 'Nothing was ever decided'}; {quorum}."
         if ended := self._faults(fault for fault in facts.faults if fault.until_us is not None):
             yield f"Faults that ended after {at(facts.from_us)}: {ended}."
-        active = self._faults(fault for fault in facts.faults if fault.until_us is None)
-        yield f"Active faults: {active or 'none'}."
+        active = [fault for fault in facts.faults if fault.until_us is None]
+        line = f"Active faults: {self._faults(active) or 'none'}."
+        affected = {node for fault in active for node in fault.nodes}
+        if dormant := [node for node in facts.byzantine if node not in affected]:
+            line += f" A fault at another time makes {names(dormant)} count as Byzantine."
+        yield line
         if restarts := _grouped((n.restarts_us, n.node) for n in facts.nodes if n.restarts_us):
             each = (f"{names(who)} at {_latest(map(at, when))}" for when, who in restarts.items())
             yield f"Restarts: {'; '.join(each)}."
-        for acts in facts.acts:
-            when, count = _span(at(acts.first_us), at(acts.last_us)), plural(acts.count, "act")
-            yield f'{acts.node}: {count} at {when}, last "{cut(acts.last, NOTE_LENGTH)}".'
         if named := _grouped((n.leader, n.node) for n in facts.nodes if n.leader):
             leaders = "; ".join(
                 f"{leader} according to {names(who)}" for leader, who in named.items()
@@ -91,6 +93,13 @@ class Wording:
             yield f"The last leader is {leaders}. After {at(facts.recent_us)}, {elected}."
         if facts.observed_us > facts.from_us:
             yield f"Messages, timers and claims before {at(facts.observed_us)} were not kept."
+
+    def _acts(self) -> Iterator[str]:
+        for acts in self._facts.acts:
+            what = plural(acts.count, "act")
+            what += acts.kind and f" on {acts.kind} to {names(acts.receivers)}"
+            when = _span(self._at(acts.first_us), self._at(acts.last_us))
+            yield f'{acts.node}: {what} at {when}, last "{cut(acts.last, NOTE_LENGTH)}".'
 
     def _faults(self, faults: Iterable[FaultPeriod]) -> str:
         listed = []
@@ -109,6 +118,9 @@ class Wording:
         for kind in facts.ongoing:
             if kind not in shared:
                 yield " ".join(self._kind(kind))
+        received = (kind for kind in facts.ongoing if kind.reactions and kind not in shared)
+        if unknown := [k.kind for k in received if k.answered_us is None and not k.is_one_way]:
+            yield f"No response was ever seen to: {', '.join(unknown)}."
         for nodes, kinds in _grouped((kind.senders, kind.kind) for kind in shared).items():
             yield f"Byzantine {names(nodes)} also sent {', '.join(kinds)}."
 
@@ -124,8 +136,10 @@ class Wording:
             yield f"Response: {', '.join(responses)}{f', but not by {others}' * bool(others)}."
         elif not kind.reactions:
             yield "None reached a running honest node."
-        else:
-            yield f"{kind.answered:,} got a response." if kind.answered else "No response."
+        elif kind.answered:
+            yield f"{kind.answered:,} got a response."
+        elif kind.answered_us is not None:
+            yield f"No response since {self._at(kind.answered_us)}."
         yield f"Last from {kind.last[0].sender}: {kind.last[0].content}"
 
     def _stopped(self) -> Iterator[str]:
@@ -141,9 +155,12 @@ class Wording:
     def _ended(self, messages: list[LastMessage]) -> Iterator[str]:
         when = _span(self._at(messages[-1].at_us), self._at(messages[0].at_us))
         yield f"last from {_senders(messages)} at {when}"
-        for last in [last for last in messages if last.missed][:MAX_TIMES]:
-            whose = f"{last.sender}'s" if messages[1:] else "it"
-            yield f"{whose} never reached {names(last.missed)}"
+        losses = _grouped((last.missed, last.sender) for last in messages if last.missed)
+        clauses = []
+        for missed, senders in losses.items():
+            whose = f"that of {names(sorted(senders))}" if messages[1:] else "it"
+            clauses.append(f"{whose} never reached {names(missed)}")
+        yield from _limited(clauses)
         yield messages[0].content
 
     def _timers(self) -> Iterator[str]:
@@ -153,9 +170,9 @@ class Wording:
         timers = _grouped((t.name, (n.node, t)) for n in facts.nodes for t in n.timers)
         for name, owners in timers.items():
             alike = _grouped(
-                ((t.state, t.trigger, t.sender), (node, t)) for node, t in owners
+                ((t.state, t.trigger, t.sender, self._last_set(t)), (node, t)) for node, t in owners
             ).values()
-            yield f"{name}: {'; '.join(self._timer(dict(group)) for group in alike)}."
+            yield f"{name}: {'; '.join(_limited([self._timer(dict(group)) for group in alike]))}."
         if facts.delay_us:
             median, longest = map(seconds, facts.delay_us)
             line = f"For comparison, a message took {median} (median), at most {longest}"
@@ -163,18 +180,21 @@ class Wording:
             line += f"; links lost {percent(facts.loss_ppm, PPM)}" * bool(facts.loss_ppm)
             yield f"{line}."
 
+    def _last_set(self, timer: TimerFacts) -> str:
+        """The time at which a timer was last set, if it has fired for the last time."""
+        return self._at(timer.set_us or 0) if timer.state == "fired" else ""
+
     def _timer(self, group: dict[NodeId, TimerFacts]) -> str:
         timers = list(group.values())
         times = sorted(timer.at_us for timer in timers)
         when, trigger = _span(self._at(times[0]), self._at(times[-1])), timers[0].trigger
         trigger += timers[0].sender and f" from {timers[0].sender}"
-        last_set = f"was last set at {self._at(max(timer.set_us or 0 for timer in timers))}"
         state = {
             "firing": "keeps firing",
             "postponed": f"never fires, being set again on {trigger}",
             "renewed": f"restarts with each new term or index, on {trigger}",
             "pending": f"is pending until {when}",
-            "fired": f"{last_set}, and has fired",
+            "fired": f"was last set at {self._last_set(timers[0])}, and has fired",
             "cancelled": f"was cancelled at {when} on {trigger} and is not pending",
             "lost": f"was not set again after the restart at {when}",
         }[timers[0].state]
