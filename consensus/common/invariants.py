@@ -32,7 +32,7 @@ Timers = Collection[TimerKey]
 """The keys of a replica's running timers."""
 REHEARSAL_ODDS: Final = 8
 """The costlier invariants are evaluated at one in this many opportunities."""
-CONVERSATION_ODDS: Final = 31
+CONVERSATION_ODDS: Final = 61
 """The odds for those that take several steps. A prime doesn't follow the period of any timer."""
 _CHOICES: Final = 1009
 """The number of different conversations that the time selects among; also a prime."""

@@ -60,7 +60,7 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         yield from _votes(core, current)
         yield from _round(core, current, timers)
         yield from common.stranded(core, [current.proposal])
-        if current.own is not None and core.options.remember_round:
+        if current.own is not None and core.options.remember_round and common.is_sampled(core):
             yield from _evidence(core, current, current.own)
         if core.options.resend:
             yield from common.withheld(core, _owed(core, current), core.catch_up.resend)

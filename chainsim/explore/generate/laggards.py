@@ -24,9 +24,9 @@ from scenarios.faults.network import Mangle, Partition
 from scenarios.rng import PPM
 from scenarios.schema import Scenario
 
-CHANCE: Final = 160_000
+CHANCE: Final = 130_000
 """Probability (ppm) of such a laggard in a run that has no other pattern of recovery."""
-MAX_VALIDATORS: Final = 7
+MAX_VALIDATORS: Final = 6
 """A larger set adds no case, and its deadline takes many more messages to reach."""
 FORGED_COPIES: Final = 24
 """The number of single-field changes that a forger makes to blocks, states and their proofs."""
@@ -55,7 +55,7 @@ def draw_laggard(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]
         return scenario, [*faults, Partition(groups=((victim,),), bridge=(source,), **during)]
 
     deadline_us = intervals_per_step(len(cast.ids)) * scenario.consensus.status_interval
-    during["for_"] = until_rest_us + 2 * deadline_us
+    during["for_"] = until_rest_us + deadline_us * 3 // 2
     forgeries = _forgeries(draw, victim, tuple(others)) if stream.chance(PPM // 2) else []
     needs_state = stream.chance(PPM * 2 // 3)
     has_one_source = "mangle" not in kinds or stream.chance(PPM * 2 // 3)

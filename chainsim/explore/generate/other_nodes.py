@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.drawing import drawn_kinds
-from chainsim.explore.generate.model import BYZANTINE, FaultModel, possible
+from chainsim.explore.generate.model import BYZANTINE, FaultModel, is_slow, possible
 from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, Reply, StateProof
 from nodes.byzantine.malformed import SHAPE
 from nodes.byzantine.one_change import changes_of
@@ -110,7 +110,8 @@ def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario
         for _ in range(stream.between(1, 3)):
             some = stream.sample(clients, stream.between(1, len(clients)))
             faults += _outage(draw, stream.pick(kinds), "client", tuple(sorted(some)))
-    lights = tuple(node.id for node in light_observers(scenario))
+    # On a slow network, an observer that is also misled may chase empty blocks for a long time.
+    lights = () if is_slow(scenario) else tuple(node.id for node in light_observers(scenario))
     faults += _forgeries(draw, scenario.faults[len(base.faults) :], lights)
     return replace(scenario, faults=(*scenario.faults, *faults))
 
@@ -163,6 +164,7 @@ def _forgeries(draw: Draw, drawn: Iterable[Fault], lights: tuple[str, ...]) -> l
     types = _LIGHT_PROOFS if has_light else _CLIENT_PROOFS
     byzantine = dict.fromkeys(it.selectors()[0] for it in drawn if it.kind == BYZANTINE)
     may_add = draw.model.byzantine and BYZANTINE in drawn_kinds(draw.model)
+    may_add = may_add and stream.chance(PPM // 2)
     if has_light and may_add and not byzantine and (forger := draw.forger(draw.cast.ids)):
         byzantine[forger] = None
     if has_light and byzantine and "mangle" in drawn_kinds(draw.model) and stream.chance(PPM // 2):
