@@ -222,6 +222,25 @@ def test_rule_29_observer_reports_pruned_blocks_as_skipped() -> None:
     assert not world.caught()
 
 
+@pytest.mark.parametrize(("declining", "steps"), [(1, []), (2, [(10, 5, 5)])])
+def test_rule_29_observer_skips_pruned_receipts_once_f_plus_1_validators_lack_them(
+    declining: int, steps: list[tuple[int, int, int]]
+) -> None:
+    world = World()
+    world.grow(10)
+
+    def pruned(answer: ReceiptProof) -> Message:
+        if answer.first > 5:
+            return answer
+        return replace(answer, receipts=(), through=answer.first - 1)
+
+    world.forgeries = dict.fromkeys(NAMES[:declining], only(ReceiptProof, pruned))
+    world.down = set(NAMES[declining:])
+    world.poll()
+    assert world.steps == steps
+    assert not world.caught()
+
+
 def test_rule_29_observer_verifies_receipts_even_if_balances_are_pruned() -> None:
     world = World()
     world.grow()
