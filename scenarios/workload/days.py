@@ -38,8 +38,8 @@ class RateChange(Table, frozen=True, kw_only=True):
 class Days(Workload, frozen=True, kw_only=True, tag="days"):
     """Opens business days: the first at ``start``, and each later one at its midnight.
 
-    Dates begin at ``calendar.start`` and follow the genesis calendar. FX_FIX is sent ``fx_after``
-    later.
+    Dates begin at ``calendar.start`` and follow the genesis calendar. The day's exchange rate
+    (FX_FIX) is sent after a delay of ``fx_after``.
     """
 
     start: Time = 500_000

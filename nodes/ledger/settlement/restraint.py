@@ -33,7 +33,7 @@ class _FreezeTarget(Body, frozen=True, kw_only=True, omit_defaults=True):
 
     account: Name = ""
     amount: Money | None = None
-    """The amount to freeze; None: the whole account, including later inflows."""
+    """The amount to freeze or free; None: the whole account, including later inflows."""
     order: Text
     """Opaque reference of the authority's order."""
     party: Name = ""
