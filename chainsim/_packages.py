@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sys
 from importlib import import_module
+from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
@@ -15,7 +16,7 @@ from typing import Final
 PACKAGES: Final = ("consensus", "nodes", "scenarios", "chainsim")
 SELF_CONTAINED: Final = frozenset(
     {
-        *("pytest_plugin", "__main__", "exit_codes", "text", "text.foreign"),
+        *("pytest_plugin", "__main__", "exit_codes", "output_files", "text", "text.foreign"),
         *("cli", "cli.entry", "cli.installation", "cli.output", "cli.own_protocol"),
     }
 )
@@ -54,21 +55,22 @@ def problem() -> str:
 
 
 class _FirstUse:
-    """An import hook that finds no module itself. Before the first module that needs the other
+    """An import hook that acts only once. Before the first module that needs the other
     packages, it raises ``ImportError`` if one is hidden, and else installs the released paths."""
 
     def __init__(self) -> None:
         self._is_ready = False
 
-    def find_spec(self, name: str, path: object = None, target: object = None) -> None:
+    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         package, _, module = name.partition(".")
         if self._is_ready or package != "chainsim" or not module or module in SELF_CONTAINED:
-            return
+            return None
         if message := problem():
             raise ImportError(message, name=name)
         self._is_ready = True
         if module != "_compat":
             import_module("chainsim._compat")
+        return find_spec(name)  # from Python 3.14 on, an import ignores hooks added during it
 
 
 def check_on_first_use() -> None:

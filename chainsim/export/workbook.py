@@ -6,6 +6,7 @@ Unlike CSV, a workbook has typed cells, so an account called ``3-4`` isn't read 
 from __future__ import annotations
 
 import datetime
+import sqlite3
 from collections.abc import Iterable, Iterator
 from io import BytesIO
 from itertools import chain, islice
@@ -39,12 +40,20 @@ class _OpenBuffer(BytesIO):
 
 def write_workbook(source: Path, path: Path) -> list[Path]:
     """Export a chain's tables as one Excel workbook. Raises ``Unreadable`` and ``OSError``."""
+    with opened(source) as connection:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with replacing(path) as draft:
+            draft.write_bytes(_packed(connection))
+    return [path]
+
+
+def _packed(connection: sqlite3.Connection) -> memoryview:
+    """The content of the workbook's file."""
     from xlsxwriter import Workbook
     from xlsxwriter.exceptions import FileCreateError
 
     packed = _OpenBuffer()
-    path.parent.mkdir(parents=True, exist_ok=True)
-    with opened(source) as connection, replacing(path) as draft, TemporaryDirectory() as scratch:
+    with TemporaryDirectory() as scratch:
         options = {"constant_memory": True, "use_zip64": True, "tmpdir": scratch}
         try:
             with Workbook(packed, options) as book:
@@ -55,8 +64,7 @@ def write_workbook(source: Path, path: Path) -> list[Path]:
                         _write_sheet(sheet, chain([header], some))
         except FileCreateError as error:
             raise error.args[0] from None  # the OSError that it wraps
-        draft.write_bytes(packed.getbuffer())
-    return [path]
+    return packed.getbuffer()
 
 
 def _pages(rows: Iterator[tuple[object, ...]]) -> Iterator[Iterable[tuple[object, ...]]]:

@@ -14,6 +14,8 @@ from tests.unit.cli.conftest import environment
 
 ROOT = Path(__file__).parents[3]
 
+pytestmark = pytest.mark.usefixtures("children_without_coverage")
+
 
 def test_this_checkout_passes_the_startup_checks() -> None:
     assert installation.problem() == ""
