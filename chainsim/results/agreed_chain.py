@@ -62,6 +62,7 @@ class AgreedChain(Sequence[Block]):
             self._blocks[height] = (self._file.seek(0, os.SEEK_END), len(data))
             self._file.write(data)
             self._size -= _size(block)
+        self._file.flush()
 
     def _read(self, block: Block | _Span) -> Block:
         if isinstance(block, Block):
@@ -69,8 +70,8 @@ class AgreedChain(Sequence[Block]):
         assert self._file is not None
         assert self._decoder is not None
         start, length = block
-        self._file.seek(start)
-        return self._decoder.decode(self._file.read(length))
+        # Forked processes share the file's position, so a read must not depend on it.
+        return self._decoder.decode(os.pread(self._file.fileno(), length, start))
 
     def __len__(self) -> int:
         return len(self._blocks)
