@@ -57,8 +57,8 @@ def rows() -> list[tuple[str, str, str]]:
             testbed,
         ),
         (
-            "unseen bugs in two Byzantine protocols that `explore` finds in 90 s each",
-            unseen.score(*unseen.PROTOCOLS),
+            "unseen bugs in a Byzantine protocol that `explore` finds in 90 s each",
+            unseen.score(*unseen.PROPERTIES),
             f"[unseen bugs]({TESTING}#the-default-search)",
         ),
         (

@@ -1,4 +1,4 @@
-"""The score on the bugs that were planted after the default search was frozen."""
+"""The score on planted bugs that the default search was developed without."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 SAVED = Path(__file__).parents[1] / "measured/unseen.json"
-PROTOCOLS = ("Basic HotStuff", "Simplex")
+PROPERTIES = ("safety", "liveness")
 
 
 def _bugs(*places: str) -> list[dict[str, Any]]:
@@ -22,7 +22,7 @@ def score(*places: str) -> str:
 
 
 def totals() -> list[tuple[str, str]]:
-    return [(place, score(place)) for place in PROTOCOLS]
+    return [(place, score(place)) for place in PROPERTIES]
 
 
 def source() -> str:
