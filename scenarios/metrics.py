@@ -103,8 +103,8 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "transactions_never_sent": Metric(
         "count",
-        "open transactions that were due while the network served, and whose client has been down "
-        "since; finality leaves them out",
+        "open transactions that became due while the network worked, but whose client stayed "
+        "down; finality leaves them out",
         label="transactions never sent",
         row="users",
         short="never sent",
@@ -113,8 +113,7 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "transactions_held": Metric(
         "count",
-        "open transactions that their clients haven't got yet, because they wait for the result of "
-        "an earlier step",
+        "open transactions that are unsent because they wait for an earlier step's result",
         label="transactions held",
         field="transactions.held",
         row="users",
@@ -124,8 +123,8 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "finality_p50": Metric(
         "duration",
-        "median time from when a transaction was due to f+1 equal replies, less the time in which "
-        "its client, or one that it was held for, was down while the network served",
+        "median time from when a transaction was due until it was final, not counting clients' "
+        "downtime while the network worked",
         label="finality p50",
         row="finality",
         short="p50",
@@ -159,7 +158,7 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "longest_wait": Metric(
         "duration",
-        "the longest that a user waited from a due time; it leaves out no time and no transaction",
+        "the longest wait for any transaction's result, including clients' downtime",
         label="longest wait",
         row="users",
         short="longest wait",
@@ -168,12 +167,12 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "submit_to_final_p50": Metric(
         "duration",
-        "like `finality_p50`, with all downtime of clients and the never-sent transactions",
+        "median wait for a result, including clients' downtime and never-sent transactions",
         field="settlement.market.submit_to_final_p50_us",
     ),
     "submit_to_final_p99": Metric(
         "duration",
-        "the 99th percentile of those times",
+        "like `submit_to_final_p50`, but the 99th percentile",
         label="p99 wait",
         row="users",
         short="p99 wait",
@@ -200,8 +199,8 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "final_rate": Metric(
         "rate",
-        "rate of final transactions, from the first due time to the latest of the last due time, "
-        "the last result and, while transactions are open, the end of the run",
+        "rate of final transactions, from the first due time to the last result or due time. If "
+        "transactions stay open, the period ends with the run",
         label="final rate",
         row="load",
         short="final",
@@ -211,7 +210,7 @@ METRICS: Final[dict[str, Metric]] = {
     "main_offered_rate": Metric(
         "rate",
         "`offered_rate` of the workload with the most transactions, over its own period. Use it "
-        "with real days, where the opening of each day stretches the whole load over idle nights",
+        "with 24-hour days, where `offered_rate` can include idle nights",
         label="offered rate of the main workload",
         row="main load",
         short="offered",
@@ -228,7 +227,7 @@ METRICS: Final[dict[str, Metric]] = {
     "throughput": Metric("rate", "`final_rate` without the transactions that faults send"),
     "uptime_ppm": Metric(
         "share",
-        "share of the service periods' time, or of its opening hours, that is not `time_down`",
+        "share of the measured time in which the service was not down",
         label="uptime",
         row="service",
         short="up",
@@ -262,7 +261,7 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "availability_ppm": Metric(
         "share",
-        "share of the service periods' time in the state `serving`: neither down nor slow",
+        "share of the measured time in which the service was neither down nor slow",
         label="neither down nor slow",
         field="settlement.market.availability_ppm",
     ),
@@ -284,15 +283,14 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "payments_missed_close": Metric(
         "count",
-        "with `calendar.hours`: payments that settled after the first close that followed their "
-        "request, still wait after it or expired; coupons and trades count as obligations instead",
+        "with `calendar.hours`: payments that expired, or still waited at the first close after "
+        "their request",
         label="payments that missed the close",
         shows_zero=False,
     ),
     "final_by_value_date_ppm": Metric(
         "share",
-        "share of the settlements that were due and settled by the end, or the close, of their "
-        "business day; a refused payment or a lost trade is not settled",
+        "share of the due settlements that settled on time; failed ones count as not on time",
         label="final by value date",
         row="market",
         short="final by value date",
@@ -300,7 +298,7 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "late_coupon_days": Metric(
         "count",
-        "business days by which coupons are late",
+        "business days by which each coupon's last holder was paid late, summed over all coupons",
         label="late coupon days",
         row="market",
         short="late coupon days",
@@ -330,17 +328,17 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "half_settled_dvps": Metric(
         "count",
-        "instructions of which only one leg moved; must be 0",
+        "trades in which only one side's asset moved; must be 0",
         field="settlement.market.half_settled_dvps",
     ),
     "stranded_reservations": Metric(
         "count",
-        "reservations without a live instruction; must be 0",
+        "amounts left reserved without a pending settlement; must be 0",
         field="settlement.market.stranded_reservations",
     ),
     "unlicensed_acts": Metric(
         "count",
-        "successes without the necessary right; must be 0",
+        "transactions accepted without the necessary authority; must be 0",
         field="settlement.market.unlicensed_acts",
     ),
     "height": Metric("count", "blocks of the chain at the end", label="height", field="height"),
@@ -376,14 +374,14 @@ METRICS: Final[dict[str, Metric]] = {
     "proven_height": Metric("count", "the height up to which every light observer has proof"),
     "beside_throughput_ppm": Metric(
         "share",
-        "with `beside`: throughput, against the baseline's; in real days, the transactions that "
-        "were final on their planned day",
+        "with `expect.beside`: throughput divided by that without faults. With 24-hour days, it "
+        "compares how many transactions were final on their planned day",
     ),
     "beside_finality_p50_ppm": Metric(
-        "share", "with `beside`: median finality, against the baseline's"
+        "share", "with `expect.beside`: median finality divided by that without faults"
     ),
     "beside_finality_p99_ppm": Metric(
-        "share", "with `beside`: p99 finality, against the baseline's"
+        "share", "with `expect.beside`: p99 finality divided by that without faults"
     ),
 }
 """All figures by name, in the order in which outputs show them."""
