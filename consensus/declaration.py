@@ -75,16 +75,16 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     proposal: type[Proposal] = PrePrepare
     """The message type with which a leader proposes a batch."""
     votes: tuple[type[Vote], ...] = (Prepare, Commit)
-    """The vote types, in phase order; a quorum of the last decides."""
+    """The vote types, in phase order; a quorum in the last phase decides."""
     proposal_votes: bool = True
-    """Whether a leader's proposal replaces its first-phase vote."""
+    """Whether a leader's proposal counts as its first-phase vote."""
     changes: tuple[type[Message], ...] = (ViewChange, NewView)
     """The message types that leave a view and start the next one, in this order."""
     prepared: Callable[[Any], Shown] | None = None
     """Extracts the sender's prepared slots from a view-change message; None if unknown."""
     justification: Callable[[Any], tuple[tuple[Message, ...], tuple[Vote, ...]]] | None = None
-    """Extracts a proposal's view-change messages and the votes that prepared its batch, which must
-    be of the highest prepared view in those messages. If unset, this is not checked."""
+    """Extracts a proposal's view-change messages and the votes that prepared its batch. If set,
+    a check requires these votes to be from the highest prepared view in those messages."""
     opens: Opens | None = None
     """Builds a new-view message from view-change messages; used by Byzantine behaviours."""
     others: tuple[type[Message], ...] = (FetchViewChange,)
@@ -95,9 +95,8 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     log_record: Any = LogRecord
     """The type of the vote log's records: a tagged union of msgspec structs."""
     backs: Callable[[Any], Place | None] | None = None
-    """Maps a vote log record to the replica's own deciding vote that it permits, or to None. At
-    boot, a block that relies on such a vote is dropped if the record is lost. If unset, blocks need
-    no record."""
+    """Maps a vote log record to the last-phase vote that it lets the replica cast, or to None. If
+    set, a booting replica drops any block that relies on its own vote whose record was lost."""
 
     leader: Callable[[Committee, View, NodeId], NodeId] = rotating
     """Maps (committee, view, the last block's ``Batch.proposer`` or "") to the leader."""
@@ -124,7 +123,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     qbft_rules: bool = False
     """Whether the protocol has QBFT's messages and rules, so that checks can judge each step."""
     buffered: int = 0
-    """The limit on early messages buffered per sender; 0 means six times the window."""
+    """The limit on early messages buffered per sender; 0 means six times ``consensus.window``."""
     fault_model: Tolerance = "byzantine"
     """The faults that the protocol tolerates. It selects the quorum (a majority for `crash`), the
     faults that sweeps draw, and the checks."""
@@ -132,8 +131,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The network that the protocol needs: single messages in any order, or connections that keep
     the order and report resets as ``events.LinkChanged``."""
     opaque: bool = False
-    """Whether the types of messages, votes, certificates, checkpoints and the rules of timers are
-    hidden, so that checks judge decisions only."""
+    """Whether checks judge only decisions, not messages, certificates, checkpoints or timers."""
     progress_us: int = 0
     """The longest time to decide a request once a quorum is connected; 0: derived from the
     scenario's time-outs."""

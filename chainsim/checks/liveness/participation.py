@@ -1,10 +1,10 @@
 """After the last fault, every honest member of the validator set votes again.
 
 While others decide blocks, each member that is running and connected votes for some of them within
-the rejoin bound. Otherwise a validator could drop out unnoticed, and the next crash would halt the
-network. A validator that left for a view alone may not vote in a lower one (rule 12), and is exempt
-until others reach its view. A primary that signs two NEW-VIEWs can keep a validator out of
-its view.
+a time limit. Otherwise a validator could drop out unnoticed, and the next crash would halt the
+network. A validator that moved to a later view alone is exempt until others follow, because it may
+not vote in earlier views (rule 12). A leader that signs two conflicting NEW-VIEWs can also keep a
+validator from voting in that view.
 """
 
 from __future__ import annotations

@@ -1,10 +1,9 @@
-"""A live quorum serves every client that can reach it within the progress bound.
+"""A working quorum serves every client that can reach it within the progress bound.
 
 Validators that lag behind catch up within the same bound, and light observers within a longer one.
-The run ends with a quorum and without open requests of such clients. Timers follow the protocol's
-rules, and no replica leaves a due step undone. ``expect.within`` additionally demands that
-everything is final that long after the last fault. An interrupted run is judged only by the
-deadlines and rules that it has already broken.
+At the end, a quorum must exist, and no such client may still wait. Timers follow the protocol's
+rules, and no validator omits a step that the protocol requires. An interrupted run fails only if it
+has already missed a deadline or broken a rule.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """An honest validator leaves a view only for a cause that concerns that view (rules 15, 18 to 20).
 
 The valid causes are: its timer expired after executable work had waited for a whole time-out in
-this view; the view's primary misbehaved; or f+1 others have left. So neither invalid requests nor
-Byzantine clients and backups can force a view change (as one VIEW-CHANGE could in FISCO-BCOS#2211).
-QBFT's round changes are judged in the same way, with the time-out of each round.
+this view; the view's primary misbehaved; or f+1 others have left the view. So neither invalid
+requests nor Byzantine clients and non-leaders can force a view change (as one VIEW-CHANGE could in
+FISCO-BCOS#2211). QBFT's round changes are judged in the same way, with the time-out of each round.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Auction results follow from the bids and terms: quantities, priority and amounts paid.
 
-Bids count only if they are valid and in time, and a sealed one only as it was sealed. The check
+Bids count only if they are valid and in time. A revealed bid must match the sealed one. The check
 recomputes the allotment from the bids and the cut-off, and each winner's price with accrued
-interest. An auction settles once, not before its date and in order of rank. An allotment lapses
-exactly if its buyer can't pay or may not hold it, or if it would exceed the series' limit or
+interest. An auction settles once, best bid first, and not before its date. An allotment lapses if
+and only if its buyer can't pay or may not hold it, or if it would exceed the series' limit or
 backing (nodes/ledger/README.md, "Auctions").
 """
 

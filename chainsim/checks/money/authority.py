@@ -1,8 +1,8 @@
 """Every successful transaction had the necessary role, licence, co-signers and key.
 
-The check reads roles.csv itself, and judges each success at its position in the block, with its
-chain id and expiry height (ledger invariant 12). The validator set changes only as ordered, one
-change at a time, and keeps four members. A validator with a revoked licence must be removed once
+The check applies roles.csv to the state just before each transaction, and verifies the chain id and
+expiry height (ledger invariant 12). The validator set changes only through transactions, one change
+at a time, and keeps at least four members. A validator with a revoked licence must be removed once
 four others remain and no reconfiguration is pending. Evidence never flags an honest validator.
 """
 

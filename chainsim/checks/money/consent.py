@@ -1,10 +1,10 @@
 """Every debit and reservation has the owner's consent, a lawful order or the instrument's terms.
 
 The owner signs a transfer or withdrawal, both owners sign a trade, and the owner or its custodian
-signs a bid. Only the counterparty accepts a trade, and only its sides settle or cancel it. Each
-receipt has exactly the postings that follow from what was signed, also for mints and burns; a
-refusal has none. For trades, auctions, coupons, orders and securities, their own properties judge
-the amounts, and this one reports any debit of a balance that the terms don't name.
+signs a bid. Only the counterparty accepts a trade, and only its two parties settle or cancel it.
+Each receipt has exactly the postings that follow from what was signed, also for mints and burns; a
+refusal has none. Other checks judge the amounts of trades, auctions, coupons, orders and
+securities; there, this check only reports debits of balances that the terms don't name.
 """
 
 from __future__ import annotations

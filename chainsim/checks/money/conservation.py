@@ -1,8 +1,8 @@
-"""Money is neither created nor lost: a second book of all postings gives the same balances.
+"""Money is neither created nor lost: all postings add up to the ledger's balances.
 
-In each receipt and asset, the postings sum to what was minted less what was burned. No supply and
-no partition of an account falls below zero. At the end the balances of this book are those of every
-honest validator (nodes/ledger/README.md, invariants 1 to 3).
+In each receipt and asset, the postings sum to what was minted less what was burned. No supply, and
+no free, reserved or frozen balance, falls below zero. Every honest validator's final balances must
+match the postings (ledger invariants 1 to 3).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Each account gets each coupon once, and the issuer pays exactly what the accounts get.
 
-Coupons are declared once and then paid, in order and not before their payment day
-(nodes/ledger/README.md, invariant 6). ``entitlements`` judges the amounts.
+Coupons are declared once and then paid, in order and not before their payment day (ledger invariant
+6). The check ``entitlements`` judges the amounts.
 """
 
 from __future__ import annotations

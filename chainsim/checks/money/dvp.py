@@ -1,9 +1,9 @@
 """Both legs of a delivery versus payment move at one height, or neither; nothing stays reserved.
 
-The check reads the terms of each instruction from the ordered DVP_PROPOSE. Accepting reserves
-exactly both legs, once. Settling moves exactly both, between the settlement date and the deadline.
-Cancelling or expiring returns exactly what was reserved. Securities that are sold and not delivered
-when their series is redeemed give way to the proceeds (nodes/ledger/README.md, invariant 5).
+The legs are the two amounts that a trade's DVP_PROPOSE names. Accepting reserves exactly both legs,
+once. Settling moves exactly both, between the settlement date and the deadline. Cancelling or
+expiring returns exactly what was reserved. If sold securities are redeemed before delivery, the
+redemption cash replaces them in the trade (ledger invariant 5).
 """
 
 from __future__ import annotations

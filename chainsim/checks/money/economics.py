@@ -1,11 +1,10 @@
 """Whoever pays for a coupon gets it, and a larger order is never allotted less than a smaller one.
 
-The other checks repeat the ledger's rules, so they pass a rule that is wrong. This one compares
-outcomes. If the ledger priced a deal, the cash shows which coupons the buyer paid for; for a trade,
-the calendar at its proposal does. Once a coupon is paid, each account must have received it on its
-holding at the record date, adjusted for the deals whose price included the coupon. Accounts that a
-forced transfer has touched are not judged. Under rules versions 1 and 2, which have such cases, a
-finding is only a note.
+This check compares outcomes, so it can find flaws in the ledger's own rules. Each account must
+receive the coupon on its holding at the record date, plus coupons that it bought, less those that
+it sold. The check infers which coupons were bought from the price or, for a trade, from the
+proposal date. Accounts in a forced transfer of coupons are not judged. Versions 1 and 2 of the
+ledger's rules allow unfair outcomes, so under them a finding is only a note.
 """
 
 from __future__ import annotations

@@ -1,8 +1,9 @@
 """Assets move only between verified parties, and within the rules of their series.
 
-The rules cover countries, claims, holding limits, transfer windows and approvals, and the travel
-rule for cash. A claim counts only if a trusted issuer made it, and until it expires or that issuer
-revokes it. An approval is good for one transfer.
+The rules cover countries, identity claims, holding limits, transfer windows, approvals, and
+customer data for large payments (the travel rule). An identity claim counts only if a trusted
+issuer made it, and until it expires or that issuer revokes it. An approval is good for one
+transfer.
 """
 
 from __future__ import annotations

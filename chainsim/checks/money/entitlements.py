@@ -1,8 +1,8 @@
 """Each coupon payment gives each account exactly the amount to which it is entitled.
 
-An account earns the coupon on its holding at the record date. A trade or issue that was due by then
-and settles later earns it for the buyer. A frozen holding earns a frozen coupon. The issuer's own
-accounts earn nothing (nodes/ledger/README.md, "Coupons"). A coupon that is never paid doesn't
+An account earns the coupon on its holding at the record date. If a purchase was due by that date
+but settles later, the buyer earns the coupon. A frozen holding earns a frozen coupon. The issuer's
+own accounts earn nothing (nodes/ledger/README.md, "Coupons"). A coupon that is never paid doesn't
 violate this property.
 """
 

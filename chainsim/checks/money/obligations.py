@@ -1,10 +1,10 @@
 """Settled obligations equal the cash that moved, and no cash for a security moves without one.
 
-The check compares the run's register of obligations with the postings of each receipt, and knows
-no rule of the ledger. Each account's cash changes by exactly what the obligations that the receipt
-settles say, with the tax going to its authority. A refund equals the cash that is released. Only
-transfers, seizures, minting and burning move cash without an obligation. Under rules versions 1
-and 2, a difference is a note and no violation (nodes/ledger/README.md, "Obligations").
+An obligation is an amount that one account owes another. Each receipt must move exactly the cash of
+the obligations that it settles, with any tax going to the tax authority. A refund equals the
+reserved cash that is released. Only transfers, seizures, minting and burning move cash without an
+obligation. Under rules versions 1 and 2, a difference is a note and no violation
+(nodes/ledger/README.md, "Obligations").
 """
 
 from __future__ import annotations

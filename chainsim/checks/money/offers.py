@@ -1,9 +1,9 @@
 """Fixed-price offers allot, charge and refund exactly what their orders and terms demand.
 
-An order needs its owner or custodian, and a subscription a licensed exchange or a bank.
-Oversubscribed orders are scaled to whole units. An allotment lapses exactly if its accounts may
-not take part, or if the series has matured or can't grow. A buy-back cancels what it buys
-(nodes/ledger/README.md, "Fixed-price offers").
+An order must come from the account's owner or custodian. Subscriptions must go through a licensed
+exchange or a bank. Oversubscribed orders are scaled to whole units. An allotment lapses if and only
+if its accounts may not take part, or if the series has matured or reached its limit. A buy-back
+cancels what it buys (nodes/ledger/README.md, "Fixed-price offers").
 """
 
 from __future__ import annotations

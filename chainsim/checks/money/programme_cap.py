@@ -1,9 +1,9 @@
 """Outstanding securities stay within the programme cap, recomputed in exact fractions of a cent.
 
-An issue is valued in US cents at the latest ordered exchange rate (for metal also price), which
-must be recent enough. Transfers move that value pro rata, and burning releases it. The total that
-the ledger reports may differ from this one by a cent per rounding (ledger invariant 4). A check
-that holds shows the ledger's total, because that is the one which the cap limits.
+An issue is valued in US cents at the chain's latest exchange rate and metal price, which must be
+recent enough. Transferred securities keep that value, and burned ones stop counting. The total that
+the ledger reports may differ from the check's total by a cent per rounding (ledger invariant 4). A
+passing check shows the ledger's total.
 """
 
 from __future__ import annotations

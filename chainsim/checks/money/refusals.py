@@ -1,8 +1,8 @@
 """The ledger refuses a transaction only if one of its rules forbids it.
 
 So an owner can spend free funds, an accepted trade can settle, and a funded coupon can be paid. The
-check doesn't compare the code of a refusal with its reason. It doesn't judge evidence, or an issue
-that is within rounding of the programme cap.
+check ignores which error code the ledger gave. It doesn't judge refusals of evidence, or of an
+issue that is within rounding of the programme cap.
 """
 
 from __future__ import annotations

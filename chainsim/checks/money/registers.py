@@ -1,10 +1,10 @@
 """Parties, keys, accounts, licences, business days and rates change only as the rules allow.
 
-No id, key or LEI is registered twice, so a registration never replaces an owner. An account is
-opened only by its owner or custodian, or by a new custodian with the client's signature. Licences
-follow their state diagram. Business days follow the calendar, and a rate is fixed once, on its day.
-At the end of a simulated run, the ledger must hold exactly the records that the chain gives: these,
-and claims, orders, series, backing, trades and auctions.
+No id, key or legal entity identifier is registered twice, so a registration never replaces an
+owner. An account is opened only by its owner or custodian, or by a new custodian with the client's
+signature. Licences follow their state diagram. Business days follow the calendar, and a rate is
+fixed once, on its day. At the end of a simulated run, these records must match the chain, as must
+identity claims, orders, series, backing, trades and auctions.
 """
 
 from __future__ import annotations

@@ -1,13 +1,12 @@
 """Freezes, bars and licence restrictions are enforced, and frozen value stays frozen.
 
-An order freezes or seizes exactly what it names, and only its authority lifts it. A frozen quantity
-falls only by UNFREEZE, by an ordered transfer, or when its series is redeemed. Its coupons and its
-redemption are cash that is frozen under the same orders. From a frozen account only an ordered
-transfer or a redemption takes anything. A barred party receives coupons and redemptions, may
-withdraw cash and metal, and moves nothing else. Client balances at an exchange that may not hold
-client assets only fall, with two exceptions: coupons and redemptions, which the issuer owes, and,
-by policy, settlement of what was fully reserved before a suspension (nodes/ledger/README.md,
-invariants 7 and 8).
+A legal order freezes or seizes exactly what it names, and only the issuing authority lifts it. A
+frozen quantity falls only by UNFREEZE, forced transfer or redemption. Its coupons and redemption
+cash are frozen too. Only a forced transfer or redemption debits a frozen account. A barred party
+receives coupons and redemptions, may withdraw cash and metal, and moves nothing else. If an
+exchange may not hold client assets, its clients' balances rise only by coupons and redemptions. A
+ledger policy may also let trades settle that were fully reserved before the exchange's suspension
+(ledger invariants 7 and 8).
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Securities have valid terms, come in whole units, are backed, and are redeemed at face value.
 
-Issues stay within the supply limit, the value of a sukuk's one asset, or the metal that one vault
-has recently attested. Metal leaves only with that vault's signature. Redemption comes at maturity,
-after the last coupon, and leaves no supply. The issuer cancels only its own holdings
-(nodes/ledger/README.md, invariants 9, 10 and 13).
+Issues stay within the supply limit or backing: the asset behind a sukuk (Islamic bond), or metal
+that one vault has recently attested. Withdrawing metal needs that vault's signature. Redemption
+comes at maturity, after the last coupon, and leaves no supply. The issuer cancels only its own
+holdings (ledger invariants 9, 10 and 13).
 """
 
 from __future__ import annotations

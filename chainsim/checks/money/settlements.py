@@ -1,9 +1,9 @@
 """The opening balances plus the settled rows of the table of settlements equal the final balances.
 
-The table takes its amounts from what the parties signed and from the terms of the securities, and
-the balances follow the postings. So the check shows that the figures about money omit no movement
-and count none twice (docs/reference/settlements.md). It has no verdict if the ledger itself moved
-other amounts than were owed.
+The table's amounts come from signed transactions and the securities' terms, whereas the balances
+come from the postings. So the check shows that the figures about money omit no movement and count
+none twice (docs/reference/settlements.md). It has no verdict if the ledger itself moved other
+amounts than were owed.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""No step of the plan executes before its prerequisites: all earlier rounds, and the earlier steps
-on its trade or accounts.
+"""No planned step executes before the steps that it depends on.
 
-A prerequisite doesn't count if the plan went on without it because a party was absent, or if its
-client lost it. Random cash load, and the steps of a script with `wait = false`, have no order.
+For example, a step waits for its day's opening, and for earlier steps on its trade or accounts. It
+need not wait for an absent party's step, or for one that a client lost. Background cash transfers,
+and the steps of a script with `wait = false`, have no order.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Honest validators decide the same batch at each height, and derive the same header.
 
-The first decision of a height counts for ever, also across restarts: a validator that later
-overwrites its own decision violates this too. If an external protocol gives digests of its own
-blocks, those must be equal as well.
+A validator must never overwrite its own decision, even after a restart. If an external protocol
+gives digests of its own blocks, those must be equal as well.
 """
 
 from __future__ import annotations

@@ -1,15 +1,12 @@
 """Every pool, cache and index of an honest validator or client stays within its bound, and keeps
 nothing for work that is done.
 
-The check inspects a validator when a checkpoint becomes stable, or a view change or state transfer
-starts, a client when it gets a result, and both at the end. Later inspections of
-a node grow rarer. ``chainsim/checks/safety/containers.py`` has the bounds; the ledger's permanent
-records are exempt. Real processes are not inspected, nor are the tables of your own protocol.
+The check inspects nodes at sampled events and at the end. ``chainsim/checks/safety/containers.py``
+has the bounds; the ledger's permanent records are exempt. Real processes are not inspected, nor are
+the tables of your own protocol.
 
-Votes and proposals of later views, windows and the next epoch have a limit per sender. A validator
-reports how full these tables were at most since the run began, restarts included, so a flood is
-seen even if it has passed or its victim has crashed. The limits follow from the window, unless
-the protocol declares its own.
+Buffers for early votes and proposals have a limit per sender, derived from `consensus.window`
+unless the protocol declares one. Their peak size is checked, across restarts too.
 """
 
 from __future__ import annotations

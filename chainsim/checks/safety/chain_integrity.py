@@ -1,11 +1,10 @@
 """Blocks form one chain, match their Merkle roots, and are certified by a quorum.
 
-Each validator's chain is followed from its first block (again after a restart), or from the block
-whose state it took over. Heights have no gap, each header names the hash of the one before, roots
-are computed again from batch and receipts, and the time follows rule 8: it never falls, and it is
-no further ahead than honest clocks allow. Each commit certificate holds Q valid COMMITs of distinct
-committee members. An opaque protocol has no certificates, and orders batches without judging their
-times. The fault model ``crash`` has no bound on clocks either.
+The check follows each validator's chain from its first block or downloaded state, and again after a
+restart. Heights have no gap, and each header names the previous header's hash. Block times neither
+fall nor run further ahead than honest clocks allow (rule 8). Each certificate contains valid
+COMMITs from a quorum of distinct validators. Certificates are not checked for opaque protocols, nor
+clocks for opaque or crash-tolerant ones.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """No claim of an honest validator contradicts an earlier one, or relies on a false quorum.
 
-A claim is an invariant that the protocol states itself, such as "my vote in term 4 is v2". It
-usually breaks long before two chains differ. A run without claims doesn't list this property.
+A claim is an invariant that the protocol states itself, such as "my vote in term 4 is v2". A run
+without claims doesn't list this property.
 """
 
 from __future__ import annotations

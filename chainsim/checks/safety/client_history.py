@@ -2,8 +2,8 @@
 
 Each confirmed result is the receipt at its position in the chain. A request that was submitted
 after another one was confirmed comes after it in the chain. A client refuses a transaction only if
-its queue is full. It never reuses the number of a request that it has sent, and gives up on that
-request only if its disk was lost.
+its queue is full. The client never reuses a sent request's number, and abandons a sent request only
+after losing its disk.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Nothing that f+1 validators confirmed to a client is ever lost.
 
-The honest ones among those f+1 had made the block durable before they replied (rule 23), so it
-survives every crash: later executions of that height hold the same receipt, and at the end as many
-honest chains reach it. Blocks that were damaged on disk are fetched again (rule 25), so a validator
-that lost some doesn't count here.
+Honest validators sync a block before they reply (rule 23). Every later execution of that height
+must give the same receipt. At the end, f+1 validators must still have the block, less one for each
+validator that is Byzantine or has a damaged disk.
 """
 
 from __future__ import annotations

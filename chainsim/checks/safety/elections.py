@@ -1,7 +1,7 @@
 """At most one validator wins the election of a term.
 
 This is Election Safety in Ongaro and Ousterhout, "In Search of an Understandable Consensus
-Algorithm" (2014), figure 3. It breaks long before two chains differ, for example when a validator
+Algorithm" (2014), figure 3. The check fails long before a fork, for example when a validator
 forgets its term or its vote in a restart.
 """
 

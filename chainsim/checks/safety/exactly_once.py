@@ -1,6 +1,6 @@
 """A request takes effect at most once per client and request number (rule 30).
 
-If others replaced a client's lost key by a new one, its request numbers begin again.
+A client's request numbers restart when its lost key is replaced.
 """
 
 from __future__ import annotations

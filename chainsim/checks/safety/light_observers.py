@@ -1,9 +1,10 @@
 """Light observers accept only data that honest validators executed (PBFT rule 29).
 
 Headers and receipts must be in the honest chain, and a balance must equal the genesis balance plus
-all postings up to its height. An observer reports each receipt of the blocks that it verified once;
-a Byzantine validator can hide only those whose absence no two proven balances reveal. With at most
-f Byzantine validators, it blames no honest one, and stops only if its last block is too old.
+all postings up to its height. In the blocks that it verified, an observer reports each receipt of
+its accounts exactly once. A Byzantine validator may hide receipts only if the proven balances still
+add up. With at most f Byzantine validators, the observer blames no honest one, and stops only if
+its last block is too old to trust.
 """
 
 from __future__ import annotations

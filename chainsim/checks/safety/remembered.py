@@ -1,14 +1,12 @@
 """An honest VIEW-CHANGE includes everything for which its sender had sent a COMMIT.
 
-A COMMIT promises that its sender holds the prepared certificate and brings it to every later view
-(rules 13 and 23). A later VIEW-CHANGE without an entry of that view or a higher one at that
-sequence may lose a decided batch; rule 34 would convict its sender. So this property breaks long
-before two chains differ: when a crash took a certificate that wasn't durable, when it was dropped
-too early, or when it was never included.
+Suppose that a validator sent a COMMIT in view 3. Until a checkpoint covers that height, its
+VIEW-CHANGEs must show the height as prepared in view 3 or later (rules 13 and 23). Otherwise the
+next leader could replace a decided batch.
 
-Where proposals carry such messages, honest validators accept only those that follow the highest.
-Under QBFT, each proposal that they accept or send and each ROUND-CHANGE that they send is
-verified in full.
+If a proposal carries view-change messages, honest validators accept only the batch with the highest
+prepared view in those messages. Under QBFT, the check fully verifies each proposal that honest
+validators accept or send, and each ROUND-CHANGE that they send.
 """
 
 from __future__ import annotations

@@ -1,12 +1,11 @@
 """An honest validator never signs two contradicting messages (rule 24).
 
-It signs at most one digest per type, epoch, view and sequence number for votes, per sequence number
-for CHECKPOINTs, and per epoch and view for VIEW-CHANGEs and NEW-VIEWs, restarts included. A boot
-restores the view, votes, locks, checkpoints, configuration and blocks that were durable. A
-validator whose vote log was damaged or lost never votes with the same key again, although it counts
-against f (rule 25).
-Without ``remember_round``, a QBFT validator forgets its votes when it restarts, so only the votes
-since its last restart are compared.
+Even across restarts, it signs at most one vote per type, epoch, view and sequence number. It signs
+at most one CHECKPOINT per sequence number, and one VIEW-CHANGE and NEW-VIEW per epoch and view. A
+boot restores the view, votes, locks, checkpoints, configuration and blocks that were durable. A
+validator whose stored votes were damaged or lost counts as Byzantine, but must still never vote
+with that key again (rule 25). Without ``remember_round``, a restarted QBFT validator forgets its
+votes, so its earlier votes are not compared.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """A commit certificate holds only COMMITs that their signers sent (rule 2).
 
 Signatures alone can't show this. If two message types were signed over the same bytes, a PREPARE
-could pass as a COMMIT, and every signature would verify. Likewise, a checkpoint becomes stable, and
-a QBFT validator sends a COMMIT, only after a quorum can have voted.
+could pass as a COMMIT, and every signature would verify. The check also fails if a checkpoint
+becomes stable, or a QBFT validator sends a COMMIT, before a quorum could have voted.
 """
 
 from __future__ import annotations
