@@ -61,7 +61,7 @@ def e_sig() -> str:
 
 
 def e_nonce() -> str:
-    """a request number that was used, or lies below the window"""
+    """a request number already used, or at least `request_window` below the sender's highest"""
     desk = Desk()
     _send(desk, samples.transfer(desk), number=1)
     return _send(desk, samples.transfer(desk), number=1)
@@ -74,14 +74,14 @@ def e_chain() -> str:
 
 
 def e_expired() -> str:
-    """ordered after its expiry height"""
+    """a transaction in a block later than its `expiry_height`"""
     desk = Desk()
     desk.block()
     return _send(desk, samples.transfer(desk), expiry=1)
 
 
 def e_schema() -> str:
-    """bytes that are no transaction"""
+    """bytes that can't be decoded as a transaction"""
     return Desk().send("dealer-1", b"no transaction").code
 
 
@@ -105,7 +105,7 @@ def e_licence() -> str:
 
 
 def e_allot_mismatch() -> str:
-    """an allotment that is one paisa wrong"""
+    """an auction's allotment that is wrong by one minor unit"""
     desk = Desk()
     sender, body, _ = samples.allot_auction(desk)
     [item] = body.allotments  # type: ignore[union-attr]
@@ -141,7 +141,7 @@ def e_calendar() -> str:
 
 
 def e_cap() -> str:
-    """an issue that would exceed the programme, or the series' limit; a full queue"""
+    """an issue that would exceed the programme cap, or the series' limit; a full queue"""
     desk = Desk(with_policies(programme_cap_cents=125_000_000))
     return _send(desk, samples.settle_auction(desk))
 
@@ -161,7 +161,7 @@ def e_currency() -> str:
 
 
 def e_custody() -> str:
-    """an account for another firm's client without the client's co-signature"""
+    """an account for another firm's customer without the customer's co-signature"""
     return Desk().do("exchange-b", "ACCOUNT_OPEN", id="ali/b", owner="ali").code
 
 
@@ -171,7 +171,7 @@ def e_date() -> str:
 
 
 def e_deadline() -> str:
-    """settling an instruction that has expired"""
+    """settling a trade that has expired"""
     desk = Desk()
     desk.send("exchange-a", samples.dvp_body(deadline_us=2_500))
     desk.ok("exchange-b", "DVP_ACCEPT", id="d")
@@ -198,7 +198,7 @@ def e_edge() -> str:
 
 
 def e_evidence() -> str:
-    """two signed messages that an honest validator may both send"""
+    """alleged proof of misbehaviour whose two messages don't conflict"""
     desk = Desk()
     both = samples.two_commits(desk)
     later = Commit(desk.ledger.genesis.hash, 0, "node-2", 0, 8, b"b" * 32)
@@ -207,7 +207,7 @@ def e_evidence() -> str:
 
 
 def e_free_bal() -> str:
-    """more securities than are free"""
+    """sending more securities than the account's free balance"""
     return _pay(Desk(), 110 * MILLION, "pib-51-3y")
 
 
@@ -229,7 +229,7 @@ def e_funds() -> str:
 
 
 def e_fx_stale() -> str:
-    """an issue without a rate of today or yesterday"""
+    """an issue without an exchange rate of today or yesterday"""
     desk = Desk()
     _send(desk, samples.allot_auction(desk))
     desk.open_day(SETTLEMENT_DAY)
@@ -257,13 +257,13 @@ def e_late() -> str:
 
 
 def e_lei() -> str:
-    """check digits that don't fit"""
+    """a Legal Entity Identifier (LEI) with wrong check digits"""
     fields = {"id": "new", "role": "dealer", "public_key": key("new")}
     return Desk().do("sbp", "PARTY_REGISTER", **fields, lei="506700GE1G29325QX364").code
 
 
 def e_maxbal() -> str:
-    """a holder that would exceed the series' limit per identity"""
+    """a holder that would exceed the series' `max_balance`"""
     return _pay(Desk(_ruled(max_balance=20 * MILLION)), 30 * MILLION, "pib-51-3y")
 
 
@@ -330,7 +330,7 @@ def e_quorum() -> str:
 
 
 def e_reveal() -> str:
-    """a revealed bid that isn't what was committed to"""
+    """a revealed bid that doesn't match the sealed bid's hash"""
     desk = Desk()
     sender, body, _ = samples.reveal_bid(desk)
     return desk.send(sender, replace(body, price_e4=960_000)).code
@@ -354,7 +354,7 @@ def e_state() -> str:
 
 
 def e_terms() -> str:
-    """a bill of 100 days; an ISIN whose check digit is wrong"""
+    """an `mtb` of 100 days (not whole weeks); an ISIN whose check digit is wrong"""
     desk = Desk()
     sender, body, cosigners = samples.define_series(desk)
     assert desk.send(sender, replace(body, isin="US0378331004"), *cosigners).code == "E_TERMS"
