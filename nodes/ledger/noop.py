@@ -10,7 +10,7 @@ __all__ = ["Noop"]
 
 
 class Noop(Body, frozen=True, kw_only=True, tag="NOOP"):
-    """Uses up its request number, and changes nothing else."""
+    """Changes nothing, except that it uses up one of the sender's request numbers."""
 
     SINCE = RuleSet.noop.since
 

@@ -94,15 +94,16 @@ class Rules(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
     topics: tuple[str, ...] = ()
     """Claims that holders must have, e.g. "accredited"."""
     max_balance: int = 0
-    """Maximum holding of one party across all its accounts, in minor units."""
+    """Maximum holding of one party across all its accounts (0: no limit), in minor units."""
     supply_limit: int = 0
-    """Maximum outstanding amount, in minor units."""
+    """Maximum outstanding amount (0: no limit), in minor units."""
     window_days: int = 0
-    """Length of the transfer-limit window, from a holder's first transfer; 1 is that day only."""
+    """The number of calendar days to which ``window_limit`` applies, starting with the day of a
+    holder's first transfer."""
     window_limit: int = 0
     """Maximum amount that a holder may send within one window, in minor units."""
     approval: bool = False
-    """Each transfer needs, and consumes, an approval claim of its sender."""
+    """Whether each transfer needs, and uses up, an ``approval`` claim about its sender."""
 
 
 NO_RULES: Final = Rules()
@@ -132,7 +133,7 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
     metal: str = ""
     """For a commodity: the metal that PRICE_FIX prices, such as "gold"."""
     terms: Terms | msgspec.UnsetType = msgspec.UNSET
-    """The conventions that differ from the instrument's."""
+    """Overrides of the terms that ``instrument`` presets, such as the day count."""
 
     @property
     def tax(self) -> Tax | None:

@@ -75,9 +75,10 @@ class BidSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     dealer: PartyId | None = None
     """The bidding dealer. Left out: assigned round-robin."""
     rate: Percent | None = None
-    """In place of a price: the yield or coupon rate in percent, if the series is bid in those."""
+    """In place of a price: the yield or coupon rate in percent, if the series is auctioned by rate
+    (``terms.bids``)."""
     account: AccountId | None = None
-    """In place of a price: the account of the dealer's client, for a non-competitive bid."""
+    """For a non-competitive bid, which has no price: the account of the dealer's customer."""
 
 
 class Repeat(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -123,8 +124,11 @@ def log_of(bids: str | tuple[BidSpec, ...]) -> tuple[LoggedBid, ...]:
 
 
 class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
-    """A primary auction from opening to settlement. Bids are assigned to dealers round-robin; each
-    pays from ``DEALER/cash`` and receives securities in ``DEALER/bonds``."""
+    """A primary auction from opening to settlement.
+
+    Bids are assigned to dealers round-robin; each dealer pays from ``DEALER/cash`` and receives
+    securities in ``DEALER/bonds``.
+    """
 
     id: Annotated[str, msgspec.Meta(max_length=MAX_ID)]
     """The auction's id on the ledger."""
@@ -133,19 +137,19 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     target: Money
     """The face value on offer."""
     bids: Annotated[str | tuple[BidSpec, ...], takes_file("bids")]
-    """The bids: the name of a shipped log, a list, or a file."""
+    """The bids: a list, a file, or the name of a bid log that comes with chainsim."""
     dealers: tuple[PartyId, ...] = ()
     """The dealers that bid in turn. Left out: all dealers in genesis."""
     cash: str = "cash"
-    """The name of the account from which a dealer pays, after ``DEALER/``."""
+    """The account from which a dealer pays: ``"cash"`` means ``DEALER/cash``."""
     securities: str = "bonds"
-    """The name of the account that receives the securities, after ``DEALER/``."""
+    """The account that receives the securities: ``"bonds"`` means ``DEALER/bonds``."""
     cut_off: Percent | None = None
     """The lowest clean price per 100, or highest rate, that is accepted. Left out: the best bids
     are taken up to the target."""
     accept: Money | None = None
-    """The maximum face value that is accepted. Left out: all bids down to the cut-off, up to the
-    target."""
+    """The maximum face value that is accepted. Left out: the total of the bids that meet the
+    cut-off, but at most ``target``."""
     opens: Time
     """When the auction opens."""
     first_bid: Time
@@ -159,12 +163,13 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     settles: Time
     """When the auction is settled; its settlement day must have opened by then."""
     settlement_days: Annotated[int, msgspec.Meta(ge=0, le=30)] | None = None
-    """The business days from the auction to its settlement, n of T+n. Left out: 1."""
+    """The business days from the auction to its settlement (2 means T+2). Left out: 1."""
     repeat: Repeat | None = None
-    """Makes this the first auction of a programme, like ``{ count = 13 }``. The later auctions and
-    their series are numbered copies, such as ``BILL-02``."""
+    """Repeats the auction, as in ``{ count = 13 }``. The later auctions and their series are
+    numbered copies, such as ``BILL-02``."""
     copy_of: str | None = None
-    """The id of the auction whose ``repeat`` made this one. The loader fills it in for messages."""
+    """In a copy that ``repeat`` made: the id of the original auction. chainsim sets this field
+    itself, for use in messages."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp, book = context.sender("sbp"), self._planned_book(context)

@@ -27,11 +27,12 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     """Daily minting and redemption of metal. The first business day begins at ``start``.
 
     Each day the central bank fixes the price and, except on ``silent`` days, the vault attests its
-    bars. Metal is minted a quarter into the day or its opening hours, and redeemed at the middle.
+    bars. Metal is minted a quarter of the way through the day, and redeemed halfway through. With
+    ``calendar.hours``, these fractions refer to the opening hours.
     """
 
     start: Time = 500_000
-    """When day 0 begins: the ``start`` of ``days``."""
+    """When the first business day begins. Use the same ``start`` as in the ``days`` workload."""
     series: str
     """The id of the commodity series."""
     account: AccountId | None = None
@@ -50,7 +51,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     count: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
     """The number of days. Left out: all that begin before the end of the run."""
     silent: tuple[int, ...] = ()
-    """The days, from 0, on which the vault attests nothing."""
+    """The business days on which the vault attests nothing; 0 is the first day."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         return (step for step in self._steps(context) if step.at_us < context.duration_us)

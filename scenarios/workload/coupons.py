@@ -27,15 +27,16 @@ MAX_DAYS: Final = 10_000
 class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     """Pays coupons and redemptions when due. The first business day begins at ``start``.
 
-    On each payment day: COUPON_DECLARE ``declare_after`` the beginning, COUPON_PAY ``pay_after``,
-    then REDEEM if the series matures. The issuer's account must hold the money.
+    On each payment day, the central bank sends COUPON_DECLARE, then COUPON_PAY, and then REDEEM if
+    the series matures. The issuer's account must hold the money.
     """
 
     start: Time = 500_000
-    """When day 0 begins: the ``start`` of ``days``."""
+    """When the first business day begins. Use the same ``start`` as in the ``days`` workload."""
     series: tuple[str, ...] = ()
-    """The securities to service. Left out: all in genesis and, from rules version 3 on, those that
-    a script defines and doesn't service itself."""
+    """The series whose coupons and redemptions are paid. Left out: all series in the genesis. From
+    rules version 3 on, this default includes a series that a script defines, unless a script also
+    declares, pays or redeems it."""
     declare_after: Duration = 2_000_000
     """The time from the beginning of a payment day to COUPON_DECLARE."""
     pay_after: Duration = 4_000_000
@@ -45,16 +46,18 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     page: Annotated[int, msgspec.Meta(ge=1, le=10**6)] | None = None
     """The number of accounts paid by one COUPON_PAY. Left out: all."""
     pages: Annotated[int, msgspec.Meta(ge=1, le=10**5)] | None = None
-    """The number of COUPON_PAY transactions per coupon. Surplus ones get E_DUP; too few leave
-    holders unpaid. Left out: enough for the holders in genesis and the accounts of ``offer``
-    workloads, and the last one pays all that remain."""
+    """The number of COUPON_PAY transactions per coupon. Surplus transactions are refused (E_DUP);
+    too few leave holders unpaid. Left out: the number is computed from ``page``, and the last
+    transaction pays all remaining holders."""
     page_interval: Duration = 200_000
     """The time from one COUPON_PAY to the next."""
     attempts: Annotated[int, msgspec.Meta(ge=1, le=100)] = 1
-    """The number of consecutive business days on which to try; with 1, a refused payment is not
-    retried. Completed steps get E_DUP."""
+    """The number of consecutive business days on which each payment is sent; with 1, a refused
+    payment is not retried. Once a payment has succeeded, its repeats are refused as duplicates
+    (E_DUP)."""
     redeem_pages: Annotated[int, msgspec.Meta(ge=1, le=10**5)] | None = None
-    """The number of REDEEM transactions, each for ``page`` accounts. Left out: one for all."""
+    """The number of REDEEM transactions, each for ``page`` accounts. Left out: one transaction
+    redeems all accounts."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         sbp = context.sender("sbp")

@@ -30,16 +30,17 @@ class RateChange(Table, frozen=True, kw_only=True):
     """Exchange rates that the central bank fixes every day from a date on."""
 
     date: datetime.date
-    """The first day of the new rates; a closed day stands for the next business day."""
+    """The first day of the new rates. If the market is closed then, they begin on the next business
+    day."""
     per_usd: dict[str, Decimal]
     """Units of each currency for a US dollar. Other currencies keep their rates."""
 
 
 class Days(Workload, frozen=True, kw_only=True, tag="days"):
-    """Opens business days: the first at ``start``, and each later one at its midnight.
+    """Opens business days: the first at ``start``, and each later day at 00:00.
 
     Dates begin at ``calendar.start`` and follow the genesis calendar. The day's exchange rate
-    (FX_FIX) is sent after a delay of ``fx_after``.
+    (FX_FIX) follows the opening, with the delay ``fx_after``.
     """
 
     start: Time = 500_000
@@ -47,7 +48,7 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
     count: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
     """The number of days to open. Left out: all that begin before the end of the run."""
     pkr_per_usd: Decimal | None = None
-    """The exchange rate that the central bank fixes every day. Left out: it fixes none."""
+    """The rate of PKR per US dollar that the central bank publishes daily. Left out: none."""
     fx_after: Duration = 500_000
     """The time from opening a day to fixing its exchange rate."""
     per_usd: dict[str, Decimal] | None = None

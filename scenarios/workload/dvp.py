@@ -18,10 +18,10 @@ _PER_100_E4 = 1_000_000
 
 
 class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
-    """Random trades at a steady rate, each proposed, accepted and settled ``step`` apart.
+    """Random trades at a steady rate, each in three steps: proposal, acceptance, settlement.
 
     Seller, buyer, size and price are random. Each party trades through ``PARTY/bonds`` and
-    ``PARTY/cash``. One trade in ``cancel_one_in`` is cancelled instead of settled.
+    ``PARTY/cash``. With ``cancel_one_in = 5``, every fifth trade is cancelled instead of settled.
     """
 
     series: str
@@ -29,9 +29,9 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     between: tuple[PartyId, ...]
     """The parties that trade with each other; at least two."""
     securities: str = "bonds"
-    """The name of each party's securities account, after ``PARTY/``."""
+    """Each party's securities account: ``"bonds"`` means ``PARTY/bonds``."""
     cash: str = "cash"
-    """The name of each party's cash account, after ``PARTY/``."""
+    """Each party's cash account: ``"cash"`` means ``PARTY/cash``."""
     units: int = 10
     """The largest trade, in units of the denomination."""
     lowest: Decimal = Decimal(94)
@@ -45,8 +45,8 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     cancel_one_in: int = 0
     """Cancel every nth trade instead of settling it; 0: none."""
     queue: bool | None = None
-    """Whether the buyer matches each trade (DVP_MATCH) instead of accepting it, so that the ledger
-    settles it once it is funded. A trade that is to be cancelled is then not matched."""
+    """Whether trades wait in the ledger's queue until they are funded. The buyer then sends
+    DVP_MATCH instead of DVP_ACCEPT, but sends neither for a trade that will be cancelled."""
 
     @property
     def each(self) -> int:

@@ -25,8 +25,8 @@ class Approving(Table, frozen=True, kw_only=True):
     deadline: Time | None = None
     """The last block time at which the approvals are valid. Left out: the end of the run."""
     nonce: Annotated[int, msgspec.Meta(ge=0, lt=2**62)] | None = None
-    """Steps with equal sender, content, deadline and nonce share their approvals, so only one of
-    them can succeed. Left out: the approvals are this step's own."""
+    """To test the reuse of approvals, give two otherwise identical steps the same nonce: only one
+    step can succeed. Left out: each step gets new approvals."""
 
 
 def approved(

@@ -21,10 +21,13 @@ from scenarios.workload.base import Context, Submission, Workload
 
 
 class EvidenceDesk(Workload, frozen=True, kw_only=True, tag="evidence", rename={"from_": "from"}):
-    """Sends one EVIDENCE for each validator and kind of misbehaviour, after the first report."""
+    """Records proof of a validator's misbehaviour on the ledger, once a validator reports it.
+
+    The workload sends one EVIDENCE transaction for each culprit and kind of misbehaviour.
+    """
 
     from_: PartyId
-    """The party that submits the evidence. It may send nothing else."""
+    """The party that submits the evidence. It must not send any other transaction."""
     after: Duration = 1_000_000
     """The time from the first report to the submission."""
     propose_removal: bool = False

@@ -84,10 +84,11 @@ class LogRow(Table, frozen=True, kw_only=True, rename={"from_": "from"}, gc=Fals
 
 
 class Log(Workload, frozen=True, kw_only=True, tag="log"):
-    """One row for each payment or trade, with its clock time.
+    """Replays a log that has one row for each payment or trade, with its clock time.
 
-    The 24 hours of a business date are mapped onto ``calendar.day``. A seller proposes its trade,
-    the buyer matches it, and the ledger settles it once it is funded.
+    If ``calendar.day`` is shorter than 24 hours, clock times are scaled to fit. A seller proposes
+    its trade, and the buyer confirms it. The trade settles once the cash and the securities are
+    available.
     """
 
     rows: Annotated[tuple[LogRow, ...], takes_file("log")]
@@ -97,12 +98,14 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
     outside: Literal["refuse", "skip"] = "refuse"
     """The treatment of rows before or after the run, or on a day without business."""
     cash: str = "cash"
-    """The name of a party's cash account, after ``PARTY/``, if it has several accounts."""
+    """Selects the cash account of a party with several accounts: ``"cash"`` means
+    ``PARTY/cash``."""
     securities: str = "bonds"
-    """The name of a party's securities account, after ``PARTY/``, if it has several accounts."""
+    """Selects the securities account of a party with several accounts: ``"bonds"`` means
+    ``PARTY/bonds``."""
     step: Duration = 100_000
-    """The least time from a trade's proposal to its match, which also awaits the proposal's
-    result."""
+    """The minimum time from the seller's proposal to the buyer's confirmation. The buyer also waits
+    until the proposal is final."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         planner = _Planner(self, context)

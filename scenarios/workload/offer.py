@@ -29,8 +29,8 @@ _MAX_METAL_PRICE_E4: Final = 10**14
 class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     """Opens a fixed-price offer, sends one order for each account, closes it and settles it.
 
-    Orders are spread evenly over the middle half of the time from ``start`` to ``close``. The offer
-    settles on the first business day after ``close``, as opened by the ``days`` workload.
+    Orders are spread evenly from 25 % to 75 % of the time between ``start`` and ``close``. The
+    offer settles on the first business day after ``close``; a ``days`` workload must open that day.
     """
 
     series: str
@@ -40,22 +40,25 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     price: Decimal = _PAR
     """The clean price per 100 of face value; for metal, the price of a fine ounce."""
     buyback: bool = False
-    """Whether the issuer buys: the orders are then tenders, and what it buys is cancelled."""
+    """Whether the issuer buys the series back. Holders then send TENDER, and the securities that
+    the issuer buys are cancelled."""
     accounts: Annotated[tuple[str, ...], msgspec.Meta(min_length=1)]
-    """The accounts that order, each for cash and securities. A crowd stands for all its own."""
+    """The accounts that place orders. Each account holds both the cash and the securities. An id
+    from ``genesis.crowds`` selects all accounts of that crowd."""
     minimum: Money | None = None
     """The smallest order that the ledger accepts. Left out: one increment."""
     increment: Money | None = None
-    """The step in which orders may exceed ``minimum``. Left out: the denomination."""
+    """An order is ``minimum`` plus a multiple of this amount. Left out: the denomination."""
     min_order: Money | None = None
-    """The lower bound of the orders, which are drawn uniformly from the sizes that the offer
-    accepts. Left out: the smallest of those."""
+    """The smallest order that the workload sends. Sizes are drawn uniformly from ``min_order`` to
+    ``max_order``. Left out: the smallest order that the ledger accepts."""
     max_order: Money | None = None
-    """The upper bound of the orders. Left out: ``min_order``."""
+    """The largest order that the workload sends. Left out: ``min_order``."""
     sent_by: Literal["owner", "custodian"] = "owner"
-    """The signer of an order: the investor, from a client of its own, or its exchange or bank."""
+    """The sender of each order: the investor (``"owner"``), or the investor's exchange or bank
+    (``"custodian"``)."""
     deposit: Money | None = None
-    """Cash that ``minter`` creates in each account, in the first quarter of the order period."""
+    """Cash that ``minter`` creates in each account, after ``start`` and before the first order."""
     minter: PartyId | None = None
     """The authorised issuer of the deposits. Left out: the central bank."""
     start: Time = 2_000_000
@@ -65,7 +68,8 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     settle_after: Duration = 2_000_000
     """The time from the beginning of the settlement day to the first OFFER_SETTLE."""
     page: Annotated[int, msgspec.Meta(ge=1, le=10**6)] = 500
-    """The number of orders that one OFFER_SETTLE takes. As many are sent as the orders need."""
+    """The number of orders that one OFFER_SETTLE settles. The workload repeats the transaction
+    until all its orders are covered."""
     page_interval: Duration = 200_000
     """The time from one OFFER_SETTLE to the next."""
 

@@ -21,8 +21,10 @@ STARTS = ("NONE", "NOC_GRANTED")
 class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
     """Takes exchanges through licensing in parallel, one stage every ``step``.
 
-    The stages are: commence regulations and grant no-objection certificates if needed, attest
-    goAML, incorporate, apply for and grant the licence, register clients, and open their accounts.
+    If necessary, the authorities first put the regulations in force and grant no-objection
+    certificates. Each exchange then registers with the anti-money-laundering system (goAML), founds
+    a local company, applies for its licence and gets it. Finally, it registers customers and opens
+    their accounts.
     """
 
     start: Time = 1_000_000
@@ -30,9 +32,10 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
     step: Duration = 3_000_000
     """The time from one step to the next."""
     exchanges: tuple[PartyId, ...] = ()
-    """The exchanges to license. Left out: all with at most a no-objection certificate."""
+    """The exchanges to license. Left out: all whose licence state is NONE or NOC_GRANTED."""
     clients: Annotated[int, msgspec.Meta(ge=0, le=1_000)] = 0
-    """The number of clients that each exchange registers, named ``EXCHANGE-client-1`` and so on."""
+    """The number of customers that each exchange registers, named ``EXCHANGE-client-1`` and so
+    on."""
 
     def _exchanges(self, context: Context) -> tuple[str, ...]:
         found = tuple(

@@ -16,8 +16,8 @@ class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
     """Requests without content (NOOP) at a steady rate, from ``start`` until ``stop``."""
 
     senders: tuple[PartyId, ...] = ()
-    """The parties from which each request's sender is drawn. Left out: all of genesis, except the
-    validators and the parties that attack."""
+    """The parties from which each request's sender is drawn. Left out: all parties in the genesis,
+    except validators and parties that a fault makes malicious."""
 
     def _senders(self, context: Context) -> tuple[str, ...]:
         genesis = context.genesis

@@ -54,19 +54,21 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     cosigners: tuple[PartyId, ...] = ()
     """The parties that co-sign the transaction."""
     expiry_height: Annotated[int, msgspec.Meta(ge=0, lt=2**62)] = 0
-    """The last height at which the transaction may execute; 0: no limit."""
+    """The number of the last block in which the transaction may execute; 0: no limit."""
     expect_code: str | None = None
     """The expected receipt code. With E_SCHEMA, values in ``body`` may be out of range."""
     wait: bool | None = None
     """``false``: the step is sent at its time, whatever has happened, and no step waits for it.
     ``true``: it waits for all earlier steps, and all later ones wait for it. Left out: it waits for
-    the earlier rounds, and for earlier steps on its trade or accounts."""
+    earlier steps on the same trade or accounts. Administrative steps, such as a freeze or a coupon,
+    behave as with ``true``."""
     units: Annotated[tuple[str, ...], msgspec.Meta(max_length=8)] | None = None
     """The currency or series of amounts that ``body`` gives as bare minor units."""
     reference: Reference | None = None
-    """An idempotency key: the sender's later transactions with the same one get E_DUP."""
+    """An idempotency key: the ledger refuses the sender's later transactions with the same key as
+    duplicates (E_DUP)."""
     approvals: Approving | None = None
-    """Co-signatures that are given in advance and have a deadline, as on a request file."""
+    """Co-signatures that are given in advance, can be used once, and have a deadline."""
 
 
 class Script(Workload, frozen=True, kw_only=True, tag="script"):

@@ -26,15 +26,15 @@ class Steady(Workload, frozen=True, kw_only=True):
     start: Time = 1_000_000
     """When the load begins. With ``calendar.hours``, the default is the first opening."""
     stop: Time
-    """The time from which nothing more arrives. With ``calendar.hours`` it may be left out, and is
-    then the end of the run."""
+    """When the load ends. With ``calendar.hours``, this field is optional and defaults to the end
+    of the run."""
     arrivals: Literal["even", "random"] | None = None
-    """How arrivals are spread: at equal intervals from ``start``, or the same number at random
-    times, as in a Poisson process. Left out: even, with a warning if they can lock onto the block
-    timer."""
+    """``"even"`` sends at equal intervals from ``start``. ``"random"`` sends equally many
+    transactions at random times. Left out: even, with a warning if transactions would keep arriving
+    at the same point between two blocks."""
     within_hours: bool | None = None
-    """Whether the load pauses outside ``calendar.hours``. Left out: it does, unless both ``start``
-    and ``stop`` are given. It always pauses on weekends and holidays."""
+    """Whether the load pauses outside ``calendar.hours``. Left out: false if both ``start`` and
+    ``stop`` are given, otherwise true. The load always pauses on weekends and holidays."""
 
     @property
     def each(self) -> int:

@@ -30,28 +30,30 @@ _RESOLUTION: Final = 10**12
 class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
     """Random cash transfers at a steady rate, from ``start`` until ``stop``.
 
-    Source, target and amount are random. Balances are not tracked, so large amounts make some
-    transfers fail with E_FREE_BAL, unless they are queued.
+    Source, target and amount are random. The workload ignores balances, so the ledger may refuse a
+    transfer for lack of funds (E_FREE_BAL), unless ``queue`` is set.
     """
 
     between: tuple[AccountId, ...] = ()
-    """The accounts among which cash moves. Left out: all that hold the currency at the start and
-    whose owner may send."""
+    """The accounts among which cash moves. Left out: all accounts that hold the currency at the
+    start and whose owner may send a TRANSFER."""
     smallest: Money = SMALLEST
-    """The smallest amount. Without PKR, the default amounts are in the home currency."""
+    """The smallest amount. In a market without PKR, the defaults of ``smallest`` and ``largest``
+    are in the home currency."""
     largest: Money = LARGEST
     """The largest amount, in the same currency."""
     queue: bool | None = None
-    """Whether payments wait in the ledger's queue until they are funded or netted."""
+    """Whether payments wait in the ledger's queue until the balance or incoming payments cover
+    them."""
     deadline: Duration | None = None
     """With ``queue``: the time from sending a payment to its expiry. Left out: no expiry."""
     amounts: Literal["uniform", "log-normal"] | None = None
-    """The distribution of amounts. Log-normal ones have a heavy tail: their median is the geometric
-    mean of ``smallest`` and ``largest``, which lie three standard deviations from it. Left out:
-    uniform."""
+    """The distribution of amounts. ``"log-normal"`` gives many small amounts and a few large ones:
+    on a logarithmic scale, ``smallest`` and ``largest`` lie three standard deviations below and
+    above the median. Left out: uniform."""
     shares: Literal["equal", "zipf"] | None = None
-    """The accounts' shares of the payments. With ``"zipf"``, the nth of them in the order of
-    genesis has the weight 1/n, as payer and as payee. Left out: equal."""
+    """The distribution of payments over accounts. With ``"zipf"``, the nth account, in genesis
+    order, is drawn as payer or payee with the weight 1/n. Left out: equal."""
 
     def _limits(self, genesis: Genesis) -> tuple[Amount, Amount]:
         """The smallest and the largest amount."""

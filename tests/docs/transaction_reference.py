@@ -32,7 +32,7 @@ E4_UNITS = {
 def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
     """Each transaction's name, description and rows of (field, type, default, remark)."""
     for name, body in BODIES.items():
-        summary = as_text((body.__doc__ or "").split("\n\n")[0])
+        summary = _remark(as_text((body.__doc__ or "").split("\n\n")[0]))
         since = f" Needs rules version {body.SINCE}." if body.SINCE > 1 else ""
         senders = "; ".join(_senders(row) for row in access.ROWS if row.transaction == name)
         yield name, f"{summary}{since} Sent by {senders}.", list(_rows(name, body, ""))
@@ -60,7 +60,7 @@ def _rows(transaction: str, cls: type, prefix: str) -> Iterator[tuple[str, ...]]
 
 
 def _remark(text: str) -> str:
-    """A field's docstring without the units and values that only the ledger's encoding has."""
+    """A docstring without the units and values that only the ledger's encoding has."""
     for encoded in (", 10^-4", "; in 10^-4", ", in minor units", ", minor units"):
         text = text.replace(encoded, "")
     return text.replace("None:", "left out:")

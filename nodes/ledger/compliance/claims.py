@@ -36,7 +36,7 @@ class ClaimAdd(Body, frozen=True, kw_only=True, tag="CLAIM_ADD"):
     subject: Name
     topic: Name
     scope: Name = ""
-    """For an approval: the series to which it applies."""
+    """For the topic ``approval``, which permits one transfer: the series to be transferred."""
     amount: Amount | None = None
     """For an approval: the largest transfer that it permits."""
     expires: date | None = None

@@ -78,7 +78,7 @@ def set_licence(ctx: TxContext, body: LicenceSet) -> None:
 
 
 class GoamlAttest(Body, frozen=True, kw_only=True, tag="GOAML_ATTEST"):
-    """Attests that an exchange is registered with goAML, the reporting system of the FMU."""
+    """Attests that an exchange is registered with goAML, the anti-money-laundering system."""
 
     party: Name
 

@@ -37,7 +37,7 @@ SUPERVISORS: Final = ("mof", "sbp", "pvara", "secp")
 
 
 class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):
-    """Registers a party. Custodians register investors; PVARA or SBP register all others."""
+    """Registers a party. Custodians register investors; authorities register all others."""
 
     id: NewName
     role: Role
@@ -89,7 +89,7 @@ def rotate_key(ctx: TxContext, body: KeyRotate) -> None:
 
 
 class KeyRecover(Body, frozen=True, kw_only=True, tag="KEY_RECOVER"):
-    """Replaces a party's lost or stolen key; its custodian and PVARA sign, or two authorities."""
+    """Replaces a lost or stolen key. Either custodian and licensor sign, or two authorities."""
 
     party: Name
     public_key: PublicKey
@@ -131,11 +131,11 @@ def numbers_of(scope: BlockScope | TxContext, party: str) -> str:
 
 
 class PartyBar(Body, frozen=True, kw_only=True, tag="PARTY_BAR"):
-    """Bars a party from the market, whatever claims others have made about it."""
+    """Bars a party from the market, even if its identity and other claims are valid."""
 
     party: Name
     order: Text
-    """Opaque reference of the authority's decision."""
+    """The reference of the authority's decision; the ledger doesn't interpret it."""
 
 
 def bar(ctx: TxContext, body: PartyBar) -> None:
@@ -151,7 +151,7 @@ def bar(ctx: TxContext, body: PartyBar) -> None:
 
 
 class PartyReadmit(Body, frozen=True, kw_only=True, tag="PARTY_READMIT"):
-    """Lifts a bar."""
+    """Readmits a party that PARTY_BAR excluded from the market."""
 
     party: Name
     order: Text
@@ -174,7 +174,7 @@ def _known(ctx: TxContext, id_: str) -> Party:
 
 
 class AccountOpen(Body, frozen=True, kw_only=True, tag="ACCOUNT_OPEN"):
-    """Opens an account for the sender or for one of its clients."""
+    """Opens an account for the sender or for one of its customers."""
 
     id: NewName
     owner: Name

@@ -74,7 +74,7 @@ class AuctionOpen(Body, frozen=True, kw_only=True, tag="AUCTION_OPEN"):
     closes_at_us: TimeUs | None = None
     """Block time after which bids are late; None: bids are accepted until AUCTION_CLOSE."""
     settlement_days: Annotated[int, msgspec.Meta(ge=0, le=30)] | msgspec.UnsetType = msgspec.UNSET
-    """The business days from the auction to its settlement, n of T+n; by default 1."""
+    """The business days from the auction to its settlement (2 means T+2); by default 1."""
 
     def rules_needed(self) -> int:
         return (
@@ -125,7 +125,7 @@ def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
 
 
 class Bid(BidTerms, frozen=True, kw_only=True, tag="BID"):
-    """Bids for a face value. A bid without a price is non-competitive, on behalf of an investor."""
+    """Bids in an auction. A bid without price or rate is non-competitive, made for an investor."""
 
 
 def take_bid(ctx: TxContext, body: Bid) -> None:
@@ -240,7 +240,7 @@ def _check_yield(series: Series, auction: Auction, yield_e4: int) -> None:
 
 
 class AuctionClose(Body, frozen=True, kw_only=True, tag="AUCTION_CLOSE"):
-    """Closes an auction with SBP's decision: the cut-off, and the amount that is accepted."""
+    """Closes an auction with the central bank's decision: the cut-off and the accepted amount."""
 
     auction: Name
     cutoff_e4: Price

@@ -55,7 +55,7 @@ class BidTerms(Body, frozen=True, kw_only=True):
     cash_account: Name
     securities_account: Name
     price_e4: Price | None = None
-    """Clean, per 100 of face, 10^-4."""
+    """The price without accrued interest, per 100 of face value, 10^-4."""
     rate_e4: Price | None = None
     """In place of a price: the yield, or the coupon rate of a new sukuk, in percent, 10^-4."""
 

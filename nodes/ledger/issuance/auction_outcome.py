@@ -58,7 +58,7 @@ class Allotment(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class AuctionAllot(Body, frozen=True, kw_only=True, tag="AUCTION_ALLOT"):
-    """Allots an auction as its close demands, in any order; bids that get nothing are left out."""
+    """Lists each winning bid's share, in any order. The shares must follow from AUCTION_CLOSE."""
 
     auction: Name
     allotments: tuple[Allotment, ...]

@@ -80,7 +80,7 @@ def attest(ctx: TxContext, body: VaultAttest) -> None:
 
 
 class CommodityMint(Body, frozen=True, kw_only=True, tag="COMMODITY_MINT"):
-    """Creates units of 0.001 fine ounce against attested metal."""
+    """Creates metal tokens of 0.001 fine ounce each, backed by bars that a vault has attested."""
 
     TRAITS = ("payment",)
 

@@ -65,16 +65,17 @@ class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
     amount: Money
     """The series, and the largest face value that the issuer sells or buys."""
     price_e4: Annotated[int, msgspec.Meta(gt=0, le=10**14)]
-    """Clean, per 100 of face, 10^-4. For metal: per fine ounce, in the series' currency."""
+    """The price without accrued interest, per 100 of face value, 10^-4. For metal: per fine ounce,
+    in the series' currency."""
     settlement_date: date
-    """Orders are taken before this day, and settle from it on."""
+    """The first day on which orders can settle. Orders must arrive before this day."""
     buyback: bool = False
     exchanges: Annotated[tuple[Name, ...], msgspec.Meta(max_length=64)] = ()
     """The exchanges or banks through which orders may come; empty: no restriction."""
     minimum: Money | msgspec.UnsetType = msgspec.UNSET
     """The smallest order, as an amount of the series or, for debt, of its currency."""
     increment: Money | msgspec.UnsetType = msgspec.UNSET
-    """The step in which orders may exceed the minimum; by default the denomination."""
+    """An order is ``minimum`` plus a multiple of this amount; by default the denomination."""
 
     def rules_needed(self) -> int:
         if self.minimum or self.increment:
@@ -225,13 +226,13 @@ def _place(ctx: TxContext, offer: Offer, account: str, placement: Placement) -> 
 
 
 class OfferClose(Body, frozen=True, kw_only=True, tag="OFFER_CLOSE"):
-    """Ends the taking of orders, which fixes the demand by which they are scaled."""
+    """Closes an offer to new orders. If it is oversubscribed, all orders will be scaled down."""
 
     SINCE = RuleSet.offers.since
 
     offer: Name
     cancel: bool = False
-    """Whether all unsettled orders get nothing; a closed offer can still be cancelled."""
+    """Whether to cancel the offer, even if it is already closed. Unsettled orders get nothing."""
 
 
 def close(ctx: TxContext, body: OfferClose) -> None:

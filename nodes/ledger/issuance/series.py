@@ -24,7 +24,7 @@ __all__ = ["AssetRegister", "SeriesDefine"]
 
 
 class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
-    """Defines a security; its fields are those of ``records.Series``."""
+    """Defines a series: a bond, bill, sukuk or metal token."""
 
     id: NewName
     instrument: InstrumentName
@@ -39,13 +39,13 @@ class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
     rules: Rules = NO_RULES
     """Restrictions on holders and transfers."""
     underlying: Name = ""
-    """For a sukuk: the registered asset that backs it exclusively."""
+    """For a sukuk: the registered asset that backs it. The asset can back no other sukuk."""
     sealed: bool = False
     """Bids are sealed: auctions first take only their hashes."""
     metal: Name = ""
     """For a commodity: the metal whose price PRICE_FIX sets."""
     terms: Terms | msgspec.UnsetType = msgspec.UNSET
-    """The conventions that differ from the instrument's."""
+    """Overrides of the terms that ``instrument`` presets, such as the day count."""
 
     def rules_needed(self) -> int:
         if self.terms and self.terms.coupon_terms():
@@ -106,7 +106,7 @@ class AssetRegister(Body, frozen=True, kw_only=True, tag="ASSET_REGISTER"):
 
     id: NewName
     title: Annotated[str, msgspec.Meta(min_length=1, max_length=256)]
-    """Opaque reference of the title document."""
+    """The reference of the title document; the ledger doesn't interpret it."""
     value: Money
 
 

@@ -39,7 +39,7 @@ MAX_FIXING_LEAD_DAYS: Final = 31
 
 
 class RateFixing(Body, frozen=True, kw_only=True, tag="RATE_FIX"):
-    """Sets the reference rate of a floating coupon, in percent, before the series' spread."""
+    """Sets a floating coupon's reference rate, in percent. The series' spread is added to it."""
 
     SINCE = RuleSet.coupon_fixings.since
 
@@ -103,7 +103,7 @@ def declare(ctx: TxContext, body: CouponDeclare) -> None:
 
 
 class CouponPay(Body, frozen=True, kw_only=True, tag="COUPON_PAY"):
-    """Pays a declared coupon, to all accounts or to the next ``limit``."""
+    """Pays a declared coupon, to all holders or to the next ``limit`` unpaid accounts."""
 
     TRAITS = ("meets obligations",)
 

@@ -26,7 +26,7 @@ __all__ = ["HolidaysAdd"]
 
 
 class HolidaysAdd(Body, frozen=True, kw_only=True, tag="HOLIDAYS_ADD"):
-    """Adds future bank holidays to the calendar, which then covers their years."""
+    """Adds future bank holidays to the calendar, so that days of those years can be opened."""
 
     SINCE = RuleSet.added_holidays.since
 

@@ -75,7 +75,7 @@ def redeem(ctx: TxContext, body: Redeem) -> None:
 
 
 class SecuritiesCancel(Body, frozen=True, kw_only=True, tag="SECURITIES_CANCEL"):
-    """Destroys securities that the ministry holds itself; supply and programme fall."""
+    """Destroys securities that the ministry holds itself, which reduces the outstanding debt."""
 
     account: Name
     """The ministry's account that holds the securities."""

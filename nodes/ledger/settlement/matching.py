@@ -29,7 +29,7 @@ __all__ = ["DvpMatch"]
 
 
 class DvpMatch(Body, frozen=True, kw_only=True, tag="DVP_MATCH"):
-    """The counterparty agrees, and nothing is reserved; the ledger settles once both can pay."""
+    """Agrees to a proposed trade without reserving funds; it settles once both sides have them."""
 
     TRAITS = ("queues",)
     SINCE = RuleSet.queues.since

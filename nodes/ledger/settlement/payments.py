@@ -19,14 +19,14 @@ __all__ = ["CashBurn", "CashMint", "Transfer"]
 
 
 class CashMint(Body, frozen=True, kw_only=True, tag="CASH_MINT"):
-    """Creates central-bank money, or a cash token of its authorised issuer."""
+    """Creates central-bank money, or a cash token that the sender is authorised to mint."""
 
     TRAITS = ("payment",)
 
     account: Name
     amount: Money
     physical: bool = False
-    """Paid in as notes (matters for reports of large cash transactions)."""
+    """Whether the cash was paid in as banknotes."""
 
 
 def mint_cash(ctx: TxContext, body: CashMint) -> None:
@@ -63,7 +63,7 @@ def _check_currency(ctx: TxContext, asset: str) -> None:
 
 
 class Transfer(Body, frozen=True, kw_only=True, tag="TRANSFER"):
-    """Moves a free amount out of ``source``, which the sender must own."""
+    """Moves cash or securities, neither reserved nor frozen, out of the sender's own account."""
 
     TRAITS = ("payment",)
 
@@ -71,7 +71,8 @@ class Transfer(Body, frozen=True, kw_only=True, tag="TRANSFER"):
     target: Name
     amount: Money
     travel_hash: Digest | None = None
-    """SHA-256 over salt and IVMS101 data, above the travel-rule threshold."""
+    """The salted SHA-256 hash of the payer's and payee's details (IVMS101 format). Cash transfers
+    between exchanges need it if they reach the policy ``travel_rule_threshold``."""
 
 
 def transfer(ctx: TxContext, body: Transfer) -> None:

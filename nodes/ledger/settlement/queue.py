@@ -35,7 +35,7 @@ MAX_WAITING_PER_PARTY: Final = 1_000
 
 
 class PaymentQueue(Body, frozen=True, kw_only=True, tag="PAYMENT_QUEUE"):
-    """Queues a payment of cash, which settles as soon as it is funded, alone or by netting."""
+    """Queues a payment of cash, which settles once the balance or incoming payments cover it."""
 
     TRAITS = ("payment", "queues")
     SINCE = RuleSet.queues.since

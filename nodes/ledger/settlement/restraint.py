@@ -35,7 +35,7 @@ class _FreezeTarget(Body, frozen=True, kw_only=True, omit_defaults=True):
     amount: Money | None = None
     """The amount to freeze or free; None: the whole account, including later inflows."""
     order: Text
-    """Opaque reference of the authority's order."""
+    """The reference of the authority's order; the ledger doesn't interpret it."""
     party: Name = ""
     """Alternative to ``account``: all present and future accounts of this party."""
 
@@ -122,7 +122,7 @@ def _blanket_key(body: FreezeOrder | UnfreezeOrder) -> KeyOf[Freeze, str, str]:
 
 
 class ForcedTransfer(Body, frozen=True, kw_only=True, tag="FORCED_TRANSFER"):
-    """Moves an amount by order of an authority, without its owner, even if frozen or reserved."""
+    """Moves an amount, even if frozen or reserved, by official order and without consent."""
 
     TRAITS = ("payment", "cancels trades")
 
@@ -131,7 +131,7 @@ class ForcedTransfer(Body, frozen=True, kw_only=True, tag="FORCED_TRANSFER"):
     amount: Money
     order: Text
     with_coupons: bool | msgspec.UnsetType = msgspec.UNSET
-    """Whether recorded but unpaid coupons on the amount also pass to the target."""
+    """Whether ``target`` also gets the amount's unpaid coupons whose record date has passed."""
 
 
 def forced_transfer(ctx: TxContext, body: ForcedTransfer) -> None:
@@ -204,7 +204,7 @@ def adjust_freeze(ctx: TxContext, account: str, asset: str, change: Order) -> No
 
 
 class Pause(Body, frozen=True, kw_only=True, tag="PAUSE"):
-    """Pauses the ledger: only transactions that ``roles.csv`` allows during a pause still work."""
+    """Pauses payments, trading and minting. Freezes, licence changes and new keys still work."""
 
 
 def pause(ctx: TxContext, body: Pause) -> None:

@@ -29,22 +29,25 @@ MAX_DAYS: Final = 250
 
 
 class Market(Workload, frozen=True, kw_only=True, tag="market"):
-    """Random life cycles of the transactions that genesis allows, with near misses.
+    """Random deals, such as auctions and trades, mixed with invalid transactions.
 
-    Its transactions are planned for four instants of each business day. The workload opens the days
-    itself, unless there is a ``days``.
+    Transactions are planned for four points in time on each business day. The workload opens the
+    days itself, unless the scenario has a ``days`` workload.
     """
 
     start: Time = 500_000
-    """When the first business day opens. With a ``days`` workload, its ``start`` applies."""
+    """When the first business day opens. The ``start`` of a ``days`` workload overrides this
+    field."""
     stop: Time
-    """The time from which nothing more is planned. Six business days fit every life cycle."""
+    """When the workload ends. Allow six business days, so that every deal can finish."""
     cycles: Annotated[int, msgspec.Meta(ge=1, le=10_000)] = 6
-    """The number of life cycles."""
+    """The number of deals."""
     features: tuple[str, ...] = ()
-    """The kinds of life cycle to draw. Left out: a random half of those that genesis allows."""
+    """The kinds of deal to draw, such as ``"auctions"``. Left out: a random half of the kinds that
+    are possible with the parties and assets in the genesis."""
     near_misses: Probability = 300_000
-    """The probability that a step comes with an attempt that has one thing wrong."""
+    """The probability that a transaction is accompanied by an invalid copy, such as one with the
+    wrong sender."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         plan = self.plan(context)
