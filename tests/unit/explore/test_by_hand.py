@@ -42,7 +42,7 @@ def test_a_reference_scenario_fails_only_with_its_mutant_and_names_the_cause(
 @pytest.mark.acceptance
 def test_a_failure_shrinks_to_about_the_size_of_its_reference_scenario() -> None:
     base, model = quick_base(), FaultModel(kinds=NETWORK_KINDS)
-    found = Hunt(strategy="random", runs=1, seed=1, check="durability")
+    found = Hunt(strategy="random", runs=1, seed=1, check="agreement")
     small = shrunk(Planted("tests.mutants", 23), base, model, found)
     by_hand = size_of(load_text(BY_HAND[23]))
     assert small.complete
