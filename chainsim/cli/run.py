@@ -141,7 +141,8 @@ def command(
             from chainsim.cli import vary as varying
 
             if several:
-                raise Refused("--vary takes only one scenario")
+                hint = "; --csv and --json take no file name, so redirect the output with > FILE"
+                raise Refused("--vary takes only one scenario" + hint * (as_csv or as_json))
             if live or spec or real:
                 raise Refused("--vary can't be combined with --live, --spec or --real")
             if as_json and as_csv:

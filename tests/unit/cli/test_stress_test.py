@@ -283,3 +283,9 @@ def test_the_worst_attack_on_money_censors_the_last_bids(tmp_path):
     assert "censor" in worst.attacks[0].faults[0]
     [impact] = api.run(worst.attacks[0].file).summary.money.impacts
     assert impact.value_failed_or_late == 2000_00
+
+
+def test_a_file_name_after_the_csv_flag_is_refused_with_the_remedy(chainsim):
+    done = chainsim(*RUN, *PARTIES, "--csv", "rows.csv")
+    assert done.returncode == 2
+    assert "redirect the output with > FILE" in " ".join(done.stderr.split())
