@@ -293,8 +293,8 @@ class ClientSettings(Clients, frozen=True, kw_only=True):
     the participants."""
 
     patience: Duration | None = None
-    """The time for which the network has to serve without giving a waiting client a result, before
-    the other participants go on without that client. Left out: the longest interval between
+    """The time for which participants wait for an absent client before they go on without it. Only
+    time in which the network serves counts. Left out: the sum of the longest interval between
     retransmissions, a block interval and a request time-out, which is 6.1 s by default."""
 
 

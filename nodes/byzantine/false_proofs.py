@@ -1,4 +1,4 @@
-"""Answers light observers falsely: other headers, receipts or balances, or some left out."""
+"""Sends light observers false or incomplete headers, receipts and balances."""
 
 from __future__ import annotations
 

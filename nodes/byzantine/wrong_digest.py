@@ -1,4 +1,4 @@
-"""Names wrong digests: another batch under a digest, or a digest without a batch."""
+"""Sends a batch that doesn't match its digest, or a digest that belongs to no batch."""
 
 from __future__ import annotations
 

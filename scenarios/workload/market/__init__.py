@@ -1,4 +1,4 @@
-"""``market``: random life cycles of every kind of transaction, with near misses.
+"""``market``: random transactions of every kind, some of which narrowly break a rule.
 
 ``features`` lists the generators. Each writes its steps through a ``cycle.Cycle`` into the rounds
 of a ``plan.Plan``, and ``near_misses`` varies them. Planning executes no transaction and predicts
