@@ -88,8 +88,8 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
     if screened := sum(row.is_screened for row in rows):
         yield Note(
             "good",
-            f"Only screened: {screened:,} of {plural(len(rows), 'run')}. The market ran without "
-            "its validators, so these amounts are estimates, and consensus was not checked.",
+            f"Only screened: {screened:,} of {plural(len(rows), 'run')}. These simulate the "
+            "market but not consensus, so their amounts are estimates.",
         )
     if any(order[0].is_screened for order in ranking.orders.values()):
         yield Note("warning", "The worst case is an estimate: no full run has confirmed it.")
@@ -113,7 +113,7 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
             else f"{runs} confirmed the value by which the rows are ranked, but not every amount.",
         )
         for label, errors in differing[:MAX_DIFFERENCES]:
-            yield Note(tone, f"For {label}, its estimate was {errors}.")
+            yield Note(tone, f"For {label}, the estimate was {errors}.")
     elif confirmed:
         yield Note("good", f"{runs} confirmed the screened amounts exactly.")
 

@@ -55,11 +55,13 @@ class StressTables:
         self._scale: Final = self._rows[0].money.scale(amounts, asset)
         self._unit: Final = f", in {self._scale.label}" if ranking.is_money else ""
 
-    def worst(self) -> Grid:
-        """The worst runs. Among several assets, only those that do harm in this one."""
+    def worst(self, *, without: str = "") -> Grid:
+        """The worst runs. Among several assets, only those that do harm in this one. The figure
+        ``without`` is left out, unless it ranks the runs."""
         ranking = self._ranking
         rows = [it for it in self._rows if not ranking.assets[1:] or self._value(it)][:SHOWN]
         names = [*AMOUNTS] if ranking.is_money else [ranking.figure, "longest_wait"]
+        names = [name for name in names if name != without or name == ranking.figure]
         figures = self._figures(rows, [*names, "time_down"])
         minor = [it for it in OPTIONAL if it != ranking.figure]
         optional = [it for it in self._figures(rows, minor) if it in figures]

@@ -68,9 +68,12 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
     used = [scenarios[row.point] for row in ranking.rows]
     sizes = _either(str(len(seats(it))) for it in used)
     protocols = _either(it.consensus.protocol for it in used)
-    yield f"The network has {sizes} validators, which run {protocols}. {ASSUMED['simulated']}"
-    if places := _either(filter(None, map(_places, used))):
-        yield f"Validators are the machines that keep the ledger. There are {places}."
+    places = _either(filter(None, map(_places, used)))
+    yield (
+        f"The machines that keep the ledger are called validators. The network has {sizes}"
+        f"{places and f' ({places})'}, and uses the consensus protocol {protocols}."
+    )
+    yield ASSUMED["simulated"]
     if ranking.is_money:
         yield sentences([f"money is late after its deadline, or else {_either(map(_close, used))}"])
         yield "Each run is compared with the same run without faults; only the difference counts."

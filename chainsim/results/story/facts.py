@@ -110,8 +110,10 @@ def _merged(faults: Iterable[FaultLine]) -> Iterable[FaultLine]:
 
 def _when(summary: RunSummary, fault: FaultLine) -> str:
     start = summary.clock.at(fault.from_us)
+    if moment := summary.clock.moment(fault.from_us):
+        start = f"{moment:%A} {start}"
     if traits_of(fault.kind).SUDDEN or fault.until_us == fault.from_us:
-        return f"at {start}"
+        return f"{'on' if moment else 'at'} {start}"
     if fault.until_us is None:
         return f"from {start} on"
     return f"for {long_duration(fault.until_us - fault.from_us)} from {start}"

@@ -63,7 +63,10 @@ def _happened(story: Story) -> str:
 
 def _cost(story: Story) -> Iterator[str]:
     money = story.money
-    harms: dict[Breach, str] = {"failed": wording.failed(money), "late": wording.late(money)}
+    harms: dict[Breach, str] = {
+        "failed": wording.failed(money, in_detail=True),
+        "late": wording.late(money, in_detail=True),
+    }
     if caused := [part for part in harms if any(line.caused(part) for line in money.totals)]:
         is_partial = any(it.caused(part) != it.part(part) for it in money.totals for part in caused)
         yield " and ".join(map(harms.pop, caused)) + _why(story, is_aside=is_partial)

@@ -344,7 +344,8 @@ def test_first_screen_shows_the_title_the_money_and_html_escaped_names(market: O
     assert opening.strip().startswith("Power <b>fails</b>")
     assert "East <i>Bank</i>" in opening
     assert "4 validators in Nairobi, Mombasa and Kisumu" in opening
-    assert "457.00 KES missed the close and settled late (4 of 5 settlements)." in opening
+    assert "457.00 KES missed the close and settled late (4 of 5 settlements, " in opening
+    assert "by value mostly coupon 1 of B)." in opening
     assert "in KES 458.00 (5) 1.00 (1) 457.00 (4) none" in " ".join(opening.split())
 
 

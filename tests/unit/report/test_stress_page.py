@@ -58,14 +58,20 @@ def test_page_has_the_question_the_remedy_the_worst_outage_and_the_assumptions(r
         "the worst case is mildest with the city of <b>v1's validator set to West",
         "birch none 8,000.00",
         "Principle 17",
-        "within two hours: yes in 3, no in 1.",
+        "within two hours” was met in 3 and missed in 1 of 4.",
         "1 USD = 0.9 EUR",
         "10:00-16:00",
         "2 in North",
         "not a financial loss",
     ):
         assert part in text
-    assert "screened" not in text
+    assert [word for word in ("screened", "on others", "own system") if word in text.lower()] == []
+
+
+def test_the_page_shows_and_explains_the_value_on_others_if_it_ranks_the_runs(rows):
+    text = text_of(Ranking("value_on_others", rows))
+    assert "late on others extra liquidity" in text
+    assert "“On others” is" in text
 
 
 def test_the_page_also_tells_of_the_largest_failure_if_a_delay_ranks_above_it(rows):

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.report.money import money_table
+from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.totals import MAX_PARTIES
 from chainsim.results.money.summary.values import Line, Settlements, Sum, Usage
 from chainsim.results.service.periods import Period
@@ -90,7 +91,7 @@ def delayed():
 def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
     summary = run(text=AUCTION)
     assert sentences_of(pickle.loads(pickle.dumps(story_of(summary)))) == (
-        "For 2 h from 2027-05-03 09:30, b and c were down.",
+        "For 2 h from Monday 2027-05-03 09:30, b and c were down.",
         "4.00 trillion IDR of FR (face value) stayed unsold because b and c missed the auction.",
         "The shortfall fell on treasury.",
         "The network kept serving, but the day's settlement was not completed as planned.",
@@ -100,6 +101,43 @@ def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
     text = " ".join(brief(summary).split())
     assert text.index(banner(summary)) < text.index("digest") < text.index("checks hold")
     assert [word for word in ("000,000", "on others", "up 100") if word in text] == []
+
+
+@pytest.fixture(scope="module")
+def late_auction():
+    """The auction and two small transfers settle at 17:40, which is 40 minutes after the close."""
+    transfers = """
+    [[workload]]
+    kind = "transfers"
+    start = 2027-05-04T11:00:00
+    rate = "1/h"
+    stop = 2027-05-04T12:30:00
+    largest = "100.00 IDR"
+    """
+    fault = 'faults=[{kind="crash",nodes=["v0","v1"],at=2027-05-04T09:40:00,for="8h"}]'
+    return run(fault, "duration=2027-05-04T20:00:00", text=AUCTION + transfers).money
+
+
+def test_late_money_is_described_with_its_delay_and_its_main_business(late_auction):
+    assert wording.late(late_auction, in_detail=True) == (
+        "7.98 trillion IDR missed the close and settled up to 40 min late "
+        "(4 of 4 settlements, by value mostly 2 allotments in the sale of FR)"
+    )
+
+
+@pytest.mark.parametrize("change", [{"currency": "USD"}, {"amount": None}, {}])
+def test_no_business_is_called_the_main_one_without_a_known_majority(late_auction, change):
+    sale, transfers = late_auction.details.totals
+    totals = (sale, replace(transfers, **(change or {"amount": sale.amount})))
+    money = replace(late_auction, details=replace(late_auction.details, totals=totals))
+    assert wording.late(money, in_detail=True).endswith("up to 40 min late (4 of 4 settlements)")
+
+
+def test_no_delay_is_stated_for_compressed_days_or_from_a_part_of_the_totals(late_auction):
+    details = late_auction.details
+    for other in (replace(details, day_us=HOUR_US), replace(details, totals=details.totals[:1])):
+        money = replace(late_auction, details=other)
+        assert "and settled late (4 of 4" in wording.late(money, in_detail=True)
 
 
 def test_an_extension_is_not_offered_as_the_cure_for_failed_payments():

@@ -102,7 +102,7 @@ class Obligation(msgspec.Struct, frozen=True, kw_only=True):
     ended_us: int | None
     late_us: int
     late_minutes: int
-    """``late_us`` in business time, in which ``calendar.day`` is 24 hours; rounded up."""
+    """``late_us`` in business time, in which ``calendar.day`` is 24 hours; rounded."""
     reason: str
     planned_us: int | None = None
     delay_us: int | None = None

@@ -10,9 +10,10 @@ from msgspec import UNSET
 
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.changes.values import Cause, Changes
-from chainsim.results.money.summary.obligations import FAILURES
-from chainsim.results.money.summary.row_wording import subject
+from chainsim.results.money.summary.obligations import Total
+from chainsim.results.money.summary.row_wording import FULL_DAY_US, hours, subject
 from chainsim.results.money.summary.values import (
+    COLUMN_OF,
     COLUMNS,
     IMPACT_FIGURES,
     Breach,
@@ -95,15 +96,16 @@ def outcomes(
             yield column, f"{part.count:,} {HEADINGS[column]} ({worth})"
 
 
-def failed(summary: Settlements) -> str:
-    """A phrase on all that is unpaid, failed or unsold; empty if there is none."""
+def failed(summary: Settlements, *, in_detail: bool = False) -> str:
+    """A phrase on all that is unpaid, failed or unsold; empty if there is none. ``in_detail``
+    adds the business that makes up most of the value."""
     unsold = summary.details.count("unsold")
     if unsold and unsold == summary.count("failed"):
         series = first_few(it.series for it in summary.details.totals if it.outcome == "unsold")
         words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)}"
         return _attributed(summary, f"{words} (face value) stayed unsold", "failed")
     verb = "failed to settle" + " or stayed unsold" * bool(unsold)
-    return _harm(summary, "failed", verb, FAILURES)
+    return _harm(summary, "failed", verb, in_detail)
 
 
 def queue_overflow(summary: Settlements) -> str:
@@ -113,22 +115,47 @@ def queue_overflow(summary: Settlements) -> str:
     return f"the ledger's queue was full and refused {plural(summary.queue_overflow, 'settlement')}"
 
 
-def late(summary: Settlements) -> str:
-    """A phrase on all that settled after it was due; empty if there is none."""
-    verb = "missed the close and settled late" if summary.missed_close else "settled late"
-    return _harm(summary, "late", verb, ("late",))
+def late(summary: Settlements, *, in_detail: bool = False) -> str:
+    """A phrase on all that settled after it was due; empty if there is none. ``in_detail`` adds
+    the main business and, unless compressed days would magnify it, the longest delay."""
+    totals, delay = _subjects(summary, "late"), ""
+    minutes = max((total.late_minutes for total in totals), default=0)
+    if in_detail and minutes and summary.details.day_us == FULL_DAY_US:
+        delay = f"up to {hours(minutes)} "
+    verb = f"{'missed the close and ' * summary.missed_close}settled {delay}late"
+    return _harm(summary, "late", verb, in_detail)
 
 
-def _harm(summary: Settlements, part: Breach, verb: str, counted: Iterable[str]) -> str:
+def _subjects(summary: Settlements, part: Breach) -> list[Total]:
+    """The totals by subject that make up a part; none if the summary had no room for all."""
+    totals = [total for total in summary.details.totals if COLUMN_OF.get(total.outcome) == part]
+    return totals if sum(total.count for total in totals) == summary.count(part) else []
+
+
+def _main_subject(totals: Sequence[Total]) -> Total | None:
+    """The total with more than half of the value, if all amounts are known and comparable."""
+    amounts = [total.amount or 0 for total in totals]
+    if len({total.currency for total in totals}) != 1 or not all(amounts):
+        return None
+    return totals[amounts.index(max(amounts))] if 2 * max(amounts) > sum(amounts) else None
+
+
+def _described(total: Total) -> str:
+    """A subject for a sentence, whose reader doesn't know the id of an auction or offer."""
+    if total.kind == "allotment":
+        return f"{plural(total.count, total.kind)} in the sale of {total.series}"
+    return subject(total)
+
+
+def _harm(summary: Settlements, part: Breach, verb: str, in_detail: bool) -> str:
     if not (count := summary.count(part)):
         return ""
-    totals = [it for it in summary.details.totals if it.outcome in counted]
-    is_one = len(totals) == 1 and totals[0].count == count
-    what = (
-        subject(totals[0])
-        if is_one
-        else f"{count:,} of {plural(summary.count('due'), 'settlement')}"
-    )
+    totals = _subjects(summary, part)
+    what = f"{count:,} of {plural(summary.count('due'), 'settlement')}"
+    if len(totals) == 1:
+        what = _described(totals[0])
+    elif in_detail and (main := _main_subject(totals)):
+        what += f", by value mostly {_described(main)}"
     return _attributed(summary, f"{values(summary, part, MAX_ASSETS)} {verb} ({what})", part)
 
 
