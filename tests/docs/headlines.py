@@ -5,13 +5,12 @@ from __future__ import annotations
 import re
 from math import ceil
 
-from chainsim.selftest.bench import runner
-from tests.docs import sampled, unseen
+from tests.docs import sampled, unseen, wall_times
 from tests.docs.pages import ROOT
 
 VALIDATION = "docs/reference/validation.md"
 TESTING = "docs/internals/testing.md"
-PERFORMANCE = "[performance](docs/internals/performance.md)"
+PERFORMANCE = "[performance](docs/internals/performance.md#wall-times)"
 
 
 def _largest_error(*beginnings: str) -> str:
@@ -30,8 +29,7 @@ def _rounded(seconds: float) -> str:
 
 
 def rows() -> list[tuple[str, str, str]]:
-    saved = runner.read(ROOT / "tests/measured/bench.json")
-    took_s = {row.name: row.ms_each / 1000 for row in saved.rows}
+    took_s = wall_times.saved_seconds()
     aws = f"[validation]({VALIDATION}#bft-smart-on-aws-latency)"
     testbed = f"[validation]({VALIDATION}#etcd-and-bft-smart-on-a-testbed)"
     failovers = (f"etcd, {n} members: leader" for n in (3, 5))
@@ -66,12 +64,5 @@ def rows() -> list[tuple[str, str, str]]:
             sampled.score(),
             f"[random mutants]({TESTING}#random-mutants)",
         ),
-        ("`run sovereign-day`", _rounded(took_s["start-sovereign-day"]), PERFORMANCE),
-        ("`explore`, 100 seeds", _rounded(100 * took_s["explore-command"]), PERFORMANCE),
-        (
-            "180 outages of `sovereign-week`, all run in full",
-            _rounded(took_s["stress-test"]),
-            PERFORMANCE,
-        ),
-        ("a ten-year bond with 1,000 holders", _rounded(took_s["ten-year-bond"]), PERFORMANCE),
+        *((label, _rounded(seconds), PERFORMANCE) for label, seconds in took_s.items()),
     ]
