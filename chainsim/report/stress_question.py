@@ -70,8 +70,8 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
     protocols = _either(it.consensus.protocol for it in used)
     places = _either(filter(None, map(_places, used)))
     yield (
-        f"The machines that keep the ledger are called validators. The network has {sizes}"
-        f"{places and f' ({places})'}, and uses the consensus protocol {protocols}."
+        f"The network has {sizes} validators{places and f' ({places})'}, and uses the consensus "
+        f"protocol {protocols}."
     )
     yield ASSUMED["simulated"]
     if ranking.is_money:

@@ -9,7 +9,6 @@ from typing import Final, Literal, NamedTuple
 
 from chainsim.exit_codes import ExitCode
 from chainsim.results.changes.wording import outage_of
-from chainsim.results.money.extension import describe
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, idle_faults, outcome_of
@@ -195,7 +194,7 @@ def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
         yield Phrase("money", overflow)
     yield from (Phrase("money", words) for words in after if words)
     if totals.extension:
-        yield Phrase("money", describe(totals.extension, totals.count("failed")))
+        yield Phrase("money", wording.extension(totals))
 
 
 def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:

@@ -295,7 +295,7 @@ def test_issue_that_a_limit_refuses_counts_for_the_issuer(sale, limit):
 def test_payment_that_fails_in_both_runs_is_not_attributed_to_the_outage():
     summary = run(pay(10, 9000) + pay(12, 10), down(QUORUM, 11, 13), BESIDE)
     assert verdict(summary).startswith(
-        "9,000.00 EUR failed to settle (1 transfer), also without the faults; no service"
+        "9,000.00 EUR failed to settle (1 transfer), but not because of the faults; no service"
     )
     assert "10.00 EUR settled on time, but 1 h later than planned" in full_verdict(summary)
 

@@ -49,7 +49,7 @@ class Extension(msgspec.Struct, frozen=True, kw_only=True):
 
 def describe(extension: Extension, failed: int = 0) -> str:
     """A clause such as "the day was extended by 31 min", without a capital or a full stop.
-    ``failed`` is the number of the run's failed settlements."""
+    ``failed`` is the number of failed settlements, less those that fail without faults too."""
     if extension.kind == "used":
         return _used(extension)
     if not extension.used_us:
@@ -68,6 +68,8 @@ def _used(extension: Extension) -> str:
 def _needed(extension: Extension, failed: int) -> str:
     length = _length(_rounded_up(extension.settled_within_us))
     rows = f"{plural(extension.outstanding, 'settlement')} outstanding at the close"
+    if extension.days > 1:
+        rows += f" of {extension.days:,} days"
     if extension.kind == "needed" and failed:
         return f"an extension of {length} would have saved only late settlements, not failed ones"
     if extension.kind == "needed":

@@ -7,8 +7,16 @@ when they settle. One run therefore tells exactly what any other extension would
 from __future__ import annotations
 
 from chainsim.results.money.extension import Extension, Kind
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.obligations import FAILURES
 from chainsim.results.money.summary.values import COLUMN_OF
 from chainsim.results.money.table import SettlementTable
+
+
+def _fails_anyway(row: Movement) -> bool:
+    """Whether a row fails with the faults and without, and so says nothing about their remedy."""
+    others = map(row.comparisons.get, row.amounts)
+    return row.outcome in FAILURES and all(other and other.outcome in FAILURES for other in others)
 
 
 def extension_of(table: SettlementTable) -> Extension | None:
@@ -21,6 +29,8 @@ def extension_of(table: SettlementTable) -> Extension | None:
     for row in table.rows:
         overtime = row.due.overtime
         if overtime is None or overtime.close_us > table.until_us or row.outcome not in COLUMN_OF:
+            continue
+        if _fails_anyway(row):
             continue
         close_us, limit_us = overtime
         overrun_us = hours.extension_until(close_us, min(row.ended_us or table.until_us, limit_us))

@@ -9,10 +9,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from chainsim.results.changes.wording import brief_cause
-from chainsim.results.money.extension import describe
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.subjects import in_turns
-from chainsim.results.money.summary.values import Breach, Settlements, Sum
+from chainsim.results.money.summary.values import Breach, Sum
 from chainsim.results.outcome import LONG_OUTAGE_US
 from chainsim.results.service.periods import State
 from chainsim.results.story.facts import Story
@@ -34,14 +33,9 @@ def sentences_of(story: Story, *, has_objectives: bool = False) -> tuple[str, ..
     there whether the day's settlement was completed."""
     cost, bearers = [story.holdings, *_cost(story)], [*_bearers(story)]
     money = [cost + bearers] if story.alarms else [cost, bearers]
-    recovery = [_recovered(story, has_objectives), extension(story.money), *story.caveats]
+    recovery = [_recovered(story, has_objectives), wording.extension(story.money), *story.caveats]
     groups = [[*story.alarms], [_happened(story)], *money, recovery]
     return tuple(sentences(["; ".join(filter(None, group))]) for group in groups if any(group))
-
-
-def extension(money: Settlements) -> str:
-    """A clause on the extension of the day that was used or needed; empty if there is none."""
-    return describe(money.extension, money.count("failed")) if money.extension else ""
 
 
 def _happened(story: Story) -> str:

@@ -219,7 +219,7 @@ def test_a_payment_that_fails_in_both_runs_is_not_put_under_the_outage(tmp_path:
     observed = run(tmp_path, text, "duration=8s", "expect.beside=undisturbed")
     failed = table_of(observed, "totals")["Total in KES"]["failed"]
     assert failed == "1: 7,000.00 KES also without the faults"
-    assert "7,000.00 KES failed to settle (1 transfer), also without the faults" in banner(
+    assert "7,000.00 KES failed to settle (1 transfer), but not because of the faults" in banner(
         observed.summary
     )
     assert "shortfall" not in banner(observed.summary)
@@ -345,7 +345,7 @@ def test_first_screen_shows_the_title_the_money_and_html_escaped_names(market: O
     assert "East <i>Bank</i>" in opening
     assert "4 validators in Nairobi, Mombasa and Kisumu" in opening
     assert "457.00 KES missed the close and settled late (4 of 5 settlements, " in opening
-    assert "by value mostly coupon 1 of B)." in opening
+    assert "including 450.00 KES for coupon 1 of B)." in opening
     assert "in KES 458.00 (5) 1.00 (1) 457.00 (4) none" in " ".join(opening.split())
 
 

@@ -20,6 +20,7 @@ from tests.unit.cli.test_brief_summary import brief
 from tests.unit.report.test_narrative import FORKED, QUIET, banner
 
 HOUR_US = 3_600_000_000
+PAST_THE_CLOSE = 'faults=[{kind="crash",nodes=["v0","v1"],at=2027-05-04T09:40:00,for="8h"}]'
 AUCTION = """
 schema = 3
 name = "unsold"
@@ -114,23 +115,39 @@ def late_auction():
     stop = 2027-05-04T12:30:00
     largest = "100.00 IDR"
     """
-    fault = 'faults=[{kind="crash",nodes=["v0","v1"],at=2027-05-04T09:40:00,for="8h"}]'
-    return run(fault, "duration=2027-05-04T20:00:00", text=AUCTION + transfers).money
+    return run(PAST_THE_CLOSE, "duration=2027-05-04T20:00:00", text=AUCTION + transfers).money
 
 
-def test_late_money_is_described_with_its_delay_and_its_main_business(late_auction):
+def test_late_money_is_described_with_its_delay_and_the_sale_among_it(late_auction):
     assert wording.late(late_auction, in_detail=True) == (
         "7.98 trillion IDR missed the close and settled up to 40 min late "
-        "(4 of 4 settlements, by value mostly 2 allotments in the sale of FR)"
+        "(4 of 4 settlements, including 7.98 trillion IDR for 2 allotments in the sale of FR)"
     )
 
 
-@pytest.mark.parametrize("change", [{"currency": "USD"}, {"amount": None}, {}])
-def test_no_business_is_called_the_main_one_without_a_known_majority(late_auction, change):
+def test_the_sale_is_named_even_if_plain_payments_outweigh_it(late_auction):
     sale, transfers = late_auction.details.totals
-    totals = (sale, replace(transfers, **(change or {"amount": sale.amount})))
+    totals = (replace(transfers, amount=2 * sale.amount), sale)
     money = replace(late_auction, details=replace(late_auction.details, totals=totals))
-    assert wording.late(money, in_detail=True).endswith("up to 40 min late (4 of 4 settlements)")
+    assert "including 7.98 trillion IDR for 2 allotments" in wording.late(money, in_detail=True)
+
+
+def test_a_payment_that_is_never_funded_does_not_hide_the_extension_that_an_outage_needs():
+    unfunded = """
+    [[workload]]
+    kind = "transfers"
+    start = 2027-05-05T11:00:00
+    stop = 2027-05-05T11:30:00
+    rate = "1/h"
+    queue = true
+    smallest = "90000000000000.00 IDR"
+    largest = "90000000000000.00 IDR"
+    """
+    text, settings = AUCTION + unfunded, [PAST_THE_CLOSE, "duration=2027-05-06T01:00:00"]
+    compared, alone = run(*settings, text=text), chainsim.run(text, settings).summary
+    assert compared.money.count("failed") == 1
+    assert wording.extension(compared.money) == "an extension of 41 min would have been needed"
+    assert "2 of the 3 settlements outstanding at the close of 2 days" in banner(alone)
 
 
 def test_no_delay_is_stated_for_compressed_days_or_from_a_part_of_the_totals(late_auction):

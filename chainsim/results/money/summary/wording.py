@@ -10,6 +10,7 @@ from msgspec import UNSET
 
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.changes.values import Cause, Changes
+from chainsim.results.money.extension import describe
 from chainsim.results.money.summary.obligations import Total
 from chainsim.results.money.summary.row_wording import FULL_DAY_US, hours, subject
 from chainsim.results.money.summary.values import (
@@ -98,7 +99,7 @@ def outcomes(
 
 def failed(summary: Settlements, *, in_detail: bool = False) -> str:
     """A phrase on all that is unpaid, failed or unsold; empty if there is none. ``in_detail``
-    adds the business that makes up most of the value."""
+    adds the largest business in securities among it."""
     unsold = summary.details.count("unsold")
     if unsold and unsold == summary.count("failed"):
         series = first_few(it.series for it in summary.details.totals if it.outcome == "unsold")
@@ -117,7 +118,7 @@ def queue_overflow(summary: Settlements) -> str:
 
 def late(summary: Settlements, *, in_detail: bool = False) -> str:
     """A phrase on all that settled after it was due; empty if there is none. ``in_detail`` adds
-    the main business and, unless compressed days would magnify it, the longest delay."""
+    the largest business in securities and, in real days, the longest delay."""
     totals, delay = _subjects(summary, "late"), ""
     minutes = max((total.late_minutes for total in totals), default=0)
     if in_detail and minutes and summary.details.day_us == FULL_DAY_US:
@@ -130,14 +131,6 @@ def _subjects(summary: Settlements, part: Breach) -> list[Total]:
     """The totals by subject that make up a part; none if the summary had no room for all."""
     totals = [total for total in summary.details.totals if COLUMN_OF.get(total.outcome) == part]
     return totals if sum(total.count for total in totals) == summary.count(part) else []
-
-
-def _main_subject(totals: Sequence[Total]) -> Total | None:
-    """The total with more than half of the value, if all amounts are known and comparable."""
-    amounts = [total.amount or 0 for total in totals]
-    if len({total.currency for total in totals}) != 1 or not all(amounts):
-        return None
-    return totals[amounts.index(max(amounts))] if 2 * max(amounts) > sum(amounts) else None
 
 
 def _described(total: Total) -> str:
@@ -154,8 +147,10 @@ def _harm(summary: Settlements, part: Breach, verb: str, in_detail: bool) -> str
     what = f"{count:,} of {plural(summary.count('due'), 'settlement')}"
     if len(totals) == 1:
         what = _described(totals[0])
-    elif in_detail and (main := _main_subject(totals)):
-        what += f", by value mostly {_described(main)}"
+    elif in_detail and (issues := [total for total in totals if total.series and total.amount]):
+        largest = max(issues, key=lambda total: total.amount or 0)
+        share = rounded(summary, largest.amount or 0, largest.currency)
+        what += f", including {share} for {_described(largest)}"
     return _attributed(summary, f"{values(summary, part, MAX_ASSETS)} {verb} ({what})", part)
 
 
@@ -163,10 +158,16 @@ def _attributed(summary: Settlements, words: str, part: Literal[Breach, "delayed
     """Complete a phrase on ``part`` with the faults' share in it, unless they caused all."""
     caused = {line.asset: line.caused(part) for line in summary.totals}
     if not any(caused.values()):
-        return f"{words}, also without the faults"
+        return f"{words}, but not because of the faults"
     if any(caused[line.asset] != line.part(part) for line in summary.totals):
         return f"{words}, only {in_assets(summary, caused)} of it because of the faults"
     return words
+
+
+def extension(summary: Settlements) -> str:
+    """A clause on the extension of the day that was used or needed; empty if there is none."""
+    failed = sum(line.caused("failed").count for line in summary.totals)
+    return describe(summary.extension, failed) if summary.extension else ""
 
 
 def still_open(summary: Settlements) -> str:
