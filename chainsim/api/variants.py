@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+from collections import ChainMap
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from itertools import product, starmap
@@ -10,9 +11,10 @@ from typing import Final
 
 from chainsim.exit_codes import Refused
 from chainsim.external.commands import flag
-from chainsim.planning.ranges import expanded, is_range, untried_closing_start
+from chainsim.planning.ranges import expanded, is_range
 from chainsim.planning.ranking import BY_MONEY, BY_WAIT
 from chainsim.planning.screening.refusals import obstacle_in
+from chainsim.planning.untried import Gap, untried_starts
 from chainsim.planning.variation import Point, Row, grid, require_small_grid
 from chainsim.results.money.summary.values import IMPACT_FIGURES
 from chainsim.runs.baseline import BESIDE, is_comparison
@@ -93,8 +95,8 @@ class Variants:
         return count - varied if varied else 0
 
     @property
-    def untried_start(self) -> datetime | None:
-        """A start that ends a varied outage at the close, if some market got no such outage."""
+    def untried(self) -> dict[Gap, datetime]:
+        """The costly starts that the varied outages leave out in some market."""
         markets: dict[Point, tuple[Scenario, list[Fault]]] = {}
         for point, scenario in self.scenarios.items():
             paths = {setting.partition("=")[0] for setting in point}
@@ -104,7 +106,7 @@ class Variants:
                 for index, fault in enumerate(scenario.faults)
                 if f"faults[{index}].at" in paths
             )
-        return next(filter(None, starmap(untried_closing_start, markets.values())), None)
+        return dict(ChainMap(*starmap(untried_starts, markets.values())))
 
     def long_run_warning(self, seeds: int, jobs: int) -> str:
         """A warning if the transactions of a stress test take long to run in full; else empty."""

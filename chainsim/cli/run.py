@@ -141,8 +141,9 @@ def command(
             from chainsim.cli import vary as varying
 
             if several:
-                hint = "; --csv and --json take no file name, so redirect the output with > FILE"
-                raise Refused("--vary takes only one scenario" + hint * (as_csv or as_json))
+                hint = ". To save --csv or --json in a file, redirect the output with > FILE"
+                problem = f"--vary takes only one scenario, but got {' and '.join(scenario)}"
+                raise Refused(problem + hint * (as_csv or as_json))
             if live or spec or real:
                 raise Refused("--vary can't be combined with --live, --spec or --real")
             if as_json and as_csv:

@@ -134,7 +134,7 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
             rows,
             variants.fixed_faults,
             is_complete=not is_interrupted,
-            untried_start=variants.untried_start,
+            untried=variants.untried,
             settings=Settings(written(variants.scenarios[rows[0].point])),
         )
         _print_ranked(request, variants, ranking, is_interrupted)

@@ -9,14 +9,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence
-from datetime import datetime
 from typing import Final
 
 from chainsim.exit_codes import Refused
 from chainsim.planning.variation import require_small_grid
 from chainsim.text.moments import clock_of, parse_time
 from scenarios.errors import did_you_mean
-from scenarios.faults.base import Fault
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.clients import active_parties
 from scenarios.plan.openings import hours_of, real_weeks_of
@@ -65,26 +63,6 @@ def expanded(path: str, values: Sequence[str], scenario: Scenario) -> list[str]:
         except UnitError as error:
             raise Refused(f"--vary {path}={value}: {error}") from None
     return list(dict.fromkeys(found))
-
-
-def untried_closing_start(scenario: Scenario, outages: Sequence[Fault]) -> datetime | None:
-    """The first start at which an outage would end at the close, unless one of that length does.
-
-    A payment is late only if the outage lasts from its planned time to the close. So such an
-    outage can make payments late that neither an earlier nor a later one does.
-    """
-    hours = hours_of(scenario)
-    days = list(hours.periods(0, scenario.duration + 1)) if hours else []
-    for length_us in sorted({outage.for_ for outage in outages if outage.for_}):
-        starts_us = [
-            closes_us - length_us
-            for opens_us, closes_us in days
-            if opens_us + length_us <= closes_us <= scenario.duration
-        ]
-        tried_us = {outage.at for outage in outages if outage.for_ == length_us}
-        if starts_us and tried_us.isdisjoint(starts_us):
-            return clock_of(scenario).moment(starts_us[0])
-    return None
 
 
 def _spelled_out(path: str, value: str, scenario: Scenario) -> list[str]:

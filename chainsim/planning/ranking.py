@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from copy import copy
 from datetime import datetime
 from typing import Final, NamedTuple
 
+from chainsim.planning.untried import Gap
 from chainsim.planning.variation import Point, Row
 from chainsim.results.measured import lower_is_worse
 from chainsim.results.money.summary.values import IMPACT_FIGURES
@@ -41,7 +42,7 @@ class Ranking:
         *,
         is_complete: bool = True,
         settings: Settings | None = None,
-        untried_start: datetime | None = None,
+        untried: Mapping[Gap, datetime] | None = None,
     ) -> None:
         self.figure: Final = figure
         self.rows: Final = rows
@@ -50,8 +51,8 @@ class Ranking:
         """False after an interruption, when the worst run may be missing."""
         self.settings: Final = settings or Settings()
         """The wording of the varied settings."""
-        self.untried_start: Final = untried_start
-        """A start at which an outage would end at the close, if none of the runs has one."""
+        self.untried: Final = untried or {}
+        """The costly starts that none of the runs has."""
         self.node_label: Callable[[str], str] = shown_node
         self.is_screened: Final = any(it.is_screened or it.estimate is not None for it in rows)
         self.fixed_faults: Final = fixed_faults

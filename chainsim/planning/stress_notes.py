@@ -9,6 +9,7 @@ from chainsim.planning.money import AMOUNTS, Money
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.stress_labels import cases
 from chainsim.planning.stress_tables import MAX_ASSETS, MORE, NAMES_WIDTH
+from chainsim.planning.untried import Gap
 from chainsim.planning.variation import Row
 from chainsim.results.money.summary import wording
 from chainsim.results.outcome import Tone
@@ -17,6 +18,12 @@ from chainsim.text.quantities import plural
 
 MAX_DIFFERENCES: Final = 5
 """The number of runs whose differences from their screened result are listed."""
+UNTRIED: Final[dict[Gap, str]] = {
+    "close": "One that ends just at the close often makes most money late, so add starts at "
+    "{:%H:%M}.",
+    "bidding": "No outage lasts from an auction's first bid until its bidding ends, so add a start "
+    "at {:%Y-%m-%d %H:%M}.",
+}
 
 
 class Note(NamedTuple):
@@ -58,11 +65,9 @@ def _gaps(ranking: Ranking) -> Iterator[str]:
     rows = ranking.rows
     if unknown := sum(ranking.value(row, ranking.assets[0]) is None for row in rows):
         yield f"{ranking.figure} is unknown in {plural(unknown, 'run')}, ranked last."
-    if ranking.untried_start and ranking.is_money:
-        yield (
-            "The worst outage may be missing. One that ends just at the close often makes most "
-            f"money late, so also try starts at {ranking.untried_start:%H:%M}."
-        )
+    if ranking.untried and ranking.is_money:
+        advice = (UNTRIED[gap].format(start) for gap, start in ranking.untried.items())
+        yield f"The worst outage may be missing. {' '.join(advice)}"
     if ranking.fixed_faults:
         faults = plural(ranking.fixed_faults, "other fault")
         yield f"The figures include the harm of the scenario's {faults}."
@@ -110,7 +115,7 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
             tone,
             f"Screening differs from {misranked:,} of {runs}; other rows may be wrong too."
             if misranked
-            else f"{runs} confirmed the value by which the rows are ranked, but not every amount.",
+            else f"{runs} confirmed the estimate that ranks each, and corrected other amounts.",
         )
         for label, errors in differing[:MAX_DIFFERENCES]:
             yield Note(tone, f"For {label}, the estimate was {errors}.")

@@ -79,7 +79,7 @@ class StressTables:
         groups = [axes.targets[it] for it in harmful[:SHOWN]]
         others = {
             "Further targets with harm": harmful[SHOWN:],
-            "Zero at every start": [it for it in axes.targets if it not in harmful],
+            "Zero for every outage of": [it for it in axes.targets if it not in harmful],
         }
         return self._worst_of_each(
             "The worst start for each target",

@@ -17,6 +17,7 @@ from chainsim.runs.build import Simulation
 from scenarios.loader import load, load_text
 from tests.simulation import test_settlements
 from tests.unit.cli.stress_market import MARKET, RATE
+from tests.unit.results.test_story import AUCTION
 
 PARTIES = ("--vary", "faults[0].node=every:party")
 STARTS = ("--vary", "faults[0].at=every:4h")
@@ -159,7 +160,7 @@ def test_money_that_is_held_up_at_the_end_is_never_called_zero(chainsim, tmp_pat
     short = ("--set", "duration=2027-03-11T15:50:00")
     shown = chainsim(*RUN, *short, *PARTIES, *STARTS, "--chart", "map.svg").stdout
     assert "is zero in all" not in shown
-    [harmless] = (it for it in shown.splitlines() if it.startswith("Zero at every start"))
+    [harmless] = (it for it in shown.splitlines() if it.startswith("Zero for every outage of"))
     assert "alder" not in harmless
     assert "+: at least" in (tmp_path / "map.svg").read_text()
     assert "open" in shown.partition("alder")[0]
@@ -199,7 +200,23 @@ def test_another_faults_harm_is_not_presented_as_the_targets(chainsim, tmp_path)
 )
 def test_a_stress_test_names_the_untried_start_that_ends_at_the_close(step, lengths, untried):
     varied = [("faults[0].at", [f"every:{step}"]), ("faults[0].for", lengths.split(","))]
-    start = Variants(lambda point: market(*point), varied).untried_start
+    start = Variants(lambda point: market(*point), varied).untried.get("close")
+    assert (start and f"{start:%H:%M}") == untried
+
+
+@pytest.mark.parametrize(
+    ("starts", "length", "untried"),
+    [
+        ("every:2h", "2h", "10:00"),  # 08:30 and 10:30 both miss a part of 10:00 to 11:00
+        ("every:1h", "2h", None),
+        ("every:2h", "30m", None),
+        ("2027-05-04T08:00..2027-05-04T11:00/1h", "2h", None),
+    ],
+)
+def test_a_stress_test_names_the_untried_start_that_covers_the_bidding(starts, length, untried):
+    varied = [("faults[0].at", [starts]), ("faults[0].for", [length])]
+    variants = Variants(lambda point: load_text(AUCTION, "auction", point), varied)
+    start = variants.untried.get("bidding")
     assert (start and f"{start:%H:%M}") == untried
 
 
