@@ -19,7 +19,7 @@ from chainsim.planning.variation import Point, Row
 from chainsim.report.figure_files import svg
 from chainsim.report.heat_map import figure_of, maps_of
 from chainsim.report.page import TEMPLATES, TONES, asset
-from chainsim.report.stress_question import assumptions, question, trial
+from chainsim.report.stress_question import assumptions, network, question, trial
 from chainsim.results.story.facts import Story
 from chainsim.results.story.wording import sentences_of
 from scenarios.schema import Scenario
@@ -56,6 +56,7 @@ def stress_page(
         ranking=ranking,
         question=question(ranking),
         trial=trial(ranking, scenarios),
+        network=network([scenarios[row.point] for row in ranking.rows]),
         cases=list(_worst_cases(ranking)),
         failures=list(_largest_failures(ranking)),
         alternatives=[grid for it in tables.values() if (grid := it.alternatives())],

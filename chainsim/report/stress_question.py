@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Final
 
 from chainsim.planning.ranking import Ranking
@@ -63,30 +64,40 @@ def _either(words: Iterable[str]) -> str:
     return " or ".join(first_few(words))
 
 
+def network(scenarios: Sequence[Scenario]) -> str:
+    """Say how many validators there are and where, which explains why a city is critical."""
+    sizes = _either(plural(len(seats(scenario)), "machine") for scenario in scenarios)
+    places = _either(filter(None, map(_places, scenarios)))
+    return f"The ledger is kept by validators: {sizes}{places and f' ({places})'}."
+
+
 def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterator[str]:
     """Yield a paragraph for each assumption that the scenarios make."""
     used = [scenarios[row.point] for row in ranking.rows]
-    sizes = _either(str(len(seats(it))) for it in used)
     protocols = _either(it.consensus.protocol for it in used)
-    places = _either(filter(None, map(_places, used)))
-    yield (
-        f"The network has {sizes} validators{places and f' ({places})'}, and uses the consensus "
-        f"protocol {protocols}."
-    )
-    yield ASSUMED["simulated"]
+    yield f"The validators use the consensus protocol {protocols}. {ASSUMED['simulated']}"
     if ranking.is_money:
         yield sentences([f"money is late after its deadline, or else {_either(map(_close, used))}"])
         yield "Each run is compared with the same run without faults; only the difference counts."
-    if any(isinstance(workload, Auction) for workload in used[0].workload):
+    if auctions := first_few(chain.from_iterable(map(_auctions, used))):
+        yield f"The result depends on the timetable of auctions: {'; '.join(auctions)}."
         yield (
             "If the network or the central bank is down during the bidding, an auction closes "
             "later. It does not wait for a bidder that is down while the market works."
         )
     seeds = listed(first_few(str(row.seed) for row in ranking.rows))
     yield (
-        f"The business is that of the scenario, with the random draws of seed {seeds}. "
+        f"Payments and balances are inputs; random ones are only a sample (seed {seeds}). "
         "An outage at another time, of another length or of more targets may cost more."
     )
+
+
+def _auctions(scenario: Scenario) -> Iterator[str]:
+    clock = clock_of(scenario)
+    for auction in scenario.workload:
+        if isinstance(auction, Auction):
+            bidding, settles = clock.span(auction.first_bid, auction.closes), auction.settles
+            yield f"{auction.series} takes bids from {bidding}, and settles at {clock.at(settles)}"
 
 
 def _places(scenario: Scenario) -> str:

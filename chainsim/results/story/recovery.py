@@ -52,6 +52,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """Whether ``completed`` leaves out settlements that fail or are late without the faults too."""
     is_only_unsold: bool = False
     """Whether unsold securities are all that failed or was late."""
+    is_only_late: bool = False
+    """Whether all that was due has settled, though perhaps late."""
     is_extended: bool = False
 
     @property
@@ -68,6 +70,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
             scope = "after the regular close"
         elif self.completed is False and self.is_only_unsold:
             scope = "a planned issue fell short; nothing else failed or was late"
+        elif self.completed is False and self.is_only_late:
+            scope = "not on time, although everything settled in the end"
         elif self.completed is False:
             scope = "not in full by the close and all deadlines"
         return (
@@ -115,6 +119,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         ),
         has_other_breaches=any(it.failed_anyway or it.late_anyway for it in money.totals),
         is_only_unsold=money.is_only_unsold,
+        is_only_late=is_sound and is_counted and not (money.count("failed") or money.count("open")),
         is_extended="extended" in outcome.concerns,
     )
 

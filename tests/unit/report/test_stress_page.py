@@ -11,12 +11,14 @@ import chainsim as api
 from chainsim.planning.ranking import BY_MONEY, Ranking
 from chainsim.planning.stress_notes import notes
 from chainsim.planning.stress_tables import StressTables
+from chainsim.report import stress_question
 from chainsim.report.heat_map import figure_of, maps_of
 from chainsim.report.stress_page import stress_page
 from chainsim.results.money.summary.values import Impact
 from chainsim.results.story.settings import Settings
 from scenarios.loader import load_text
 from tests.unit.cli.stress_market import MARKET, RATE
+from tests.unit.results.test_story import AUCTION
 
 LENGTH = "faults[0].for=3h"
 VARIED = {"faults[0].node": ["city:north", "birch"], "validators[1].city": ["north", "west"]}
@@ -58,6 +60,7 @@ def test_page_has_the_question_the_remedy_the_worst_outage_and_the_assumptions(r
         "the worst case is mildest with the city of <b>v1's validator set to West",
         "birch none 8,000.00",
         "Principle 17",
+        "not on time, although everything settled in the end",
         "within two hours” was met in 3 and missed in 1 of 4.",
         "1 USD = 0.9 EUR",
         "10:00-16:00",
@@ -74,9 +77,16 @@ def test_the_page_shows_and_explains_the_value_on_others_if_it_ranks_the_runs(ro
     assert "“On others” is" in text
 
 
+def test_the_assumptions_give_the_timetable_of_an_auction(rows):
+    scenarios = {row.point: load_text(AUCTION) for row in rows}
+    text = " ".join(stress_question.assumptions(ranked(rows), scenarios))
+    assert "FR takes bids from 2027-05-03 10:00 to 11:00, and settles at 2027-05-04 10:00." in text
+
+
 def test_the_page_also_tells_of_the_largest_failure_if_a_delay_ranks_above_it(rows):
     heading, failure = "The outage in which most EUR fails", costing(rows[1], failed=5)
-    assert heading in text_of(ranked([costing(rows[0], late=9), failure]))
+    text = text_of(ranked([costing(rows[0], late=9), failure]))
+    assert re.search(f"{heading}.*has rank 2 among all runs", text)
     assert heading not in text_of(ranked([costing(rows[0], late=4), failure]))
 
 
@@ -115,6 +125,7 @@ def test_screened_rows_are_marked_and_an_error_below_the_rounding_is_shown(rows)
     assert [it.get_xy() for it in figure_of(maps_of(ranking, "EUR")).axes[0].patches] == [(0, 0)]
     head, _, assumptions = text_of(ranking).partition("Assumptions")
     assert "0.01 EUR too low (late)" in head
+    assert "these counts are not typical" in head
     assert "Only screened: 1 of 2 runs" in assumptions
     assert {it.tone for it in notes(ranked([replace(full, estimate=full.money)]))} == {"good"}
     same_rank = ranked([replace(full, estimate=costing(rows[0], failed=10**14).money)])
