@@ -623,6 +623,22 @@ def test_rule_22_slot_prepared_during_a_transfer_is_voted_on_afterwards() -> Non
     assert {"prepare", "commit"} <= set(sent)
 
 
+def test_rule_22_checkpoint_reached_during_a_transfer_is_signed_afterwards() -> None:
+    bench = Bench(4, checkpoint_interval=2, window=4, block_interval_us=1)
+    host = bench["r3"]
+    core = host.replica.core
+    core.transferring = True
+    bench.rule = lambda _from, _to, message: not isinstance(message, Checkpoint)
+    for number in (1, 2):
+        bench.submit(number)
+        bench.run_for(10)
+    assert (core.executed, list(core.checkpoints.own)) == (2, [])
+    core.begin(bench.now_us)
+    core.transfer._stop()
+    host.carry_out(core.finish())
+    assert list(core.checkpoints.own) == [2]
+
+
 def test_rule_18_timers_run_again_after_a_transfer_that_was_not_needed() -> None:
     bench = Bench(4, checkpoint_interval=2, window=4, block_interval_us=1)
     host = bench["r3"]
