@@ -127,7 +127,7 @@ etcd: build/etcd-raft
 PYSYNCOBJ ?= 0.3.17
 build/pysyncobj-%:
 	@$(INSTALL) run
-	@$(PY) -m pip install --quiet --no-deps --use-pep517 --target $@ \
+	@. requirements/build-tools.sh && $(PY) -m pip install --quiet --no-deps --use-pep517 --target $@ \
 		$(if $(wildcard requirements/$(@F).lock),--require-hashes -r requirements/$(@F).lock,pysyncobj==$*)
 
 pysyncobj: build/pysyncobj-$(PYSYNCOBJ)

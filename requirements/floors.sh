@@ -18,9 +18,12 @@ for line in setup["options"]["install_requires"].split("\n"):
 
 rm -rf $venv
 "$python" -m venv --without-pip $venv
+# Indirect dependencies keep their locked versions, so that no later release can break this test.
+direct=$(printf '%s\n' "$floors" | sed 's/[=<].*//; s/_/-/g' | paste -s -d '|' -)
+sed -n 's/^\([a-z].*\) \\$/\1/p' requirements/run.lock | grep -ivE "^($direct)==" >$venv/indirect.txt
 # shellcheck disable=SC2086  # one argument a line
 "$python" -m pip --python $venv/bin/python install --quiet --disable-pip-version-check --no-input \
-    --no-compile $floors
+    --no-compile --constraint $venv/indirect.txt $floors
 printf '%s\n' BEGIN:VCALENDAR BEGIN:VEVENT DTSTART:20260323 RRULE:FREQ=YEARLY END:VEVENT \
     END:VCALENDAR >$venv/days.ics
 short='quick --set workload[0].stop=2s --set expect={}'

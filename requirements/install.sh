@@ -98,7 +98,16 @@ if [ -n "${WHEELS:-}" ]; then
 else
     set --
 fi
-# The stamp is written last, so the next call repeats an interrupted or failed install.
+# The lock lists every package, so pip must not resolve dependencies: older versions of pip look up
+# a name with an extra, such as coverage[toml], in the index and take its newest release.
+. requirements/build-tools.sh
 $venv/bin/python -m pip install --quiet --disable-pip-version-check --no-input \
-    --require-hashes "$@" -r "$lock" >&2
+    --no-deps --require-hashes "$@" -r "$lock" >&2
+if ! problems=$($venv/bin/python -m pip check --disable-pip-version-check); then
+    say "$problems"
+    say "The packages in $venv are incomplete or in conflict. Delete $venv and try again."
+    say "If that fails too, $lock lacks a package: run 'make lock'."
+    exit 1
+fi
+# The stamp is written last, so the next call repeats an interrupted or failed install.
 cp "$lock" "$venv/$set_wanted.lock"

@@ -12,12 +12,14 @@ python=${PYTHON:-.venv/bin/python}
 "$python" -m venv --without-pip "$scratch/venv"
 pip() { "$python" -m pip --python "$scratch/venv/bin/python" "$@"; }
 export PIP_QUIET=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1
+. requirements/build-tools.sh
 
 # Build from a copy: a stale build/ or egg-info in the checkout would add files to the wheel.
 mkdir "$scratch/source" "$scratch/empty"
 cp -R chainsim consensus nodes scenarios pyproject.toml setup.cfg README.md LICENSE "$scratch/source"
 pip wheel --no-deps --wheel-dir "$scratch" "$scratch/source"
-pip install --no-compile --require-hashes -r requirements/report.lock
+pip install --no-compile --no-deps --require-hashes -r requirements/report.lock
+# Without an index, this fails if the lock lacks anything that the wheel needs.
 pip install --no-compile --no-index --find-links "$scratch" 'chainsim[report]'
 
 PATH=$scratch/venv/bin:$PATH
