@@ -76,7 +76,7 @@ def _spelled_out(path: str, value: str, scenario: Scenario) -> list[str]:
         listed = ", ".join(EVERY + it for it in TARGETS)
         raise UnitError(f"expected one of {listed}{did_you_mean(kind, TARGETS)}")
     selectors = TARGETS[kind](scenario)
-    if path.endswith("nodes"):
+    if path.endswith(".nodes"):
         return [inline([it]) for it in selectors]
     return [it if parse_value(it) == it else inline(it) for it in selectors]
 

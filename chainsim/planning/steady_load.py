@@ -173,7 +173,7 @@ def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
     steady = {i: _first_period(w, hours, weeks) for i, w in loads if isinstance(w, Steady)}
     if not steady:
         return None
-    named = _WORKLOAD.match(path)
+    named = _WORKLOAD.fullmatch(path.partition(".")[0])
     main = steady.get(int(named[1])) if named else None
     varied = _requests_per_hour(main) if main and path.endswith("].rate") else 0
     main = main or max(steady.values(), key=lambda workload: workload.stop)

@@ -184,7 +184,8 @@ class StressTables:
 
     def _cell(self, row: Row, name: str) -> str:
         if name not in AMOUNTS:
-            return str(row.figure(name) or "-").replace("at least ", ">=")
+            figure = row.figure(name)
+            return figure.shown(">=") if figure else "-"
         if (minor := row.money.amount(self._asset, name)) is None:
             return "-"
         number = self._scale.number(minor) if minor else "0"

@@ -9,6 +9,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import asdict
 
+from chainsim.simulation.send_queue import COALESCED
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Repeated, Worked
 from consensus.types import NodeId
@@ -33,7 +34,7 @@ def combined(formula: Callable[[int, int], int], one: Work, other: Work) -> Work
 
 def is_withdrawn(record: MessageMoved) -> bool:
     """Whether a message recorded as sent was dropped because a copy is already queued."""
-    return record.cause == "coalesced" and record.flight != 0
+    return record.cause == COALESCED and record.flight != 0
 
 
 class Meter:

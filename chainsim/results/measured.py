@@ -51,7 +51,11 @@ class Measured(NamedTuple):
         return METRICS[self.name]
 
     def __str__(self) -> str:
-        return ("at least " if self.at_least else "") + FORMATS[self.metric.unit](self.value)
+        return self.shown("at least ")
+
+    def shown(self, bound_prefix: str) -> str:
+        """The value with its unit, after ``bound_prefix`` if it is only a lower bound."""
+        return (bound_prefix if self.at_least else "") + FORMATS[self.metric.unit](self.value)
 
     def meets(self, sign: str, bound: int) -> bool:
         """Whether the figure certainly meets a bound, however long open requests still wait."""

@@ -20,6 +20,8 @@ BUFFER_NS: Final = 10_000_000
 MAX_DEFERRED: Final = 65_536
 """The maximum number of forwarded requests that may wait; further ones are dropped."""
 MIN_PRUNE: Final = 256
+COALESCED: Final = "coalesced"
+"""The code in the trace for a message that is dropped because an identical one is still queued."""
 
 
 class SendQueue:
@@ -51,7 +53,7 @@ class SendQueue:
         """Queue a forwarded request. Return the cause if it is dropped instead, else ""."""
         key = to, encode(message)
         if key in self.deferred:
-            return "coalesced"
+            return COALESCED
         if len(self.deferred) >= MAX_DEFERRED:
             return "overflow"
         self.deferred[key] = now_us, message

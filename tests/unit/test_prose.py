@@ -1,4 +1,4 @@
-"""Code in ``results/``, ``report/`` and ``checks/`` writes sentences, and never reads them.
+"""Code that judges or presents a run writes sentences, and never reads them.
 
 Prose is a string with a space, a constant that holds one, or a field that holds text for people.
 The rule forbids comparing it, searching it, splitting it and rewriting it. Ids, paths and codes
@@ -15,7 +15,7 @@ import pytest
 from tests.unit.test_source_rules import ROOT
 
 SOURCE = ROOT / "chainsim"
-PACKAGES = ("results", "report", "checks")
+PACKAGES = ("results", "report", "checks", "planning")
 
 PARSERS = {
     "checks/conformance/specification.py:_rule": "the rule that heads the specification's answer",
@@ -24,6 +24,7 @@ PARSERS = {
     "checks/liveness/facts/timers.py:_name": "the name of a protocol's timer",
     "checks/money/authority.py:_is_cosigned": "the column co_signers of the ledger's roles.csv",
     "checks/safety/claims.py:_report": "the key of a protocol's claim",
+    "planning/cost_figures.py:is_between_cities": "a key of lines in the JSON of costs",
     "report/heat_map.py:_label_starts": "a time in the notation of scenarios",
     "results/money/ending.py:stored_failure": "the reason of a failed settlement in a summary",
     "results/service/reasons.py:recorded_reason": "the cause of a period in a stored run",

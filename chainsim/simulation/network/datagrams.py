@@ -29,7 +29,7 @@ from chainsim.simulation.scheduler import (
     Action,
     Scheduler,
 )
-from chainsim.simulation.send_queue import BUFFER_NS
+from chainsim.simulation.send_queue import BUFFER_NS, COALESCED
 from chainsim.simulation.settings import WorldSettings
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Lost, MessageMoved
@@ -242,7 +242,7 @@ class Network:
             return
         if self._is_queued(now_us, sender, target, message):
             receiver, arrival = target.host.id, event_id | target.packed
-            self.drop(now_us, sender.id, receiver, message, "coalesced", arrival)
+            self.drop(now_us, sender.id, receiver, message, COALESCED, arrival)
             return
         leaves_ns = self._leaves_ns(now_us, sender, message.wire_size)
         if self._always_slow_path or target.instance in sender.rules:

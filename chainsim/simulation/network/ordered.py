@@ -24,6 +24,7 @@ from chainsim.simulation.network.gates import Gates
 from chainsim.simulation.network.paths import Paths, Route, blocking
 from chainsim.simulation.network.streams import Connection, Pair, Segment
 from chainsim.simulation.scheduler import MESSAGE, Scheduler
+from chainsim.simulation.send_queue import COALESCED
 from chainsim.simulation.settings import WorldSettings
 from chainsim.trace.recorder import Recorder
 from consensus.messages import Message, Reply
@@ -152,7 +153,7 @@ class OrderedNetwork(Network):
         pair, side = self._pair(sender, receiver)
         connection = self._connection(now_us, pair, side)
         if not pair.reported and connection and self._is_queued(now_us, sender, target, message):
-            self.drop(now_us, sender.id, receiver.id, message, "coalesced", event_id)
+            self.drop(now_us, sender.id, receiver.id, message, COALESCED, event_id)
         elif connection is None:
             self.drop(now_us, sender.id, receiver.id, message, "disconnected", event_id)
         else:
