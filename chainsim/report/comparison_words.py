@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.report.compared_money import has_like_money, money_sentences
+from chainsim.report.compared_settings import MAX_SETTINGS, Setting, describe, edits_of
 from chainsim.report.plain_words import plain
 from chainsim.results.outcome import outcome_of
 from chainsim.results.story.alarms import holdings
@@ -14,38 +14,25 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.settings import Settings
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
-from chainsim.text.prose import listed
 from scenarios.metrics import METRICS
-
-ABSENT: Final = "(none)"
-"""Placeholder for a value that a run lacks."""
 
 BESIDE_MONEY: Final = ("time_down", "longest_wait")
 """The only figures that the opening mentions if money was due."""
 
-MAX_SETTINGS: Final = 2
-"""Number of differing settings that are named; the rest are counted."""
-
 ALIKE_US: Final = 100_000
 """Users don't notice smaller differences between durations."""
-
-CAPTIONS: Final = ("name", "title", "description")
-"""The settings that have no effect on a run."""
-
-PART: Final = re.compile(r"((?:faults|workload)\[\d+\])\..*")
-"""Matches the path of a field within a fault or a workload."""
 
 
 def in_words(
     names: Sequence[str],
     summaries: Sequence[RunSummary],
-    settings: Sequence[tuple[str, ...]],
+    settings: Sequence[Setting],
     wordings: Sequence[Settings] = (),
 ) -> str:
-    """Tells the result in money, the differing settings and the stories, in a line each. Each
-    item of ``settings`` is a path followed by its value in each run."""
+    """Tells the result in money, the differing settings and the stories, in a line each."""
     wordings = wordings or [Settings()] * len(names)
-    changes = _changes(settings)
+    edits = edits_of(settings)
+    changes = edits.parts
     is_related = len({it.scenario for it in summaries}) == 1 or len(changes) <= MAX_SETTINGS + 1
     is_alike = is_related and len({(it.seed, it.version, it.world) for it in summaries}) == 1
     is_change = is_alike and len(names) == 2 and bool(changes) and "duration" not in changes
@@ -53,13 +40,10 @@ def in_words(
     contrasts = list(_contrasts(summaries))
     clauses = [f"{name}: {', '.join(own)}" for name, *own in zip(names, *contrasts, strict=True)]
     service = ["; ".join(clauses)] if contrasts else [] if money else ["Users were served alike"]
-    leaves = [leaf for part in changes.values() for leaf in part]
-    cause = "These are runs of different scenarios"
+    cause = ["These are runs of different scenarios"]
     if is_related:
-        cause = _differing(summaries, leaves, wordings, is_change=is_change)
-    result, change, rest = (
-        ". ".join(line) + "." * bool(line) for line in (money, [cause], service)
-    )
+        cause = describe(edits, names, wordings, is_change=is_change) or [_same_settings(summaries)]
+    result, change, rest = (". ".join(line) + "." * bool(line) for line in (money, cause, service))
     stories = _stories(names, summaries, wordings, is_change=is_change) if is_related else ()
     return "\n".join(filter(None, (result, change, *stories, rest)))
 
@@ -106,45 +90,7 @@ def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
                 yield [f"{run.measured[name]} {plain(run, name)}" for run in summaries]
 
 
-def _changes(settings: Sequence[tuple[str, ...]]) -> dict[str, list[tuple[str, ...]]]:
-    """Groups the differing settings by fault or workload. Another kind stands for all fields."""
-    changes: dict[str, list[tuple[str, ...]]] = {}
-    for setting in settings:
-        if (path := setting[0]) not in CAPTIONS:
-            part = PART.fullmatch(path)
-            changes.setdefault(part[1] if part else path, []).append(setting)
-    return {
-        part: [leaf for leaf in leaves if leaf[0] == f"{part}.kind"] or leaves
-        for part, leaves in changes.items()
-    }
-
-
-def _setting(setting: tuple[str, ...], wordings: Sequence[Settings], *, is_change: bool) -> str:
-    path, *texts = setting
-    runs = list(zip(wordings, texts, strict=True))
-    name, *others = {own.name(path) for own, text in runs if text != ABSENT}
-    if others:  # the runs have different entries in this place
-        name = Settings().name(path)
-    values = ["none" if text == ABSENT else own.value(path, text) for own, text in runs]
-    if len(set(values)) < len(set(texts)):
-        values = texts
-    return f"the {name} " + (
-        f"from {' to '.join(values)}" if is_change else f"({' / '.join(values)})"
-    )
-
-
-def _differing(
-    summaries: Sequence[RunSummary],
-    leaves: Sequence[tuple[str, ...]],
-    wordings: Sequence[Settings],
-    *,
-    is_change: bool,
-) -> str:
-    words = [_setting(leaf, wordings, is_change=is_change) for leaf in leaves[: MAX_SETTINGS + 1]]
-    if len(leaves) > len(words):
-        words[MAX_SETTINGS:] = [f"{len(leaves) - MAX_SETTINGS:,} more settings"]
-    if words:
-        return f"{'Changed:' if is_change else 'The runs differ in'} {listed(words)}"
+def _same_settings(summaries: Sequence[RunSummary]) -> str:
     if len({summary.version for summary in summaries}) > 1:
         return "Different versions of chainsim ran the same scenario"
     return "The same scenario was run"

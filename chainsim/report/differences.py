@@ -19,7 +19,8 @@ import msgspec
 
 from chainsim.report import compared_amounts
 from chainsim.report.compared_money import has_like_money
-from chainsim.report.comparison_words import ABSENT, in_words
+from chainsim.report.compared_settings import ABSENT, aligned
+from chainsim.report.comparison_words import in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.results.measured import FORMATS
@@ -99,7 +100,7 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     """Compares run folders in the given order, named by ``labels``. Raises ``NoSummary``."""
     summaries = [read_summary(folder) for folder in folders]
     names = tuple(labels) or names_of(folders)
-    documents = [_scenario(folder) for folder in folders]
+    documents = aligned([_scenario(folder) for folder in folders])
     stated = [dict(_flat(it)) for it in documents]
     wordings = list(map(Settings, documents, (run.clock for run in summaries)))
     exact = map(compared_amounts.settings, (own.units for own in wordings), stated)

@@ -8,6 +8,7 @@ from typing import Any, Final
 from chainsim.results.story.names import city_name, own_system, party_of, unique_roles
 from chainsim.text.amounts import OUNCES, Units
 from chainsim.text.moments import Clock
+from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration
 from chainsim.text.scales import spoken
 from scenarios.raw_genesis import Raw, RawGenesis, named_tables
@@ -61,6 +62,11 @@ def noun(path: str) -> str:
     return NOUNS.get(field, field.replace("_", " "))
 
 
+def targets_of(fault: Raw) -> list[str]:
+    """The selectors in a fault's ``node`` and ``nodes``."""
+    return [str(node) for node in (fault.get("node"), *fault.get("nodes", ())) if node]
+
+
 class Settings:
     """The wording of one resolved scenario. It takes the document, because loading a stored
     scenario may import a protocol. Without one, entries are numbered."""
@@ -98,6 +104,25 @@ class Settings:
                 fields = []
         return " of ".join(filter(None, (" ".join(map(noun, fields)), *owners)))
 
+    def entry(self, path: str) -> str:
+        """Describes an entry of a top-level array: ``fault 1 (crash of Alder at 5 s for 2 s)``."""
+        array, _, position = path.removesuffix("]").partition("[")
+        index = int(position)
+        entry = self._document[array][index]
+        if array != "faults":
+            return self._entry(array, index, entry)
+        words = [entry["kind"]]
+        if targets := targets_of(entry):
+            words += ["of", listed(first_few(self.value("node", node) for node in targets))]
+        for field in ("at", "for", "until"):
+            if field in entry:
+                words += [field, self.value(field, entry[field])]
+        return f"fault {index + 1} ({' '.join(words)})"
+
+    def is_clock_time(self, path: str) -> bool:
+        """Whether a setting is shown as a date and a time of day."""
+        return _field(path) in TIMES and self._clock.is_real
+
     def _entry(self, array: str, index: int, entry: Raw) -> str:
         kind, id_ = _SINGULARS.get(array, array), entry.get("id")
         if id_ and kind in ("party", "validator"):
@@ -124,9 +149,7 @@ class Settings:
             if moment := parse_moment(text):
                 return moment.isoformat(" ").removesuffix(":00")
             us = parse_duration(text)
-            return (
-                self._clock.at(us) if field in TIMES and self._clock.is_real else long_duration(us)
-            )
+            return self._clock.at(us) if self.is_clock_time(path) else long_duration(us)
         with suppress(UnitError):
             stated = parse_amount(text, decimals)
             if self.units.knows(stated.asset) and show_amount(stated, decimals) == text:

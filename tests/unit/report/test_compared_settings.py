@@ -1,0 +1,67 @@
+"""``compare`` tells removed and added entries of a scenario from changed ones."""
+
+import pytest
+
+from chainsim.report.compared_settings import ABSENT, aligned, describe, edits_of
+from chainsim.report.differences import _flat
+from chainsim.results.story.settings import Settings
+from chainsim.text.moments import clock_of
+from scenarios.loader import load_text
+from tests.unit.cli.stress_market import MARKET
+
+
+def crash(node, at, length="2s"):
+    return {"kind": "crash", "node": node, "at": at, "for": length}
+
+
+def told(*lists, array="faults", clock=None):
+    documents = aligned([{array: entries} for entries in lists])
+    runs = [dict(_flat(document)) for document in documents]
+    paths = dict.fromkeys(path for run in runs for path in run)
+    settings = [(path, *(run.get(path, ABSENT) for run in runs)) for path in paths]
+    edits = edits_of([setting for setting in settings if len(set(setting[1:])) > 1])
+    wordings = [Settings(document, clock) for document in documents]
+    return ". ".join(describe(edits, "abc"[: len(runs)], wordings, is_change=len(runs) == 2))
+
+
+ASH, CEDAR = crash("ash", "6s"), crash("cedar", "5s", "3s")
+REMOVED = "Removed: fault 1 (crash of ash at 6 s for 2 s)"
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "expected"),
+    [
+        ([ASH, CEDAR], [CEDAR], REMOVED),
+        ([ASH], [], REMOVED),
+        ([CEDAR], [ASH, CEDAR], "Added: fault 2 (crash of ash at 6 s for 2 s)"),
+        ([ASH], [CEDAR], f"{REMOVED}. Added: fault 2 (crash of cedar at 5 s for 3 s)"),
+        ([ASH], [crash("ash", "9s")], "Changed: the start of fault 1 (crash) from 6 s to 9 s"),
+        ([ASH, crash("ash", "20s")], [crash("ash", "20s")], REMOVED),
+        (
+            [ASH, crash("ash", "20s", "4s")],
+            [crash("ash", "20s")],
+            f"{REMOVED}. Changed: the length of fault 2 (crash) from 4 s to 2 s",
+        ),
+        ([ASH, CEDAR], [CEDAR, ASH], "Changed: the order of faults from 1, 2 to 2, 1"),
+    ],
+)
+def test_faults_are_matched_by_kind_and_target_and_then_by_time(before, after, expected):
+    assert told(before, after) == expected
+
+
+def test_a_removed_workload_or_validator_does_not_change_the_later_ones():
+    days = {"kind": "days"}
+    assert told([{"kind": "log"}, days], [days], array="workload") == "Removed: workload 1 (log)"
+    validators = [{"id": "v0", "city": "north"}, {"id": "v1", "city": "south"}]
+    assert told(validators, validators[1:], array="validators") == "Removed: v0's validator"
+
+
+def test_three_runs_name_those_that_have_a_fault():
+    assert told([CEDAR], [ASH, CEDAR], [CEDAR, ASH]).startswith("Only in b and c: fault 2 (crash")
+
+
+def test_another_notation_of_a_clock_time_is_mentioned_only_if_nothing_else_changed():
+    clock = clock_of(load_text(MARKET, "market"))
+    before, after = crash("cedar", "54000400ms"), crash("cedar", "15h")
+    assert "Changed" not in told([ASH, before], [after], clock=clock)
+    assert "from 54000400ms to 15h" in told([before], [after], clock=clock)
