@@ -31,12 +31,12 @@ from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS, footer, h
 from chainsim.dashboard.player import Player
 from chainsim.dashboard.probe import take_probe
 from chainsim.dashboard.prompt import Prompt
-from chainsim.dashboard.rows import Row, cells, in_protocol_terms, row, span
+from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Collector, Scene, Statement, properties, statements
 from chainsim.dashboard.screen import Cell, FrameHistory
 from chainsim.text.names import shown_node
 
-IMMEDIATE_KEYS: Final = ("q", " ", "escape")
+IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""
 MESSAGE_NS: Final = 8_000_000_000
 """Display time of a footer message."""
@@ -101,7 +101,7 @@ class App:
 
     def say(self, text: str) -> None:
         """Shows a temporary message in the footer."""
-        self._message = self.run.model.info.protocol.say(text)
+        self._message = text
         self._message_until_ns = wall_clock.now_ns() + MESSAGE_NS
 
     # Keys
@@ -289,13 +289,13 @@ class App:
         if panel in panels.PANELS:
             return self._panels.draw(panel, scene, width, height)
         if panel == "detail":
-            rows = detail(self.run.simulation.world, self._node(), width, height)
+            rows = detail(self.run.simulation.world, scene.info, self._node(), width, height)
         elif panel == "menu":
             rows = menu_rows(self._menu, shown_node(self._node()), width, height, self._page)
         else:
             keys = [(key, entry.help) for key, entry in KEYS.items() if not self._unavailable(key)]
             rows = help_rows(keys, width, height, self._page, scene.info.protocol)
-        return in_protocol_terms(rows[:height], scene.info.protocol) + [()] * (height - len(rows))
+        return rows[:height] + [()] * (height - len(rows))
 
     def scene(self) -> Scene:
         """Collects the run state and UI state that the panels need to draw the current frame."""
@@ -358,7 +358,7 @@ class Key(NamedTuple):
 
 
 KEYS: Final[dict[str, Key]] = {
-    " ": Key(lambda app: app.player.toggle_pause(), "pause or continue"),
+    "space": Key(lambda app: app.player.toggle_pause(), "pause or continue"),
     "tab": Key(App.switch_view, "switch between the market and the consensus view"),
     ".": Key(lambda app: app.player.step_event(), "run one event"),
     ">": Key(lambda app: app.player.step_block(), "run to the next block"),
@@ -367,7 +367,7 @@ KEYS: Final[dict[str, Key]] = {
     "g": Key(App.ask_time, "go to a time; going back executes the run again"),
     "n": Key(
         lambda app: app.player.next_notable(),
-        "run to the next fault, view change, violation or market event",
+        "run to the next fault, leader change, violation or market event",
     ),
     "p": Key(lambda app: app.player.previous_notable(), "go back to the previous such event"),
     "k": Key(App.ask_breakpoint, "set a breakpoint (empty: clear it)"),

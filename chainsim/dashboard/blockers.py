@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from chainsim.dashboard.probe import NodeProbe
 from chainsim.dashboard.rows import wrapped
@@ -15,8 +15,13 @@ LABEL: Final = 8
 """Width of the label of a status line."""
 MAX_LINES: Final = 2
 
-Group = tuple[Sequence[NodeId], str]
-"""Nodes, and the text that follows their names."""
+
+class Group(NamedTuple):
+    """Nodes, the text that follows their names, and what separates them from the next group."""
+
+    ids: Sequence[NodeId]
+    suffix: str
+    separator: str = "; "
 
 
 def blocker_lines(scene: Scene, width: int) -> list[str]:
@@ -36,11 +41,11 @@ def blocker_lines(scene: Scene, width: int) -> list[str]:
             found.setdefault("too few links", []).append(id_)
         elif not is_tied:
             found.setdefault("cut off", []).append(id_)
-    groups: list[Group] = [(ids, f" ({reason}); ") for reason, ids in found.items()]
+    groups = [Group(ids, f" ({reason})") for reason, ids in found.items()]
     if is_tied and len(sides[0]) == 1:
-        groups.append(([side[0] for side in sides], " (cut off from each other); "))
+        groups.append(Group([side[0] for side in sides], " (cut off from each other)"))
     elif is_tied:  # neither side is the one that is cut off
-        groups += [(side, " | ") for side in sides[:-1]] + [(sides[-1], " (split); ")]
+        groups += [Group(side, "", " | ") for side in sides[:-1]] + [Group(sides[-1], " (split)")]
     return fitted("" if margin.needs_byzantine else "by ", groups, width - LABEL - 2, MAX_LINES)
 
 
@@ -48,8 +53,10 @@ def fitted(lead: str, groups: Sequence[Group], width: int, max_lines: int) -> li
     """Wraps lists of names into ``max_lines``, shortening the longest until all are visible."""
     lines: list[str] = []
     for share in range(width * max_lines, 0, -4):
-        text = lead + "".join(fit_names(ids, share) + after for ids, after in groups)
-        lines = wrapped(text.removesuffix("; "), width, max_lines)
+        pieces = []
+        for group in groups:
+            pieces += [fit_names(group.ids, share) + group.suffix, group.separator]
+        lines = wrapped(lead + "".join(pieces[:-1]), width, max_lines)
         if not lines[-1].endswith("…"):
             break
     return lines

@@ -43,6 +43,11 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     has_market: bool = False
     """Whether the run is a simulation with assets, and so has a market view."""
 
+    def say(self, template: str, *arguments: object) -> str:
+        """Fills in a template that has PBFT's terms. Only the template is translated to the
+        protocol's terms, because an argument may be a name such as "Primary Dealer One"."""
+        return self.protocol.say(template).format(*arguments)
+
     @property
     def ids(self) -> tuple[NodeId, ...]:
         """The validators in proposer order, then observers."""

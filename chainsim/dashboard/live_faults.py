@@ -98,7 +98,11 @@ def behaviours_for(protocol: Declaration) -> tuple[LiveFault, ...]:
     if protocol.fault_model == "crash":
         return ()
     entries = zip(SOLO_BEHAVIOURS, LIVE_BEHAVIOURS, strict=False)
-    return tuple(entry for name, entry in entries if name in ON_OPAQUE or not protocol.opaque)
+    return tuple(
+        msgspec.structs.replace(entry, label=protocol.say(entry.label))
+        for name, entry in entries
+        if name in ON_OPAQUE or not protocol.opaque
+    )
 
 
 CUTTING: Final = tuple(fault for fault in FAULTS.values() if fault.CUTS_LINKS)

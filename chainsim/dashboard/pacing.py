@@ -25,8 +25,8 @@ def parse_speed(text: str) -> int | None:
     """Parses ``2``, ``0.1`` or ``10x`` into thousandths; None for ``max``. Raises ``BadSpeed``."""
     if text.strip().lower() == "max":
         return None
-    plain = text.strip().lower().removeprefix("x").removesuffix("x")
-    speed = int(Decimal(plain) * 1_000) if re.fullmatch(r"[0-9]+|[0-9]*\.[0-9]{1,3}", plain) else 0
+    number = re.fullmatch(r"x?([0-9]+|[0-9]*\.[0-9]{1,3})x?", text.strip().lower())
+    speed = int(Decimal(number[1]) * 1_000) if number else 0
     if not 0 < speed <= 10**9:
         raise BadSpeed(f'expected a number of virtual seconds per second, or max; got "{text}"')
     return speed

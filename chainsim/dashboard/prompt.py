@@ -28,6 +28,8 @@ class Prompt:
             self._answer = self._answer[:-1]
         elif key == "ctrl-u":
             self._answer = ""
+        elif key == "space":
+            self._answer += " "
         elif len(key) == 1 and key.isprintable():
             self._answer += key
         return True

@@ -6,6 +6,7 @@ No information is conveyed by colour alone.
 
 from __future__ import annotations
 
+import textwrap
 from functools import lru_cache
 from io import StringIO
 from typing import Final
@@ -16,7 +17,6 @@ from rich.text import Text
 from rich.theme import Theme
 
 from chainsim.text.foreign import harmless
-from consensus.declaration import Declaration
 
 Span = tuple[str, str]
 Row = tuple[Span, ...]
@@ -56,22 +56,6 @@ PLAIN: Final = str.maketrans(
 """ASCII replacements for symbols, for terminals without Unicode."""
 
 
-def in_protocol_terms(rows: list[Row], protocol: Declaration) -> list[Row]:
-    """Replaces PBFT's terms in ``rows`` with the protocol's own, keeping alignment if possible."""
-    if not protocol.words:
-        return rows
-    return [
-        tuple((_fitted(text, protocol.say(text)), style) for text, style in row) for row in rows
-    ]
-
-
-def _fitted(before: str, after: str) -> str:
-    """Adds or removes spaces in a reworded text so that it keeps its old width, if possible."""
-    while len(after) > len(before) and "  " in after:
-        after = after.replace("  ", " ", 1)
-    return after.ljust(len(before))
-
-
 def span(text: str, style: str = "") -> Span:
     """A piece of a screen row: text with one display style."""
     return text, style
@@ -98,17 +82,10 @@ def heading(text: str, width: int) -> Row:
 
 def wrapped(text: str, width: int, max_lines: int) -> list[str]:
     """Wraps ``text`` into at most ``max_lines`` lines, truncating the last with … if necessary."""
-    lines: list[str] = []
-    rest = text
-    while rest and len(lines) < max_lines:
-        if len(lines) == max_lines - 1 or cell_len(rest) <= width:
-            lines.append(cells(rest, width).rstrip())
-            break
-        place = rest.rfind(" ", 0, width + 1)
-        place = width if place <= 0 else place
-        lines.append(rest[:place])
-        rest = rest[place:].lstrip()
-    return lines
+    lines = textwrap.wrap(text, max(1, width), break_on_hyphens=False)
+    if len(lines) > max_lines > 0:
+        lines[max_lines - 1] = cells(" ".join(lines[max_lines - 1 :]), width).rstrip()
+    return lines[:max_lines]
 
 
 class Painter:

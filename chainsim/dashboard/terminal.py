@@ -125,6 +125,7 @@ KEY_NAMES: Final[dict[str, str]] = {
     Keys.ControlU.value: "ctrl-u",
     Keys.Escape.value: "escape",
     Keys.Tab.value: "tab",
+    " ": "space",
 }
 
 
@@ -144,7 +145,7 @@ class KeyReader:
             elif key.value in KEY_NAMES:
                 self._found.append(KEY_NAMES[key.value])
         else:
-            self._found.append(key)
+            self._found.append(KEY_NAMES.get(key, key))
 
     def feed(self, data: bytes) -> list[str]:
         """Parses input bytes and returns the keys that they complete."""

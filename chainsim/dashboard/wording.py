@@ -29,24 +29,23 @@ _STATES: Final = {
     "resumed": "process resumed",
 }
 
-_REACHED: Final[dict[str, Callable[[Reached], str]]] = {
-    "pre-prepare-accepted": lambda r: (
-        f"accepted the proposal for height {r.sequence}, view {r.view}"
-    ),
-    "prepared": lambda r: f"prepared height {r.sequence}, view {r.view}",
-    "committed": lambda r: f"committed height {r.sequence}, view {r.view}",
-    "checkpoint-stable": lambda r: f"checkpoint {r.sequence} is stable",
-    "view-change-started": lambda r: f"wants view {r.view}: {r.cause or 'no cause given'}",
-    "new-view-entered": lambda r: f"entered view {r.view}",
-    "halted": lambda r: f"halted permanently: {r.cause}",
+_REACHED: Final = {
+    "pre-prepare-accepted": "accepted the proposal for height {0}, view {1}",
+    "prepared": "prepared height {0}, view {1}",
+    "committed": "committed height {0}, view {1}",
+    "checkpoint-stable": "checkpoint {0} is stable",
+    "view-change-started": "wants view {1}: {2}",
+    "new-view-entered": "entered view {1}",
+    "halted": "halted permanently: {2}",
 }
+"""The templates of milestones. Their arguments are the height, the view and the cause."""
 
 
-def _reached(record: Reached) -> str:
-    formatter = _REACHED.get(record.event)
-    if formatter is not None:
-        return formatter(record)
-    return record.event.replace("-", " ") + (f": {record.cause}" if record.cause else "")
+def _reached(record: Reached, info: RunInfo) -> str:
+    cause = with_names(record.cause)
+    if template := _REACHED.get(record.event):
+        return info.say(template, record.sequence, record.view, cause or "no cause given")
+    return record.event.replace("-", " ") + (f": {cause}" if cause else "")
 
 
 _FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
@@ -55,34 +54,35 @@ _FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
         "dim",
         lambda r: f"block {r.sequence}: {plural(r.transactions, 'transaction')}",
     ),
-    Reached: ("•", "", _reached),
-    TimerExpired: ("◷", "dim", lambda r: f"timer {r.key} expired"),
+    TimerExpired: ("◷", "dim", lambda r: f"timer {with_names(r.key)} expired"),
     records.Final: ("$", "", lambda r: f"request {r.number} final: {r.code}"),
     FaultChanged: ("!", "fault", lambda r: f"{r.kind} {'begins' if r.active else 'is over'}"),
     NodeChanged: ("!", "fault", lambda r: _STATES.get(r.state, r.state)),
-    Accused: ("‼", "bad", lambda r: f"proves that {r.culprit} misbehaved: {r.kind}"),
-    Violation: ("✗", "bad", lambda r: f"VIOLATED {r.check}: {r.detail}"),
+    Accused: ("‼", "bad", lambda r: f"proves that {shown_node(r.culprit)} misbehaved: {r.kind}"),
+    Violation: ("✗", "bad", lambda r: f"VIOLATED {r.check}: {with_names(r.detail)}"),
 }
 """Record type -> (symbol, style, formatter)."""
 
-_VIEWS: Final = ("view-change-started", "new-view-entered")
+_MARKS: Final = {
+    "view-change-started": ("⟳", "warn"),
+    "new-view-entered": ("⟳", "warn"),
+    "halted": ("✗", "bad"),
+    "checkpoint-stable": ("■", "dim"),
+}
+"""(symbol, style) of the milestones that stand out."""
 
 
 def describe(record: Record, info: RunInfo) -> tuple[str, str, str]:
     """Formats a record for the event log as (symbol, style, text without the node's name)."""
+    if isinstance(record, Reached):
+        return *_MARKS.get(record.event, ("•", "")), _reached(record, info)
     mark, style, formatter = _FORMATS[type(record)]
     text = formatter(record)
     if isinstance(record, FaultChanged):
         sides = info.faults[record.index].what if record.kind == "partition" else ""
-        text += f": {sides or ', '.join(record.nodes)}" if sides or record.nodes else ""
-    elif isinstance(record, Reached):
-        if record.event in _VIEWS:
-            mark, style = "⟳", "warn"
-        elif record.event == "halted":
-            mark, style = "✗", "bad"
-        elif record.event == "checkpoint-stable":
-            mark, style = "■", "dim"
-    return mark, style, info.protocol.say(with_names(text))
+        if targets := with_names(sides) or ", ".join(map(shown_node, record.nodes)):
+            text += f": {targets}"
+    return mark, style, text
 
 
 def sentence(record: Record, info: RunInfo) -> str:
@@ -97,7 +97,9 @@ def with_names(text: str) -> str:
 
 def stamp(clock: Clock, at_us: int, digits: int = 3) -> str:
     """A time for a column, truncated to ``digits`` decimals: ``12.345`` or ``10:15:04.345``."""
-    return clock.time(at_us, exact=True).removesuffix(" s")[: digits - 6 or None]
+    seconds, fraction_us = divmod(at_us, 1_000_000)
+    exact = clock.time(at_us, exact=True) if clock.is_real else f"{seconds}.{fraction_us:06d}"
+    return exact[: digits - 6 or None]
 
 
 def sparkline(values: Sequence[int | None]) -> str:

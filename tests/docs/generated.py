@@ -157,7 +157,7 @@ def keys() -> str:
     """Tabulates the dashboard's keys, one row per action."""
     rows: dict[str, list[str]] = {}
     for key, entry in KEYS.items():
-        rows.setdefault(entry.help, []).append("space" if key == " " else key)
+        rows.setdefault(entry.help, []).append(key)
     return table(
         ("key", "what it does"), [(" ".join(f"`{k}`" for k in ks), h) for h, ks in rows.items()]
     )

@@ -15,7 +15,7 @@ import pytest
 from tests.unit.test_source_rules import ROOT
 
 SOURCE = ROOT / "chainsim"
-PACKAGES = ("results", "report", "checks", "planning")
+PACKAGES = ("results", "report", "checks", "planning", "dashboard")
 
 PARSERS = {
     "checks/conformance/specification.py:_rule": "the rule that heads the specification's answer",
@@ -24,6 +24,9 @@ PARSERS = {
     "checks/liveness/facts/timers.py:_name": "the name of a protocol's timer",
     "checks/money/authority.py:_is_cosigned": "the column co_signers of the ledger's roles.csv",
     "checks/safety/claims.py:_report": "the key of a protocol's claim",
+    "dashboard/breakpoints.py:parse": "a breakpoint that the user typed",
+    "dashboard/panels/events.py:_matching": "a filter that the user typed",
+    "dashboard/wording.py:with_names": "the node ids in a text of the trace, such as a cause",
     "planning/cost_figures.py:is_between_cities": "a key of lines in the JSON of costs",
     "report/heat_map.py:_label_starts": "a time in the notation of scenarios",
     "results/money/ending.py:stored_failure": "the reason of a failed settlement in a summary",

@@ -18,7 +18,7 @@ from chainsim.dashboard.panels import (
     network,
     validators,
 )
-from chainsim.dashboard.rows import Row, heading, in_protocol_terms
+from chainsim.dashboard.rows import Row, heading
 from chainsim.dashboard.scene import Scene
 
 Draw = Callable[[Scene, int, int], list[Row]]
@@ -100,9 +100,9 @@ class PanelCache:
         panel = PANELS[name]
         rows: list[Row] = []
         if panel.title:
-            title = scene.info.protocol.say(panel.title)
+            title = scene.info.say(panel.title)
             rows.append(_title(title, scene, name, width))
-        rows += in_protocol_terms(panel.draw(scene, width, height - len(rows)), scene.info.protocol)
+        rows += panel.draw(scene, width, height - len(rows))
         return rows[:height] + [()] * (height - len(rows))
 
 

@@ -27,7 +27,8 @@ def slots(scene: Scene, width: int, height: int) -> list[Row]:
     n = max((committee.n for committee in committees), default=scene.committee.n)
     gauge = 5 if width < 100 else 10
     each = n if width >= 60 + 2 * n and n <= 20 else 0
-    head = f" {'seq':>5} view pre-prepare {'prepare':<{gauge + 6 + each + bool(each)}} "
+    head = f"{scene.info.say('seq view'):>11} {scene.info.say('pre-prepare'):<11} "
+    head += f"{'prepare':<{gauge + 6 + each + bool(each)}} "
     head += f"{'commit':<{gauge + 6 + each + bool(each)}} executed"
     rows = [row(span(head, "head"))]
     for sequence, committee in zip(shown, committees, strict=True):
@@ -85,8 +86,9 @@ def chain(scene: Scene, _width: int, height: int) -> list[Row]:
     model = scene.model
     blocks = list(model.blocks)[-1:-height:-1]
     times = scene.stamps([block.at_us for block in blocks], 1 if scene.info.clock.is_real else 2)
-    at = ("at" if scene.info.clock.is_real else "at s").rjust(max(map(len, times), default=8))
-    rows = [row(span(f" height {at} view hash     txs refused executed", "head"))]
+    at = scene.info.say("at view" if scene.info.clock.is_real else "at s view")
+    at = at.rjust(max(map(len, times), default=8) + 5)
+    rows = [row(span(f" height {at} hash     txs refused executed", "head"))]
     for block, time in zip(blocks, times, strict=True):
         executed = model.among(model.history.epochs.at(block.height), block.executed)
         rows.append(_block(block, time, executed))
@@ -110,7 +112,7 @@ def views(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws each view change with its cause, newest first."""
     changes = scene.model.view_changes
     if not changes:
-        since = "" if scene.info.protocol.opaque else ": view 0 since the start"
+        since = "" if scene.info.protocol.opaque else scene.info.say(": view 0 since the start")
         return [row(span(f" none{since}", "dim"))]
     return [one for change in reversed(changes[-height:]) for one in _view(scene, change, width)]
 
@@ -122,6 +124,7 @@ def _view(scene: Scene, change: ViewChange, width: int) -> list[Row]:
     where = f"{entered}/{n} entered" if entered else f"{callers}/{n} want it"
     where = "elected" if change.is_election else where
     clock = scene.info.clock
-    head = f" ⟳ {clock.at(change.started_us):>9} to view {change.view} ({change.primary}), {where}"
+    view = scene.info.say("view {}", change.view)
+    head = f" ⟳ {clock.at(change.started_us):>9} to {view} ({change.primary}), {where}"
     why = f"     why: {causes(scene.model.history, change, clock, past=True)}"
     return [row(span(head, "" if entered else "warn")), row(span(cells(why, width), "dim"))]

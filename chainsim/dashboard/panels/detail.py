@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from chainsim.dashboard.facts import RunInfo
 from chainsim.dashboard.rows import Row, cells, heading, row, span
 from chainsim.dashboard.wording import with_names
 from chainsim.simulation.host import Host
 from chainsim.simulation.world import World
+from chainsim.text.names import shown_node
 from chainsim.text.quantities import seconds
 from nodes.validator import Validator
 
 
-def detail(world: World, id_: str, width: int, height: int) -> list[Row]:
+def detail(world: World, info: RunInfo, id_: str, width: int, height: int) -> list[Row]:
     """Draws a validator's internal state; its log and blocks fill the remaining ``height``."""
     host = world.network.hosts[id_]
     rows = [heading(f"{id_}, {host.role} in {host.city}", width)]
@@ -32,7 +34,7 @@ def detail(world: World, id_: str, width: int, height: int) -> list[Row]:
     rows += _timers(world, host)
     rows += _mempool(node, width)
     rows += _replica(node, height - len(rows) - 3)
-    rows += _chain(node, height - len(rows))
+    rows += _chain(node, info, height - len(rows))
     return rows
 
 
@@ -53,7 +55,8 @@ def _timers(world: World, host: Host) -> Iterator[Row]:
     armed = {event_id: key for key, event_id in host.timers.ids.items()}
     due = sorted((at, armed[id_]) for at, _, id_, _, _ in world.scheduler.heap if id_ in armed)
     words = [
-        f"{with_names(':'.join(key))} in {seconds(max(0, at - world.now_us))}" for at, key in due
+        f"{':'.join(map(shown_node, key))} in {seconds(max(0, at - world.now_us))}"
+        for at, key in due
     ]
     if world.skipper.is_suspended:
         words.append("idle time is being skipped")
@@ -64,10 +67,12 @@ def _timers(world: World, host: Host) -> Iterator[Row]:
 
 def _mempool(node: Validator, width: int) -> Iterator[Row]:
     pool = node.mempool
-    oldest = ", ".join(f"{client} {number}" for client, number in list(pool.oldest().items())[:8])
+    oldest = ", ".join(
+        f"{shown_node(client)} {number}" for client, number in list(pool.oldest().items())[:8]
+    )
     words = f"{pool.waiting:,} requests pending, {len(pool):,} not yet proposed"
     words += f"; oldest: {oldest}" if oldest else ""
-    yield row(span(" mempool   ", "head"), cells(with_names(words), width - 12))
+    yield row(span(" mempool   ", "head"), cells(words, width - 12))
 
 
 def _replica(node: Validator, max_rows: int) -> Iterator[Row]:
@@ -75,7 +80,7 @@ def _replica(node: Validator, max_rows: int) -> Iterator[Row]:
         yield row(span(f" {label:<9} " if words else label, "head"), words) if label else row(words)
 
 
-def _chain(node: Validator, max_rows: int) -> Iterator[Row]:
+def _chain(node: Validator, info: RunInfo, max_rows: int) -> Iterator[Row]:
     if max_rows < 2:
         return
     yield row(span(" blocks    ", "head"), f"{len(node.chain)} in the store; the last:")
@@ -84,6 +89,7 @@ def _chain(node: Validator, max_rows: int) -> Iterator[Row]:
         signers = ", ".join(vote.sender for vote in block.certificate.votes)
         yield row(
             f" {header.height:>5} {header.hash[:4].hex()} state {header.state_root[:4].hex()} ",
-            f"{len(block.batch.requests):>3} txs, view {block.certificate.view}, COMMITs of ",
+            f"{len(block.batch.requests):>3} txs, ",
+            info.say("view {}, COMMITs of ", block.certificate.view),
             span(signers, "dim"),
         )

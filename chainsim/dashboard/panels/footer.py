@@ -28,7 +28,7 @@ HINTS = (
 )
 MARKET_LACKS = ("b", "enter", "/")
 REPLAY_LACKS = ("c", "i", "b", "f", "u")
-REAL_LACKS = (" ", "space", "+-", "n/p", *".>+-gnpkub")
+REAL_LACKS = ("space", "+-", "n/p", *".>+-gnpkub")
 """Keys and hints unavailable with real processes, because they pause or rewind the run."""
 
 
@@ -73,9 +73,9 @@ def help_rows(
     named: dict[str, list[str]] = {}
     for key, what in keys:
         if _applies(key, protocol):
-            named.setdefault(what, []).append("space" if key == " " else key)
+            named.setdefault(what, []).append(key)
     say = protocol.say
-    parts = [_item(f"{' '.join(same):>11} ", say(what), width) for what, same in named.items()]
+    parts = [_item(f"{' '.join(same):>11} ", what, width) for what, same in named.items()]
     legend = [_item("  ", say(text), width) for text in (*MARKS, _votes(protocol), *LEGEND)]
     parts += [[heading("Legend", width), *legend[0]], *legend[1:]]
     return _paged("Keys (? or Escape goes back)", parts, width, height, page)

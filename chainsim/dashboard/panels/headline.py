@@ -7,7 +7,7 @@ from collections.abc import Collection, Sequence
 from itertools import pairwise
 from typing import Final
 
-from chainsim.dashboard.blockers import LABEL, blocker_lines, fitted
+from chainsim.dashboard.blockers import LABEL, Group, blocker_lines, fitted
 from chainsim.dashboard.market import wording as market_wording
 from chainsim.dashboard.probe import NodeProbe
 from chainsim.dashboard.readings import SERVICE, Reading
@@ -57,7 +57,7 @@ def header(scene: Scene, width: int, _height: int) -> list[Row]:
         f" {what}{scene.info.scenario}",
         *((time, state) if scene.shows_market else (state, time)),
         f"height {scene.model.height}",
-        scene.info.protocol.say(f"view {scene.view}"),
+        scene.info.say("view {}", scene.view),
         f"stops at: {scene.breakpoint}" if scene.breakpoint else "",
         f"ledger day {day}" if day and day != scene.today else "",
         f"until {clock.at(end_us)}" if clock.is_real else "",
@@ -137,22 +137,23 @@ def _leading(scene: Scene) -> Row:
         failed = history.failed_elections(history.leads[-1].at_us, scene.now_us)
         state = span(f"⟳ electing a leader for term {scene.view}", "warn")
         count = f"; {plural(failed, 'election')} failed" if failed else ""
-        return _answer(scene.info.protocol.say("VIEWS"), "alarm", state, count)
+        return _answer(scene.info.say("VIEWS"), "alarm", state, count)
     primary = next((node for node in scene.probe.nodes if node.id == scene.primary), None)
     wrong = _faults(scene, primary)
-    words = f" leads view {scene.view}; height {scene.model.height + 1} is next"
+    words = scene.info.say(" leads view {}; height {} is next", scene.view, scene.model.height + 1)
     if wrong:
-        words = f" of view {scene.view} is {' '.join(wrong)}: {next(iter(wrong.values()))}"
+        effect = scene.info.say(next(iter(wrong.values())))
+        words = scene.info.say(" of view {} is {}: {}", scene.view, " ".join(wrong), effect)
     style = "warn" if wrong else "calm"
     spans: list[str | tuple[str, str]] = [span(f"★ {scene.primary}", "primary"), words]
     ahead = [node for node in scene.changing if node.view > scene.view]
     if ahead:
-        names = ", ".join(f"{node.id} (view {node.view})" for node in ahead)
-        spans.append(span(f"; a higher view is wanted only by {names}", "dim"))
+        names = ", ".join(scene.info.say("{} (view {})", node.id, node.view) for node in ahead)
+        spans.append(span(scene.info.say("; a higher view is wanted only by {}", names), "dim"))
     else:
         since = _since(scene)
         spans.append(span(f"; {since}" if since else "", "dim"))
-    return _answer(scene.info.protocol.say("PRIMARY"), style, *spans)
+    return _answer(scene.info.say("PRIMARY"), style, *spans)
 
 
 def _since(scene: Scene) -> str:
@@ -164,7 +165,9 @@ def _since(scene: Scene) -> str:
     if change is None:
         return f"new committee since {clock.at(model.history.entered[epoch])}" if epoch else ""
     if change.entered_us is None:
-        return f"a change to view {change.view} began at {clock.at(change.started_us)}"
+        return scene.info.say(
+            "a change to view {} began at {}", change.view, clock.at(change.started_us)
+        )
     since = f"since {clock.at(change.entered_us)}"
     found = why(model.history, change, clock)
     if found is None:
@@ -178,11 +181,11 @@ def _view_change(scene: Scene) -> Row:
     key = (committee.epoch, wanted)
     changes = reversed(scene.model.view_changes)
     change = next((c for c in changes if (c.committee.epoch, c.view) == key), None)
-    words = f"⟳ changing to view {wanted}: "
+    words = scene.info.say("⟳ changing to view {}: ", wanted)
     count = f". {calling} want it, {committee.quorum} needed"
     count += f"; {scene.model.history.leader(committee, wanted)} would lead"
     reason = causes(scene.model.history, change, scene.info.clock) if change else "no cause given"
-    return _answer("VIEWS", "alarm", span(words, "warn"), reason, count)
+    return _answer(scene.info.say("VIEWS"), "alarm", span(words, "warn"), reason, count)
 
 
 def _shortfall(scene: Scene) -> str:
@@ -266,7 +269,7 @@ def _out(scene: Scene, width: int) -> Row:
     if not found:
         nodes = "validators" if scene.shows_market else "nodes"  # a party may still be down
         return _answer("OUT", "calm", f"none: all {nodes} are up and connected")
-    groups = [(ids, f" {what}; ") for what, ids in found.items()]
+    groups = [Group(ids, f" {what}") for what, ids in found.items()]
     return _answer("OUT", "warn", *fitted("", groups, width - LABEL - 2, 1))
 
 
@@ -377,12 +380,12 @@ def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str, str]:
         mark = "!" if bad else "≠" if node.id in scene.cut_off else "‖"
         return mark, labels, "bad" if bad else "fault"
     if not node.active and node.epoch == scene.committee.epoch and node.view > scene.view:
-        return "⟳", "changing view", "warn"
+        return "⟳", scene.info.say("changing view"), "warn"
     if node.id not in scene.committee:  # observers sync only at checkpoints, so lag is normal
         return "·", "observer", "dim"
     behind = scene.model.height - node.executed
     if behind > 2:
         return "↑", f"behind {behind}", "warn"
     if node.id == scene.primary:
-        return "★", "primary", "primary"
-    return "·", "backup", "ok"
+        return "★", scene.info.say("primary"), "primary"
+    return "·", scene.info.say("backup"), "ok"

@@ -31,7 +31,7 @@ def validators(scene: Scene, width: int, height: int) -> list[Row]:
     head = f"   {'node':<{name}} {'role':<{role}} "
     if wide:
         head += f"{'city':<10} "
-    head += f"{'state':<15} {scene.info.protocol.say('view'):>5} {'phase':<13} height  cpu disk"
+    head += f"{'state':<15} {scene.info.say('view'):>5} {'phase':<13} height  cpu disk"
     rows = [row(span(head, "head"))]
     for place in range(first, min(first + visible, len(nodes))):
         rows.append(_validator(scene, place, name, role, wide=wide))
@@ -56,7 +56,7 @@ def _validator(scene: Scene, place: int, name: int, role: int, *, wide: bool) ->
     if not node.up:
         return row(*text)
     event, number = scene.model.phase[node.id]
-    phase = f"{PHASES.get(event, event)} {number}" if event else ""
+    phase = f"{scene.info.protocol.say(PHASES.get(event, event))} {number}" if event else ""
     text.append(span(f" {node.view:>4} {cells(phase, 13)} {node.executed:>6}"))
     text.append(span(f" {_load(node.cpu_queue)}", "warn" if node.cpu_queue > 20 else ""))
     text.append(span(f" {_load(node.disk_queue)}", "warn" if node.disk_queue > 20 else ""))

@@ -47,6 +47,46 @@ for = "1s"
 safety = "holds"
 """
 
+EVENING = """
+schema = 3
+name = "evening"
+duration = 2027-03-01T23:59:00
+calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00", extension = "3h" }
+consensus.signatures = "fast"
+network.latency = { kind = "constant", value = "5ms" }
+validators = 4
+faults = [{ kind = "crash", node = "ash", at = 2027-03-01T16:00:00, for = "2h" }]
+
+[genesis]
+include = "none"
+currencies = ["EUR"]
+parties = [
+  { id = "cb", role = "central-bank" },
+  { id = "ash", name = "Primary Dealer One", role = "bank" },
+  { id = "oak", name = "Sea View Bank", role = "bank" },
+]
+accounts = [
+  { id = "ash/cash", owner = "ash", balance = ["900.00 EUR"] },
+  { id = "oak/cash", owner = "oak" },
+]
+
+[[workload]]
+kind = "days"
+
+[[workload]]
+kind = "script"
+"""
+"""A real day without its payments. Their payer is down from 16:00 to 18:00, across the close."""
+
+PAYMENT = """
+[[workload.steps]]
+at = 2027-03-01T{}:00
+from = "ash"
+tx = "PAYMENT_QUEUE"
+body = {{ source = "ash/cash", target = "oak/cash", amount = "{}.00 EUR" }}
+"""
+"""A step for ``EVENING``, with gaps for its time and its amount."""
+
 EVER_NS = 10**18
 HOUR_US = 3_600_000_000
 

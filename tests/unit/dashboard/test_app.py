@@ -63,7 +63,7 @@ def app_again(app: App) -> App:
 @pytest.mark.slow
 def test_keys_pressed_during_a_seek_are_handled_after_it() -> None:
     app = app_at(2_500_000)
-    app.press(" ")
+    app.press("space")
     for key in (*"bg", ">", ".", "k", *"height 12", "enter"):
         app.press(key)
     # Making v0 Byzantine re-executes the run; the other keys are queued.

@@ -87,7 +87,7 @@ def test_figures_of_a_large_run_refresh_rarely_but_are_exact_when_paused(
         read_us.append(app.scene().reading.requests.end_us)
     assert read_us == [500_000] * 5 + [1_000_000] * 3
     assert label(screen(app, 80, 24), "FINALITY").startswith("at 1 s: p50 ")
-    app.press(" ")
+    app.press("space")
     assert app.scene().reading.requests.end_us == 1_200_000
     assert app.scene().reading is app.scene().reading
     app.run.go_to(300_000)

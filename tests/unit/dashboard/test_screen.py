@@ -67,7 +67,7 @@ def test_text_is_padded_truncated_and_wrapped_by_cell_width() -> None:
     ("data", "keys"),
     [
         (b"q", ["q"]),
-        (b" +-", [" ", "+", "-"]),
+        (b" +-", ["space", "+", "-"]),
         (b"\x1b[A\x1b[B\x1bOC", ["up", "down", "right"]),
         (b"\x1b[5~\x1b[6~", ["page-up", "page-down"]),
         (b"\r\x7f\x03\x1a", ["enter", "backspace", "ctrl-c", "ctrl-z"]),
