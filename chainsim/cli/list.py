@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import textwrap
+from typing import TYPE_CHECKING, Final
 
 import rich_click as click
 
@@ -11,7 +12,37 @@ from chainsim.exit_codes import Refused
 from scenarios.errors import did_you_mean
 
 if TYPE_CHECKING:
+    from rich.console import Console
+
     from scenarios.schema import Scenario
+
+_START: Final = "Start here"
+_STARTERS: Final = {
+    "quick": "A first look: four validators and no faults",
+    "sovereign-day": "A bond is auctioned and traded while things go wrong",
+    "sovereign-week": "A market's week in real days, for a stress test",
+    "primary-crash": "The leader crashes, and another validator takes over",
+    "explore-protocol": "The base for testing your own consensus protocol",
+}
+"""The scenarios for a newcomer, each with a purpose that fits beside it in 80 columns."""
+
+_SUBJECTS: Final = (
+    ("Markets: issues, coupons and payments", "domain", ()),
+    ("Markets: licences and court orders", "domain", ("compliance", "freeze", "licence")),
+    ("Markets: dishonest validators and clients", "domain", ("byzantine", "client")),
+    ("Consensus: crashes, disks and recovery", "consensus", ()),
+    ("Consensus: networks and clocks", "consensus", ("network", "partition", "clock")),
+    ("Consensus: Byzantine validators", "consensus", ("byzantine",)),
+    ("Consensus: changes of validators and keys", "consensus", ("membership",)),
+    ("Attacks on performance", "performance", ()),
+    ("Controls: more faults than the protocol tolerates", "control", ()),
+    ("Bases for chainsim explore", "explore", ()),
+)
+"""A heading, the tag that it requires, and further tags of which it requires one.
+
+Later rows are more specific, so a scenario belongs to the last row that it matches.
+"""
+_OTHER: Final = "Other"
 
 
 def _sort_key(scenario: Scenario) -> tuple[int, str]:
@@ -19,6 +50,37 @@ def _sort_key(scenario: Scenario) -> tuple[int, str]:
     rank = [tag in scenario.tags for tag in ("first", "flagship", "domain", "consensus")]
     first = rank.index(True) if True in rank else len(rank)
     return (len(rank) if "explore" in scenario.tags else first), scenario.name
+
+
+def _subject(scenario: Scenario) -> str:
+    tags = set(scenario.tags)
+    for heading, required, alternatives in reversed(_SUBJECTS):
+        if required in tags and (not alternatives or tags.intersection(alternatives)):
+            return heading
+    return _OTHER
+
+
+def _grouped(scenarios: list[Scenario]) -> dict[str, dict[str, str]]:
+    """The description of each scenario by heading and name, in the order of display."""
+    names = {scenario.name for scenario in scenarios}
+    groups = {_START: {name: purpose for name, purpose in _STARTERS.items() if name in names}}
+    groups |= {heading: {} for heading, _, _ in _SUBJECTS}
+    for scenario in scenarios:
+        if scenario.name not in _STARTERS:
+            groups.setdefault(_subject(scenario), {})[scenario.name] = scenario.title
+    return {heading: rows for heading, rows in groups.items() if rows}
+
+
+def _print_group(console: Console, heading: str, descriptions: dict[str, str]) -> None:
+    """Prints one line for each scenario. Users type the names, so only descriptions are cut."""
+    console.print(heading, style="bold")
+    name_width = max(map(len, descriptions))
+    for name, description in descriptions.items():
+        line = f"  {name:{name_width}}  "
+        if len(line) < console.width:
+            line += textwrap.shorten(description, console.width - len(line), placeholder="…")
+        console.print(line.rstrip(), soft_wrap=True)
+    console.print()
 
 
 @click.command("list")
@@ -38,10 +100,9 @@ def command(tag: str | None, as_json: bool) -> None:
         rows = [{"name": s.name, "title": s.title, "tags": s.tags} for s in chosen]
         output.write_json(rows)
         return
-    from chainsim.terminal.layout import grid
-
-    table = grid("name", "title", "tags")
-    table.columns[0].style = "bold"
-    for scenario in chosen:
-        table.add_row(scenario.name, scenario.title, ", ".join(scenario.tags))
-    output.console().print(table)
+    console = output.console()
+    for heading, descriptions in _grouped(chosen).items():
+        _print_group(console, heading, descriptions)
+    if tag is None:
+        console.print(f"Tags for --tag: {', '.join(sorted(tags))}.\n", style="dim")
+    console.print("Run a scenario with `chainsim run NAME`, or read it with `chainsim show NAME`.")

@@ -1,0 +1,68 @@
+"""The text of ``chainsim list``."""
+
+from __future__ import annotations
+
+from functools import cache
+
+import pytest
+from msgspec.structs import replace
+
+from scenarios import loader
+from tests.unit.cli.conftest import Chainsim
+
+load_once = cache(loader.load)
+
+
+@pytest.fixture(autouse=True)
+def shared_library(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(loader, "load", load_once)
+
+
+def groups(text: str) -> dict[str, list[str]]:
+    """The first word of each indented line, by the heading above it."""
+    names: dict[str, list[str]] = {}
+    heading = ""
+    for line in text.splitlines():
+        if line.startswith(" "):
+            names.setdefault(heading, []).append(line.split()[0])
+        else:
+            heading = line
+    return names
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("width", [20, 33, 34, 80])
+def test_each_scenario_has_one_line_with_its_whole_name(chainsim: Chainsim, width: int) -> None:
+    text = chainsim("list", COLUMNS=str(width)).stdout
+    listed = [name for names in groups(text).values() for name in names]
+    assert sorted(listed) == list(loader.shipped())
+    for line in text.splitlines():
+        assert len(line) <= width or line.strip() in listed
+
+
+@pytest.mark.slow
+def test_five_uncut_starters_come_first_and_the_rest_have_a_subject(chainsim: Chainsim) -> None:
+    text = chainsim("list", COLUMNS="80").stdout
+    assert text.startswith("Start here\n  quick ")
+    assert "…" not in text.partition("\n\n")[0]
+    listed = groups(text)
+    assert len(listed["Start here"]) == 5
+    assert "Other" not in listed
+
+
+@pytest.mark.slow
+def test_a_tag_keeps_only_its_groups_and_a_wide_terminal_cuts_no_title(chainsim: Chainsim) -> None:
+    text = chainsim("list", "--tag", "evidence", COLUMNS="140").stdout
+    dishonest, controls = groups(text).values()
+    assert "evidence-on-record" in dishonest
+    assert "colluders-fork" in controls
+    assert loader.load("coalition-forks").title in text
+
+
+def test_a_scenario_without_a_subject_is_still_listed(
+    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    untagged = replace(loader.load("twins"), tags=())
+    monkeypatch.setattr(loader, "shipped", lambda: ["twins"])
+    monkeypatch.setattr(loader, "load", lambda _: untagged)
+    assert groups(chainsim("list").stdout) == {"Other": ["twins"]}
