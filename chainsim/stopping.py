@@ -58,7 +58,12 @@ def grace() -> AbstractContextManager[None]:
 def interruption() -> Iterator[Callable[[], object]]:
     """Yield a function that moves the deadline to the present, for the rest of the block."""
     with _set(_interrupted_s, inf):
-        yield lambda: _interrupted_s.set(_now_s())
+        yield interrupt
+
+
+def interrupt() -> None:
+    """Move the deadline to the present, until the enclosing ``interruption`` block ends."""
+    _interrupted_s.set(_now_s())
 
 
 def cancellable(is_cancelled: Callable[[], bool]) -> AbstractContextManager[None]:

@@ -165,15 +165,16 @@ def vary(
         name = loading.argument_for(scenario)
         start, is_seeded = f"chainsim run {shlex.quote(name)}", seed is not None or seeds > 1
         repeat = partial(variants.command, start, fixed, seeded=is_seeded)
-        ranking = Ranking(variants.figure, runs.rows)
+        ranking = Ranking(variants.figure, runs.rows, asks_screening=screen)
         return Variation(runs.rows, given, ranking, repeat if name else lambda _row: None)
 
-    with commands.temporary_permissions():
-        variants = Variants(
-            load, [(path, list(it)) for path, it in varied.items()], rank, reloads=not screen
-        )
+    def warn_of_size(variants: Variants) -> None:
         if not screen and (warning := variants.long_run_warning(seeds, jobs)):
-            read.append(warning)
+            warn_of([warning], stacklevel=5)
+
+    with commands.temporary_permissions():
+        texts = [(path, list(choices)) for path, choices in varied.items()]
+        variants = Variants(load, texts, rank, reloads=not screen, on_size=warn_of_size)
         warn_of(read)
         require_importable(variants.scenarios.values(), jobs)
         runs = (ScreenedRuns if screen else Runs)(variants, seeds)

@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.api.variants import Variants, market_settings
+from chainsim.api.variants import MINUTE_US, Variants, market_settings
 from chainsim.api.varying import Runs
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.screening.estimates import Undisturbed
@@ -28,6 +28,10 @@ CONFIRMED: Final = 3
 CONFIRMING: Final = (
     "All rows are screened. The scenario without faults and the worst rows now run in full, which "
     "may take as long again. Ctrl-C prints the ranking so far."
+)
+NEW_VALIDATORS: Final = (
+    "The ledger changes its validators during the run, which screening can't follow. "
+    "These outages run in full."
 )
 
 
@@ -59,7 +63,8 @@ class ScreenedRuns(Runs):
         try:
             with Forks[Row](jobs, report) as forks:
                 self.screen(forks)
-                self._say(CONFIRMING)
+                if self._unconfirmed():
+                    self._say(CONFIRMING)
                 while wanted := self._unconfirmed():
                     self._confirmations = self._confirmed() + len(wanted)
                     self._confirm(wanted, forks, report)
@@ -70,28 +75,37 @@ class ScreenedRuns(Runs):
         """Run every row on the market alone."""
         for indexes in self._by_baseline():
             with gc_disabled():
-                self._screen_market(indexes, forks)
+                is_screened = self._screen_market(indexes, forks)
+            if not is_screened:
+                self._say(NEW_VALIDATORS)
+                self._confirm(indexes, forks, checkpoint)
         forks.wait()
 
-    def _screen_market(self, indexes: Sequence[int], forks: Forks[Row]) -> None:
-        """Run the rows that differ only in their faults, each from the start of its first one."""
+    def _screen_market(self, indexes: Sequence[int], forks: Forks[Row]) -> bool:
+        """Run the rows that differ only in their faults, each from the start of its first one.
+        Return False if they can't be screened."""
         setup = build(undisturbed(self._tasks[indexes[0]][0]))
         probe = Probe(setup)
         pace = light_pace(setup, probe.health())
         baseline, market = Undisturbed(setup, pace), Market(setup, pace)
+        if baseline.changes_validators:
+            setup.discard()
+            return False
 
         def start_us(index: int) -> int:
             return min((fault.at or 0 for fault in self._tasks[index][0].faults), default=0)
 
         def screen(index: int, schedule: Schedule) -> Row:
             scenario, point = self._tasks[index]
-            return screened_row(point, scenario.seed, baseline.estimate(market, schedule))
+            halt_us = schedule.longest_halt_us(scenario.duration)
+            return screened_row(point, scenario.seed, baseline.estimate(market, schedule), halt_us)
 
         for index in sorted(indexes, key=start_us):
             market.run(start_us(index))
             schedule = probe.schedule(self._tasks[index][0].faults)
             forks.start(partial(screen, index, schedule), partial(self._keep, index))
         setup.discard()
+        return True
 
     def _confirm(
         self, indexes: Sequence[int], forks: Forks[Row], report: Callable[[object], None]
@@ -107,17 +121,24 @@ class ScreenedRuns(Runs):
         self._finished[index] = replace(row, estimate=screened.money) if screened else row
 
     def _confirmed(self) -> int:
-        return sum(not row.is_screened for row in self._finished.values())
+        return sum(row.estimate is not None for row in self._finished.values())
 
     def _unconfirmed(self) -> list[int]:
         """The screened rows that the outputs would lead with: in each asset, the worst ones, the
-        one in which most fails, and the worst under each setting of the market."""
+        one in which most fails, and the worst under each setting of the market. The longest halt
+        of the network decides the recovery objectives, however little money it costs."""
         ranking, worst = Ranking(self._figure, self.rows), list[Row]()
         for asset in ranking.assets:
             order = ranking.worst_seeds(asset)
             failed = [row.money.amount(asset, "value_failed") or 0 for row in order]
             worst += (*order[:CONFIRMED], order[failed.index(max(failed))])
             worst += {market_settings(row.point): row for row in reversed(order)}.values()
+        longest = max(ranking.orders[ranking.assets[0]], key=lambda row: row.halt_us)
+        # A full run's halt is a little shorter or longer than its estimate. Without a tolerance,
+        # the same halt would be confirmed at each of its starts.
+        known_us = max((row.halt_us for row in self.rows if not row.is_screened), default=0)
+        if longest.halt_us and (not self._confirmed() or longest.halt_us > known_us + MINUTE_US):
+            worst.append(longest)
         wanted = [row for row in worst if row.is_screened]
         groups = self._by_baseline()
         return [index for group in groups for index in group if self._finished[index] in wanted]

@@ -54,9 +54,13 @@ class Variants:
         rank: str | None = None,
         *,
         reloads: bool = True,
+        on_size: Callable[[Variants], None] = lambda _variants: None,
+        progress: Callable[[int, int], None] = lambda _done, _total: None,
     ) -> None:
         """``load`` applies overrides to the user's scenario. Unless it ``reloads``, it is not
-        called for a variant that only moves an outage. Raises ``Refused``."""
+        called for a variant that only moves an outage. Loading them all may take minutes, so
+        ``on_size`` is called once the points and the first scenario are known, and ``progress``
+        with the numbers of loaded and of all scenarios. Raises ``Refused``."""
         self.is_stress_test: Final = any(_has_range(*it) for it in varied)
         points = list(_points(load, varied)) if self.is_stress_test else grid(varied)
         first = self._first(load, points[0])
@@ -70,15 +74,17 @@ class Variants:
         if self._implied:
             first = load((*points[0], *self._implied))
         self.scenarios: Final = {points[0]: first}
+        self.points: Final = points
+        """The combinations in the user's order, in which one may occur twice."""
+        on_size(self)
         loaded = {} if reloads else {market_settings(points[0]): first}
         for point in points[1:]:
+            progress(len(self.scenarios), len(points))
             like = loaded.get(settings := market_settings(point))
             moved = like and with_moved_outages(like, [it for it in point if it not in settings])
             self.scenarios[point] = moved or load((*point, *self._implied))
             if not reloads:
                 loaded.setdefault(settings, self.scenarios[point])
-        self.points: Final = points
-        """The combinations in the user's order, in which one may occur twice."""
 
     def _first(self, load: Callable[[Point], Scenario], point: Point) -> Scenario:
         try:
@@ -108,7 +114,7 @@ class Variants:
             )
         return dict(ChainMap(*starmap(untried_starts, markets.values())))
 
-    def long_run_warning(self, seeds: int, jobs: int) -> str:
+    def long_run_warning(self, seeds: int, jobs: int, *, may_screen: bool = True) -> str:
         """A warning if the transactions of a stress test take long to run in full; else empty."""
         first, runs = self.scenarios[self.points[0]], len(self.points) * seeds
         count = len(plan_of(first)) if self.is_stress_test else 0
@@ -119,7 +125,7 @@ class Variants:
             f"{plural(runs, 'full run')} of {count:,} transactions may take "
             f"{long_duration(minutes * MINUTE_US)} or more"
         )
-        if self.figure not in IMPACT_FIGURES or obstacle_in(first):
+        if not may_screen or self.figure not in IMPACT_FIGURES or obstacle_in(first):
             return text
         return f"{text}; --screen (screen=True in Python) runs only the worst in full"
 

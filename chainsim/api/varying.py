@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from concurrent.futures import Executor, wait
+from concurrent.futures import BrokenExecutor, Executor, wait
 from itertools import chain
 from typing import Final
 
@@ -90,7 +90,7 @@ class Runs:
                     report()
                 self._finished[index] = future.result()
                 report()
-        except (Abandoned, KeyboardInterrupt):
+        except (Abandoned, KeyboardInterrupt, BrokenExecutor):
             done = ((index, it) for index, it in futures.items() if it.done())
             self._finished.update((index, it.result()) for index, it in done if not it.exception())
             raise
@@ -129,7 +129,7 @@ def rank_cells(
     for cells_of_row, (_, asset, row) in zip(further, places, strict=True):
         for name in HARM if ranking.is_money else ():
             cells_of_row[f"rank_{name}"] = row.money.amount(asset, name)
-        if ranking.is_screened:
+        if ranking.asks_screening:
             cells_of_row["screening"] = "screened" if row.is_screened else "confirmed"
             estimate = (row.estimate or row.money).impact(asset)
             cells_of_row["screened_value"] = estimate.figure(ranking.figure)

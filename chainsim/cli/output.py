@@ -40,6 +40,15 @@ def discard(stream: TextIO) -> None:
     os.close(nothing)
 
 
+def leave_closed_terminal() -> None:
+    """Discards further output to a terminal that has hung up, so that files are still written."""
+    for stream in (sys.stdout, sys.stderr):
+        try:
+            os.write(stream.fileno(), b"")
+        except OSError:
+            discard(stream)
+
+
 @cache
 def _console_class() -> type[Console]:
     from rich.console import Console

@@ -9,13 +9,15 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, suppress
-from signal import SIGINT, SIGTERM, signal
+from concurrent.futures import BrokenExecutor
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from functools import partial
+from signal import SIG_IGN, SIGHUP, SIGINT, SIGTERM, Signals, getsignal, signal
 from typing import Final
 
 from chainsim import stopping, wall_clock
 from chainsim.cli import output
-from chainsim.exit_codes import Interrupted
+from chainsim.exit_codes import ExitCode, Interrupted
 from chainsim.runs.build import Simulation
 from chainsim.runs.forecast import Forecast
 from chainsim.simulation.status import Progress
@@ -107,6 +109,45 @@ def interruptible() -> Iterator[None]:
             yield
     except stopping.Abandoned:
         raise KeyboardInterrupt from None
+
+
+def until_stopped(work: Callable[[], None], jobs: int) -> int:
+    """Does work that keeps its partial results, until it ends, a signal asks it to stop, or it
+    loses one of its ``jobs`` workers. Returns the exit code for a stop, or else 0."""
+    stopped_by = SIGINT
+
+    def stop_like_ctrl_c(number: Signals) -> None:
+        nonlocal stopped_by
+        # A closing terminal sends SIGHUP twice, which must not count as a second Ctrl-C.
+        if not stopping.is_interrupted():
+            stopped_by = number
+            stopping.interrupt()
+
+    with interruptible(), ExitStack() as handlers:
+        for number in (SIGTERM, SIGHUP):
+            if getsignal(number) != SIG_IGN:  # nohup ignores SIGHUP
+                handlers.enter_context(_handling(number, partial(stop_like_ctrl_c, number)))
+        try:
+            work()
+        except stopping.Abandoned:
+            pass
+        except BrokenExecutor as error:
+            # A signal to the whole process group also ends the workers; that is no error.
+            if not stopping.is_interrupted():
+                output.note(_lost_worker(error, jobs))
+                return ExitCode.INTERNAL
+        else:
+            return ExitCode.OK
+    if stopped_by == SIGHUP:
+        output.leave_closed_terminal()
+    return 128 + stopped_by
+
+
+def _lost_worker(error: BrokenExecutor, jobs: int) -> str:
+    if type(error) is BrokenExecutor:  # a cluster gives its own reason
+        return f"Error: {error}"
+    remedy = "Lower --jobs." if jobs > 1 else "Free some memory, or use a smaller scenario."
+    return f"Error: a worker was killed, perhaps for lack of memory. {remedy}"
 
 
 def terminable() -> AbstractContextManager[None]:

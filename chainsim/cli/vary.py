@@ -6,7 +6,6 @@ import os
 import shlex
 from collections import Counter
 from collections.abc import Sequence
-from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -20,7 +19,7 @@ from chainsim.api.screening import ScreenedRuns
 from chainsim.api.variants import Variants, Varied
 from chainsim.api.varying import Runs, rank_cells
 from chainsim.cli import options, output, variation_export
-from chainsim.cli.progress import interruptible
+from chainsim.cli.progress import interruptible, until_stopped
 from chainsim.cli.ranking_table import ranking_view
 from chainsim.cli.report import needs_extra
 from chainsim.cli.scenario_argument import load
@@ -42,13 +41,15 @@ from chainsim.planning.ranges import START_PATH, is_range
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row
 from chainsim.results.story.settings import Settings
-from chainsim.stopping import Abandoned
 from chainsim.terminal import layout
 from scenarios.notation import written
 from scenarios.schema import Scenario
 
 RANGE: Final = ".."
 PAGE: Final = ".html"
+MANY_RUNS: Final = 100
+"""The size from which a test says how many runs it has."""
+STRICT_IN_FULL: Final = "--strict runs every row in full, because screening checks nothing."
 
 
 class Request(msgspec.Struct, frozen=True, kw_only=True):
@@ -71,7 +72,7 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
     screen: bool = False
 
 
-def command(request: Request, suites: list[junit.Suite]) -> ExitCode:
+def command(request: Request, suites: list[junit.Suite]) -> int:
     """Runs a scenario with each ``--vary`` value and prints the results, which it also adds
     to ``suites``. Raises ``Refused``."""
     varied = [_split(text) for text in request.vary]
@@ -110,22 +111,39 @@ def _is_searched(path: str, values: str) -> bool:
     return any(RANGE in it and not is_range(path, it) for it in _values(values))
 
 
-def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Suite]) -> ExitCode:
-    """Runs each combination of values with every seed, after validating them all. After Ctrl-C,
-    it prints the runs that are finished."""
-    variants = Variants(
-        partial(_load, request, None), varied, request.rank, reloads=not request.screen
-    )
-    make_runs = partial(ScreenedRuns, say=output.note) if request.screen else Runs
+def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Suite]) -> int:
+    """Runs each combination of values with every seed, after validating them all. If it is
+    stopped, it prints the runs that are finished."""
+    screens = request.screen and not request.strict
+    if request.screen and request.strict:
+        output.note(STRICT_IN_FULL)
+
+    def announce(variants: Variants) -> None:
+        if (count := len(variants.points) * request.seeds) >= MANY_RUNS:
+            output.note(f"This test has {count:,} runs.")
+        warning = variants.long_run_warning(request.seeds, jobs, may_screen=not request.strict)
+        if warning and not screens:
+            output.note(f"warning: {warning}")
+
+    with watching("scenarios prepared") as show:
+        variants = Variants(
+            partial(_load, request, None),
+            varied,
+            request.rank,
+            reloads=not screens,
+            on_size=announce,
+            progress=show,
+        )
+    make_runs = partial(ScreenedRuns, say=output.note) if screens else Runs
     runs = make_runs(variants, request.seeds)
-    if not request.screen and (warning := variants.long_run_warning(request.seeds, jobs)):
-        output.note(f"warning: {warning}")
-    with interruptible(), suppress(Abandoned), watching("runs") as show:
-        runs.run(jobs, show)
-    if not (rows := runs.rows):
-        raise KeyboardInterrupt
+    with watching("runs") as show:
+        stop_code = until_stopped(partial(runs.run, jobs, show), jobs)
+    rows = runs.rows
     is_interrupted = not runs.is_complete
     suites.append(junit.of_rows(request.scenario, rows, runs.total, is_interrupted=is_interrupted))
+    if not rows:
+        output.note("Interrupted.")
+        return stop_code
     if variants.figure is None:
         _print_in_order(request, rows, None, is_interrupted=is_interrupted)
     else:
@@ -134,6 +152,7 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
             rows,
             variants.fixed_faults,
             is_complete=not is_interrupted,
+            asks_screening=request.screen,
             untried=variants.untried,
             settings=Settings(written(variants.scenarios[rows[0].point])),
         )
@@ -144,7 +163,7 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
         output.note(f"Interrupted: only {len(rows):,} of {runs.total:,} runs are included.")
     elif is_interrupted:
         output.note("Interrupted: full runs have not confirmed the worst rows.")
-    return decisive((*codes, ExitCode.INTERRUPTED if is_interrupted else ExitCode.OK))
+    return stop_code if is_interrupted else decisive(codes)
 
 
 def _print_in_order(

@@ -41,6 +41,7 @@ class Ranking:
         fixed_faults: int = 0,
         *,
         is_complete: bool = True,
+        asks_screening: bool = False,
         settings: Settings | None = None,
         untried: Mapping[Gap, datetime] | None = None,
     ) -> None:
@@ -55,6 +56,8 @@ class Ranking:
         """The costly starts that none of the runs has."""
         self.node_label: Callable[[str], str] = shown_node
         self.is_screened: Final = any(it.is_screened or it.estimate is not None for it in rows)
+        self.asks_screening: Final = asks_screening or self.is_screened
+        """Whether exports say how each row ran, even if all had to run in full."""
         self.fixed_faults: Final = fixed_faults
         """The number of faults that all runs have besides the varied ones."""
         self.is_money: Final = figure in IMPACT_FIGURES

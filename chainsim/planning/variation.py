@@ -90,6 +90,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """What was due and what became of it; ``verdict`` covers only checks and expectations."""
     estimate: Money | None = None
     """The result of the market alone, if this full run confirms a screened one."""
+    halt_us: int = 0
+    """The longest time for which the network served no one; an estimate in a screened run."""
 
     @property
     def is_screened(self) -> bool:
@@ -187,6 +189,7 @@ def measure(
     figures, outcome = result.measures.figures, outcome_of(result)
     metrics = result.metrics | (searched.rates(result.measures.tables) if searched else {})
     inner = list(product(meter.work, meter.work))
+    halt = result.measures.tables.service.of_network.longest_outage()
     row = Row(
         point=point,
         seed=scenario.seed,
@@ -210,12 +213,13 @@ def measure(
         undecided=outcome.undecided,
         at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
         money=money_of(result),
+        halt_us=halt.length_us if halt else 0,
     )
     simulation.discard()
     return row
 
 
-def screened_row(point: Point, seed: int, money: Money) -> Row:
+def screened_row(point: Point, seed: int, money: Money, halt_us: int = 0) -> Row:
     """The row of a run of the market alone."""
     return Row(
         point=point,
@@ -228,6 +232,7 @@ def screened_row(point: Point, seed: int, money: Money) -> Row:
         sent_per_hour=None,
         final_per_hour=None,
         money=money,
+        halt_us=halt_us,
     )
 
 

@@ -4,6 +4,7 @@ import csv
 import io
 import os
 import signal
+from concurrent.futures import BrokenExecutor
 from xml.etree import ElementTree
 
 import pytest
@@ -225,10 +226,95 @@ def test_a_long_stress_test_suggests_screening():
 
 @pytest.mark.parametrize(
     ("task", "error"),
-    [(lambda: 1 / 0, ZeroDivisionError), (lambda: os.kill(os.getpid(), signal.SIGKILL), Refused)],
+    [
+        (lambda: 1 / 0, ZeroDivisionError),
+        (lambda: os.kill(os.getpid(), signal.SIGKILL), BrokenExecutor),
+    ],
 )
 def test_the_failure_of_a_child_is_raised_in_its_parent(task, error):
     with Forks(1, lambda: None) as forks:
         forks.start(task, print)
         with pytest.raises(error):
             forks.wait()
+
+
+def run_screened(tmp_path, capsys, *options, text=DAY):
+    """The exit code, the rows and the notes of a screened test of every party and of North."""
+    (path := tmp_path / "day.toml").write_text(text)
+    targets = "--vary", "faults[0].node=every:party,city:north"
+    with pytest.raises(SystemExit) as end:
+        main(("run", str(path), *targets, "--screen", "--csv", "--jobs", "1", *options))
+    printed = capsys.readouterr()
+    return end.value.code, list(csv.DictReader(io.StringIO(printed.out))), printed.err
+
+
+@pytest.mark.slow
+def test_the_longest_halt_runs_in_full_once_although_it_costs_nothing():
+    starts = ["2027-03-01T12:30:00", "2027-03-01T13:00:00"]
+    varied = AT_THE_CLOSE | {"faults[0].at": starts}
+    rows = vary(DAY, varied, {"faults[0].for": "3h"}, screen=True).rows
+    halts = [row for row in rows if row.halt_us]
+    assert [round(row.halt_us / MINUTE_US) for row in halts] == [180, 180]
+    assert sorted(row.is_screened for row in halts) == [False, True]
+
+
+@pytest.mark.slow
+def test_a_strict_gate_fails_for_a_row_that_screening_would_not_confirm(tmp_path, capsys):
+    bound = 'expect.metric=[{name="longest_wait",op="<=",value="1m"}]'
+    code, rows, notes = run_screened(tmp_path, capsys, "--strict", "--set", bound)
+    assert code == 1
+    assert {row["screening"] for row in rows} == {"confirmed"}
+    assert "--strict runs every row in full" in notes
+
+
+@pytest.mark.slow
+def test_a_ledger_that_changes_its_validators_runs_every_row_in_full(tmp_path, capsys):
+    six = '{ id = "v4", city = "east" }, { id = "v5", city = "hill" }, { id = "v2",'
+    removal = """[[workload.steps]]
+at = 2027-03-01T09:05:00
+from = "v0"
+tx = "VALIDATOR_UPDATE"
+cosigners = ["v1", "v2", "v3", "v4"]
+body = { change = "remove", validator = "v5" }
+"""
+    text = DAY.replace('{ id = "v2",', six) + removal
+    late = "--set", "faults[0].at=2027-03-01T16:30:00"
+    _, rows, notes = run_screened(tmp_path, capsys, *late, text=text)
+    assert (rows[0]["faults[0].node"], rows[0]["rank_value"]) == ("city:north", "17100")
+    assert {row["screening"] for row in rows} == {"confirmed"}
+    assert "changes its validators" in notes
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("victim", "number", "expected"),
+    [
+        (os.getpid, signal.SIGKILL, 70),
+        (os.getpid, signal.SIGTERM, 70),
+        (os.getppid, signal.SIGTERM, 143),
+        (os.getppid, signal.SIGHUP, 129),
+    ],
+)
+def test_a_killed_worker_or_a_signal_keeps_the_finished_rows(
+    tmp_path, capsys, monkeypatch, victim, number, expected
+):
+    def full_run_in_a_child(*_arguments):
+        os.kill(victim(), number)
+        signal.pause()
+
+    monkeypatch.setattr("chainsim.api.screening.measure", full_run_in_a_child)
+    before = signal.signal(signal.SIGHUP, signal.SIG_DFL)  # the suite may run under nohup
+    code, rows, notes = run_screened(tmp_path, capsys)
+    signal.signal(signal.SIGHUP, before)
+    assert (code, len(rows)) == (expected, 5)
+    assert "--jobs" not in notes
+
+
+def test_the_size_of_a_test_is_known_before_its_scenarios_are_loaded():
+    sizes = []
+    Variants(
+        lambda point: load(DAY, point),
+        [("faults[0].at", ["every:2h"])],
+        on_size=lambda variants: sizes.append((len(variants.points), len(variants.scenarios))),
+    )
+    assert sizes == [(4, 1)]

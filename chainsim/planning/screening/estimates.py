@@ -51,12 +51,15 @@ class Undisturbed:
         self._setup: Final = setup
         self._landmarks: Final[list[_Landmark]] = []
         market, stride = Market(setup, pace), len(setup.plan) // LANDMARKS + 1
+        validators = market.ledger.configuration
         for at_us in sorted({0, *(step.at_us for step in setup.plan[::stride])}):
             checkpoint()
             market.run(at_us)
             peaks = market.settlements.liquidity.peaks = {}
             self._landmarks.append(_Landmark(at_us, _state(market), peaks))
         market.run()
+        self.changes_validators: Final = market.ledger.configuration != validators
+        """If so, the probe's network, which has the validators of genesis, is the wrong one."""
         self._table: Final = replace(market.tables()[1], liquidity=self._peaks_from(0, {}))
         self._unchanged: Final = Join(self._table, self._table, None).table.rows
 

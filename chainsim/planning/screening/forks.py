@@ -11,10 +11,10 @@ import signal
 import traceback
 import warnings
 from collections.abc import Callable
+from concurrent.futures.process import BrokenProcessPool
 from multiprocessing.connection import Connection, Pipe, wait
 from typing import Any, Final, Generic, NoReturn, Self, TypeVar
 
-from chainsim.exit_codes import Refused
 from chainsim.stopping import POLL_S, sigint_blocked
 
 T = TypeVar("T")
@@ -66,6 +66,10 @@ class Forks(Generic[T]):
 def _serve(task: Callable[[], object], writer: Connection) -> NoReturn:
     """Send the task's result or exception, and exit without the parent's handlers and buffers."""
     try:
+        # The parent's handlers would take a signal to this child for one to the whole command.
+        for number in (signal.SIGTERM, signal.SIGHUP):
+            if callable(signal.getsignal(number)):
+                signal.signal(number, signal.SIG_DFL)
         writer.send(task())
     except BaseException as error:
         error.add_note(traceback.format_exc())
@@ -77,8 +81,8 @@ def _serve(task: Callable[[], object], writer: Connection) -> NoReturn:
 def _result(reader: Connection) -> Any:
     try:
         result = reader.recv()
-    except EOFError:
-        raise Refused("a worker was killed, perhaps for lack of memory: lower --jobs") from None
+    except (EOFError, OSError):  # killed before or while it sent its result
+        raise BrokenProcessPool("a worker was killed") from None
     if isinstance(result, BaseException):
         raise result
     return result

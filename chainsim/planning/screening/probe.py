@@ -119,7 +119,12 @@ class Probe:
         requests, conditions = self._run(faults, sorted(times_us), duration_us)
         conditions = [change for change in conditions if change.at_us >= edges_us[0]]
         paces = filter(None, (self._pace(edge_us, requests.rows) for edge_us in paced_us))
+        halts = Spans(
+            (outage.from_us, outage.until_us if outage.is_over else NEVER_US)
+            for outage in requests.service.of_network.outages()
+        )
         return Schedule(
+            halts=halts.between(edges_us[0], NEVER_US),
             changes=[*conditions, *paces],
             unserved=self._unserved(requests, conditions, starts_us),
             away={

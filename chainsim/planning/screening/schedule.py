@@ -32,6 +32,13 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True):
     """The times at which no request of a client can be executed."""
     away: Mapping[NodeId, Spans] = {}
     """The times at which clients and validators are down or cut off."""
+    halts: Spans = Spans()
+    """The times at which the network serves no one."""
+
+    def longest_halt_us(self, duration_us: int) -> int:
+        """The length of the longest halt within a run of this duration."""
+        halts = self.halts.between(0, duration_us)
+        return max((until_us - from_us for from_us, until_us in halts), default=0)
 
     @property
     def end_us(self) -> int:
@@ -49,14 +56,12 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True):
     def moved(self, move: Callable[[int], int]) -> Schedule:
         """The schedule with ``move``, an increasing function, applied to all its times."""
 
-        def of_nodes(times: Mapping[NodeId, Spans]) -> dict[NodeId, Spans]:
-            return {
-                node: Spans((move(from_us), move(until_us)) for from_us, until_us in spans)
-                for node, spans in times.items()
-            }
+        def moved(spans: Spans) -> Spans:
+            return Spans((move(from_us), move(until_us)) for from_us, until_us in spans)
 
         return Schedule(
             changes=[replace(change, at_us=move(change.at_us)) for change in self.changes],
-            unserved=of_nodes(self.unserved),
-            away=of_nodes(self.away),
+            unserved={client: moved(spans) for client, spans in self.unserved.items()},
+            away={node: moved(spans) for node, spans in self.away.items()},
+            halts=moved(self.halts),
         )
