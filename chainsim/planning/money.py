@@ -10,7 +10,15 @@ import msgspec
 from chainsim.results import verdict
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Obligations
-from chainsim.results.money.summary.values import Column, Impact, Line, Settlements, Sum
+from chainsim.results.money.summary.values import (
+    Column,
+    HoldUp,
+    Impact,
+    Line,
+    Settlements,
+    Sum,
+    TotalHarm,
+)
 from chainsim.results.outcome import Concern, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.story.facts import Story, story_of
@@ -68,12 +76,25 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """The number of payments and trades that the ledger refused because its queue was full."""
     story: Story | msgspec.UnsetType = msgspec.UNSET
     """The story of a full run with faults, for a stress test's page; JSON leaves it out."""
+    total_harm: tuple[TotalHarm, ...] = ()
+    """The run's harm from any cause, the home currency first."""
+    baseline_harm: tuple[TotalHarm, ...] = ()
+    """The same for the run without faults; empty if that is unknown."""
+    hold_ups: tuple[HoldUp, ...] = ()
+    """What the faults held up, the home currency first; empty if that is unknown."""
 
     @property
     def settlements(self) -> Settlements:
         """The run's ``Settlements``, with only what is needed to format amounts and impacts."""
         details = Obligations(decimals=self.decimals)
-        return Settlements(units=self.units, details=details, impacts=self.impacts)
+        return Settlements(
+            units=self.units,
+            details=details,
+            impacts=self.impacts,
+            total_harm=self.total_harm,
+            baseline_harm=self.baseline_harm,
+            hold_ups=self.hold_ups,
+        )
 
     def impact(self, asset: str) -> Impact:
         """What the faults cost in one asset."""
@@ -117,6 +138,9 @@ def money_of(result: RunResult) -> Money:
         units=found.units,
         decimals=found.details.decimals,
         impacts=found.impacts,
+        total_harm=found.total_harm,
+        baseline_harm=found.baseline_harm,
+        hold_ups=found.hold_ups,
         queue_overflow=found.queue_overflow,
         story=story,
     )

@@ -24,9 +24,11 @@ from chainsim.results.log_table import log_delays, log_lines
 from chainsim.results.measures import Measures, pace
 from chainsim.results.money.baseline import Join
 from chainsim.results.money.clock import planned_openings
+from chainsim.results.money.held_up import DayValues, hold_ups
 from chainsim.results.money.impact import impacts
 from chainsim.results.money.summary.value_date import value_date
 from chainsim.results.money.table import SettlementLog, SettlementTable
+from chainsim.results.money.total_harm import total_harm
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.observers import Watchers
 from chainsim.results.request_log import RequestLog
@@ -185,7 +187,8 @@ class Measurement:
         changes = None
         if baseline and has_assets(scenario):
             tables, changes = self._compared(tables, baseline)
-            tables = replace(tables, settlements=self._with_impacts(tables))
+        if has_assets(scenario):
+            tables = replace(tables, settlements=self._valued(tables, baseline))
         checks = self._checks(last.end, instead, is_interrupted=ended == "interrupted")
         tables = replace(
             tables,
@@ -252,11 +255,21 @@ class Measurement:
         join = Join(tables.settlements, other.settlements, causes)
         return replace(tables, settlements=join.table), compare(*runs, self._context, causes, join)
 
-    def _with_impacts(self, tables: Tables) -> SettlementTable:
-        audit, table = self._suite.audit, tables.settlements
+    def _valued(self, tables: Tables, baseline: RunResult | None) -> SettlementTable:
+        """The table of settlements with its total harm and, if known, with what the faults cost."""
+        audit = self._suite.audit
         assert audit is not None
         valuation = Valuation(self._scenario, audit.books.genesis)
-        return replace(table, impacts=impacts(table, tables.requests, self._scenario, valuation))
+        table = replace(tables.settlements, total_harm=total_harm(tables.settlements, valuation))
+        if baseline is None:
+            return table
+        undisturbed = baseline.measures.tables.settlements
+        return replace(
+            table,
+            impacts=impacts(table, tables.requests, self._scenario, valuation),
+            baseline_harm=undisturbed.total_harm,
+            hold_ups=hold_ups(table, DayValues(undisturbed, valuation), valuation),
+        )
 
     def _checks(
         self, end: RunEnd, instead: Sequence[CheckResult], *, is_interrupted: bool

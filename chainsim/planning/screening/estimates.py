@@ -15,10 +15,12 @@ from chainsim.planning.money import Money
 from chainsim.planning.screening.market import Market
 from chainsim.planning.screening.schedule import Pace, Schedule
 from chainsim.results.money.baseline import Join
+from chainsim.results.money.held_up import DayValues, hold_ups
 from chainsim.results.money.impact import impacts
 from chainsim.results.money.liquidity import Peaks
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.totals import condense
+from chainsim.results.money.total_harm import total_harm
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import NEVER_US
 from chainsim.runs.build import Simulation
@@ -62,6 +64,9 @@ class Undisturbed:
         """If so, the probe's network, which has the validators of genesis, is the wrong one."""
         self._table: Final = replace(market.tables()[1], liquidity=self._peaks_from(0, {}))
         self._unchanged: Final = Join(self._table, self._table, None).table.rows
+        self._valuation: Final = Valuation(setup.scenario, setup.genesis)
+        self._harm: Final = total_harm(self._table, self._valuation)
+        self._days: Final = DayValues(self._table, self._valuation)
 
     def estimate(self, market: Market, schedule: Schedule) -> Money:
         """The cost of ``schedule`` to a market that has run without faults until its start."""
@@ -90,7 +95,10 @@ class Undisturbed:
             queue_overflow=totals.queue_overflow,
             units=totals.units,
             decimals=totals.details.decimals,
-            impacts=impacts(table, requests, scenario, Valuation(scenario, self._setup.genesis)),
+            impacts=impacts(table, requests, scenario, self._valuation),
+            total_harm=total_harm(table, self._valuation),
+            baseline_harm=self._harm,
+            hold_ups=hold_ups(table, self._days, self._valuation),
         )
 
     def _run_until_recovered(self, market: Market, served_us: int) -> int:

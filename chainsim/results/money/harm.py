@@ -16,8 +16,10 @@ from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import FAILURES
 from chainsim.results.money.summary.values import Breach
 
+SALES: Final = ("auction", "allotment", "buy-back")
+"""The kinds of row that make up an auction or offer."""
 _BUSINESSES: Final = {
-    **dict.fromkeys(("auction", "allotment", "buy-back"), "sale"),
+    **dict.fromkeys(SALES, "sale"),
     **{kind: kind for kind in ("coupon", "redemption", "refund")},
 }
 _EXPECTED: Final = ("planned-refusal", "never-agreed")
@@ -42,7 +44,7 @@ def harms(
         for position, (row, _, _) in enumerate(matches)
         if (breach := _breach(row))
     )
-    hit = {_business(matches[position].row, position) for *_, position in breaches}
+    hit = {business_of(matches[position].row, position) for *_, position in breaches}
     known, lacking = set[Hashable](), Counter[tuple[Hashable, Breach]]()
 
     def count(business: Hashable, row: Movement | None, account: str, sign: int) -> None:
@@ -53,14 +55,14 @@ def harms(
             lacking[business, "late"] += size * (row.outcome in ("on-time", "open"))
 
     for row, account in unmatched:
-        count(_business(row, -1), row, account, 1)
+        count(business_of(row, -1), row, account, 1)
     for position, (row, account, twin) in enumerate(matches):
-        count(business := _business(row, position), twin, account, 1)
+        count(business := business_of(row, position), twin, account, 1)
         count(business, row, account, -1)
     shares = {}
     for breach, is_void, position in breaches:
         row, account, twin = matches[position]
-        business = _business(row, position)
+        business = business_of(row, position)
         size = harm = _size(twin if twin and row.value(account) is None else row, account)
         if twin and _breach(twin) == breach:
             harm -= _size(twin, account)
@@ -77,7 +79,8 @@ def _breach(row: Movement) -> Breach | None:
     return "late" if row.outcome == "late" else None
 
 
-def _business(row: Movement, position: int) -> Hashable:
+def business_of(row: Movement, position: int) -> Hashable:
+    """Identifies a row's business; a row that is a business by itself goes by its ``position``."""
     kind = _BUSINESSES.get(row.kind)
     return (kind, row.series, row.reference) if kind else position
 

@@ -17,7 +17,7 @@ from chainsim.results.money.deadlines import Deadlines
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.liquidity import LiquidityMeter, Peaks
 from chainsim.results.money.movement import Movement
-from chainsim.results.money.rows.attempts import Attempts
+from chainsim.results.money.rows.attempts import Attempts, planned_sales
 from chainsim.results.money.rows.intentions import Intentions, refusal_of
 from chainsim.results.money.rows.planned import Trades, linked, missing_rows
 from chainsim.results.money.rows.register import Register
@@ -25,7 +25,7 @@ from chainsim.results.money.rows.requested import Requested
 from chainsim.results.money.rows.sales import Sales
 from chainsim.results.money.summary.obligations import Obligations
 from chainsim.results.money.summary.subjects import summarise
-from chainsim.results.money.summary.values import Impact
+from chainsim.results.money.summary.values import HoldUp, Impact, TotalHarm
 from chainsim.results.requests import Requests
 from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
@@ -46,6 +46,10 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The longest wait that is normal; a row that waits longer is delayed."""
     until_us: int = 0
     """The time up to which the rows are known: the end of the run or, if it is idle, of its day."""
+    end_us: int = 0
+    """The scenario's end or, if the run was cut short, the run's."""
+    sales_us: Mapping[str, int] = {}
+    """When each auction or offer was planned to settle."""
     accounts: Mapping[str, Account] = {}
     currencies: Sequence[str] = ()
     units: Mapping[str, str] = {}
@@ -56,6 +60,12 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The liquidity of the run without faults; None unless the table is joined with that run's."""
     impacts: tuple[Impact, ...] = ()
     """What the faults cost; empty unless the run without faults is known."""
+    total_harm: tuple[TotalHarm, ...] = ()
+    """The run's harm from any cause, the home currency first; empty until the run is judged."""
+    baseline_harm: tuple[TotalHarm, ...] = ()
+    """The same for the run without faults; empty if that is unknown."""
+    hold_ups: tuple[HoldUp, ...] = ()
+    """What the faults held up, the home currency first; empty if that is unknown."""
 
     def owner(self, account: str) -> str:
         """The party that owns an account; the account itself if the ledger doesn't have it."""
@@ -162,6 +172,8 @@ class SettlementLog:
             clock=clock,
             tolerance_us=self._tolerance_us,
             until_us=deadlines.until_us,
+            end_us=max(requests.end_us, self._scenario.duration if is_idle else 0),
+            sales_us=planned_sales(steps),
             accounts=books.accounts,
             currencies=books.genesis.currencies,
             units={id_: unit_of(security.terms) for id_, security in books.securities.items()},

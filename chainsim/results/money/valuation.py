@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from fractions import Fraction
 from typing import Final
 
+from chainsim.results.money.movement import Movement
 from chainsim.text.amounts import tokens_of
 from nodes.ledger.currencies import USD
 from nodes.ledger.genesis import Genesis
@@ -24,10 +26,11 @@ class Valuation:
 
     def __init__(self, scenario: Scenario, genesis: Genesis) -> None:
         self.home: Final = genesis.currency
+        self._currencies: Final = genesis.currencies
         self._decimals: Final = tokens_of(genesis)
-        fixings = sorted(genesis.fx_fixes, key=lambda it: it.date)
-        rates = {it.currency or self.home: it.rate_e4 for it in fixings}
-        for days in (it for it in scenario.workload if isinstance(it, Days)):
+        fixings = sorted(genesis.fx_fixes, key=lambda fixing: fixing.date)
+        rates = {fixing.currency or self.home: fixing.rate_e4 for fixing in fixings}
+        for days in (load for load in scenario.workload if isinstance(load, Days)):
             stated = rates_per_usd(days.pkr_per_usd, days.per_usd)
             rates |= {code: ten_thousandths(rate) for code, rate in stated}
         self.per_usd_e4: Final = rates | {USD: PAR_E4} if self.home in (*rates, USD) else {}
@@ -42,6 +45,28 @@ class Valuation:
         if asset not in self.per_usd_e4:
             return Fraction(minor)
         return Fraction(minor * self._per_usd(self.home), self._per_usd(asset))
+
+    def total(self, amounts: Mapping[str, int]) -> Fraction:
+        """The exact value of amounts by asset, which all count in one unit."""
+        return sum((self.worth(minor, asset) for asset, minor in amounts.items()), Fraction())
+
+    def amounts(
+        self, row: Movement, account: str, minor: int | None
+    ) -> list[tuple[str, int | None]]:
+        """(asset, amount) of a row whose value is ``minor``. An exchange of two currencies counts
+        in both only if no rate connects them, since one total would otherwise have it twice."""
+        amounts = [(row.asset, minor)]
+        if row.kind == "trade" and row.series in self._currencies:
+            leg = row.goods.legs[account]
+            if self.unit_of(leg.asset) != self.unit_of(row.asset):
+                amounts.append((leg.asset, leg.amount))
+        return amounts
+
+    def ordered(self, units: Iterable[str]) -> list[str]:
+        """The home currency, then other currencies, and then series."""
+        return sorted(
+            units, key=lambda unit: (unit != self.home, unit not in self._currencies, unit)
+        )
 
     def _per_usd(self, currency: str) -> int:
         scale: int = 10 ** places_of(currency, self._decimals)

@@ -49,6 +49,15 @@ class Attempts:
         return row if plan is row.plan else replace(row, plan=plan)
 
 
+def planned_sales(steps: Iterable[RequestRow]) -> dict[str, int]:
+    """The time of the first of ``steps`` that settles each auction or offer, by the sale's id."""
+    times_us: dict[str, int] = {}
+    for step in steps:
+        if step.type in ("AUCTION_SETTLE", "OFFER_SETTLE") and (subject := _paid_by(step)):
+            times_us.setdefault(subject[1], step.due_us)
+    return times_us
+
+
 def _paid_by(step: RequestRow) -> Subject:
     """Identifies the obligations that a planned transaction pays, or the sale that it opens."""
     match body_of(step.plan) if step.plan else None:

@@ -75,6 +75,9 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         missed_bids=endings["missed-auction"] + endings["replaced"],
         missed_orders=endings["replaced"] or msgspec.UNSET,
         impacts=table.impacts,
+        total_harm=table.total_harm,
+        baseline_harm=table.baseline_harm,
+        hold_ups=table.hold_ups,
         extension=extension_of(table) or msgspec.UNSET,
         queue_overflow=overflow or msgspec.UNSET,
     )

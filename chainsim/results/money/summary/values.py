@@ -142,6 +142,41 @@ IMPACT_FIGURES: Final = {
 """The fields of ``Impact`` by which runs can be ranked, with their headings."""
 
 
+class HoldUp(msgspec.Struct, frozen=True, kw_only=True):
+    """What the faults held up, in the home currency or in another asset that has no rate to it."""
+
+    asset: str
+    value_held_up: int = 0
+    """The largest value, at one moment, that had settled without the faults but not with them."""
+    peak_us: int | None = None
+    """The first such moment; None if nothing was held up."""
+    duration_us: int = 0
+    """The longest that any of this value was held up before it settled; 0 if none of it settled."""
+    never_settled: int = 0
+    """The part of this value that had not settled when the run ended."""
+    day_value: int = 0
+    """The value that settles without the faults on the day of the peak. A hold-up that began on
+    an earlier day can exceed it."""
+
+
+class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
+    """A run's harm from any cause, in the home currency or in an asset that has no rate to it."""
+
+    asset: str
+    value_due: int = 0
+    value_unsettled: int = 0
+    """The value that failed, stayed unsold, or was overdue and unpaid at the end."""
+    value_settled_late: int = 0
+    """All value that settled late; ``Impact.value_late`` is the faults' part of it."""
+    mean_delay_us: int | None = None
+    """The time from planned to settled, weighted by value; None if nothing was planned."""
+    at_least: bool = False
+    """Whether the unsettled and late values are lower bounds, because rows still wait that are
+    not yet overdue, or because amounts are unknown."""
+    delay_at_least: bool = False
+    """Whether the delay is a lower bound, because what never settled counts until the end."""
+
+
 class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The summary of a run's settlements; its size doesn't grow with their number."""
 
@@ -178,6 +213,12 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The extension of the day that was used or needed; set if rows were outstanding at a close."""
     queue_overflow: int | msgspec.UnsetType = msgspec.UNSET
     """The number of payments and trades that the ledger refused because its queue was full."""
+    total_harm: tuple[TotalHarm, ...] = ()
+    """The run's harm from any cause, the home currency first; unknown up to release 0.7.0."""
+    baseline_harm: tuple[TotalHarm, ...] = ()
+    """The same for the run without faults; empty if that is unknown."""
+    hold_ups: tuple[HoldUp, ...] = ()
+    """What the faults held up, the home currency first; empty if that is unknown."""
 
     def count(self, part: Part) -> int:
         """The number of rows of one part, in all assets."""
@@ -186,6 +227,21 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     def impact(self, asset: str) -> Impact:
         """What the faults cost in one asset; nothing if ``impacts`` lacks it."""
         return next((it for it in self.impacts if it.asset == asset), Impact(asset=asset))
+
+    def hold_up(self, asset: str = "") -> HoldUp | None:
+        """What the faults held up in one asset, by default the home currency; None if unknown."""
+        for hold_up in self.hold_ups:
+            if asset in ("", hold_up.asset):
+                return hold_up
+        return HoldUp(asset=asset) if self.hold_ups else None
+
+    def harm(self, asset: str = "", *, without_faults: bool = False) -> TotalHarm | None:
+        """The total harm in one asset, by default the home currency; None if it is unknown."""
+        harms = self.baseline_harm if without_faults else self.total_harm
+        for harm in harms:
+            if asset in ("", harm.asset):
+                return harm
+        return TotalHarm(asset=asset) if harms else None
 
     @property
     def is_only_unsold(self) -> bool:

@@ -1,0 +1,151 @@
+"""Finds the largest value that the faults held up at any one moment.
+
+Value is held up from when it settles without the faults until it settles with them, or for ever.
+No deadline enters this rule, so an outage counts whether or not it touches the close.
+
+Each business is compared by itself. A bid that takes the place of another therefore makes up for
+it, but a payment that settles early doesn't make up for another one that waits.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from itertools import count
+from math import lcm
+from typing import Final, NamedTuple
+
+from chainsim.results.money.harm import business_of
+from chainsim.results.money.summary.values import HoldUp
+from chainsim.results.money.table import SettlementTable
+from chainsim.results.money.valuation import Valuation
+from chainsim.results.spans import NEVER_US
+
+_Flow = list[tuple[int, int]]
+"""(time, amount) of each settlement of one business in one asset."""
+
+
+class _Wait(NamedTuple):
+    """An amount that was held up from ``from_us`` until just before ``until_us``."""
+
+    from_us: int
+    until_us: int
+    asset: str
+    minor: int
+
+
+class DayValues:
+    """The value that a run settled on each day."""
+
+    def __init__(self, table: SettlementTable, valuation: Valuation) -> None:
+        self._clock: Final = table.clock
+        self._valuation: Final = valuation
+        self._values: Final = defaultdict[tuple[Hashable, str], Counter[str]](Counter)
+        for row in table.rows:
+            if (settled_us := row.settled_us) is None:
+                continue
+            day = self._day(settled_us)
+            for account in row.amounts:
+                for asset, minor in valuation.amounts(row, account, row.value(account)):
+                    self._values[day, valuation.unit_of(asset)][asset] += minor or 0
+
+    def at(self, at_us: int, unit: str) -> int:
+        """The value of the day that contains ``at_us``."""
+        return round(self._valuation.total(self._values[self._day(at_us), unit]))
+
+    def _day(self, at_us: int) -> Hashable:
+        # A market with opening hours has days even if the ledger opens none.
+        if self._clock.hours:
+            return self._clock.days.number_at(at_us)
+        return self._clock.today(at_us)
+
+
+def hold_ups(table: SettlementTable, days: DayValues, valuation: Valuation) -> tuple[HoldUp, ...]:
+    """The hold-up in the home currency, and in each other affected asset that has no rate to it.
+    ``table`` is joined with that of the run without faults, which settled ``days``."""
+    waits = defaultdict[str, list[_Wait]](list, {valuation.home: []})
+    expected, actual = _flows(table, valuation)
+    for (business, asset), flow in expected.items():
+        for wait in _waits(asset, flow, actual.get((business, asset), [])):
+            if wait.until_us - wait.from_us > table.tolerance_us:
+                waits[valuation.unit_of(asset)].append(wait)
+    return tuple(_hold_up(unit, waits[unit], days, valuation) for unit in valuation.ordered(waits))
+
+
+def _flows(
+    table: SettlementTable, valuation: Valuation
+) -> tuple[dict[tuple[Hashable, str], _Flow], ...]:
+    """What each (business, asset) settled without the faults, and what it settled with them.
+    Rows without a comparison are alike in both runs, and so cancel out."""
+    expected = defaultdict[tuple[Hashable, str], _Flow](list)
+    actual = defaultdict[tuple[Hashable, str], _Flow](list)
+    positions = count()
+    for row in table.rows:
+        for account, twin in row.comparisons.items():
+            business = business_of(row, next(positions))
+            if twin.settled_us is not None:
+                for asset, minor in valuation.amounts(row, account, twin.value):
+                    expected[business, asset].append((twin.settled_us, minor or 0))
+            if row.settled_us is not None:
+                for asset, minor in valuation.amounts(row, account, row.value(account)):
+                    actual[business, asset].append((row.settled_us, minor or 0))
+    return expected, actual
+
+
+def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[_Wait]:
+    """Pair what a business was to settle with what it did settle, first with first."""
+    arrivals = iter(sorted(actual))
+    arrived_us = available = 0
+    for expected_us, amount in sorted(expected):
+        missing = amount
+        while missing > 0:
+            if not available:
+                arrived_us, available = next(arrivals, (NEVER_US, missing))
+            part = min(missing, available)
+            if part:
+                yield _Wait(expected_us, arrived_us, asset, part)
+            missing -= part
+            available -= part
+
+
+def _hold_up(unit: str, waits: Sequence[_Wait], days: DayValues, valuation: Valuation) -> HoldUp:
+    if not waits:
+        return HoldUp(asset=unit)
+    peak_us = _peak_us(waits, valuation)
+    at_peak = [wait for wait in waits if wait.from_us <= peak_us < wait.until_us]
+    endless = [wait for wait in at_peak if wait.until_us == NEVER_US]
+    lengths_us = [wait.until_us - wait.from_us for wait in at_peak if wait.until_us != NEVER_US]
+    return HoldUp(
+        asset=unit,
+        value_held_up=_value(at_peak, valuation),
+        peak_us=peak_us,
+        duration_us=max(lengths_us, default=0),
+        never_settled=_value(endless, valuation),
+        day_value=days.at(peak_us, unit),
+    )
+
+
+def _peak_us(waits: Sequence[_Wait], valuation: Valuation) -> int:
+    """The first moment at which the most value waits."""
+    # Whole weights in the ratio of the rates are exact, and much faster to add than fractions.
+    rates = {asset: valuation.worth(1, asset) for asset in {wait.asset for wait in waits}}
+    scale = lcm(*(rate.denominator for rate in rates.values()))
+    weights = {asset: int(rate * scale) for asset, rate in rates.items()}
+    changes = Counter[int]()
+    for wait in waits:
+        changes[wait.from_us] += wait.minor * weights[wait.asset]
+        changes[wait.until_us] -= wait.minor * weights[wait.asset]
+    waiting = peak = peak_us = 0
+    for at_us in sorted(changes):
+        waiting += changes[at_us]
+        if waiting > peak:
+            peak = waiting
+            peak_us = at_us
+    return peak_us
+
+
+def _value(waits: Iterable[_Wait], valuation: Valuation) -> int:
+    amounts = Counter[str]()
+    for wait in waits:
+        amounts[wait.asset] += wait.minor
+    return round(valuation.total(amounts))

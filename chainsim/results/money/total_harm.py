@@ -1,0 +1,102 @@
+"""Sums up a run's total harm: what stayed unsettled, what was late, and how long value waited.
+
+These figures ask for no cause, so they need no run without faults. That makes them the measure for
+comparing settings: one that fails payments by itself leaves less for an outage to spoil, and would
+look good by what the outage adds.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import Final
+
+from chainsim.results.money.harm import SALES
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.values import COLUMN_OF, Column, TotalHarm
+from chainsim.results.money.table import SettlementTable
+from chainsim.results.money.valuation import Valuation
+
+
+class _Tally:
+    """The sums of one ``TotalHarm``. They are kept by asset, and converted once at the end."""
+
+    def __init__(self) -> None:
+        self.values: Final = defaultdict[Column, Counter[str]](Counter)
+        self.timed: Final = Counter[str]()
+        """The value of the rows that have a delay."""
+        self.waited: Final = Counter[str]()
+        """The sum of value times delay."""
+        self.at_least = False
+        self.delay_at_least = False
+
+    def add(self, column: Column, asset: str, minor: int | None, delay_us: int | None) -> None:
+        if minor is None:
+            # An amount is unknown if it depends on a rate that the ledger never got.
+            self.at_least = True
+            minor = 0
+        self.values["due"][asset] += minor
+        self.values[column][asset] += minor
+        if delay_us is None:
+            return
+        self.timed[asset] += minor
+        self.waited[asset] += minor * delay_us
+        if column in ("failed", "open"):
+            self.delay_at_least = True
+        if column == "open":
+            # It should have settled by now, and may yet fail or be late.
+            self.at_least = True
+
+    def harm(self, unit: str, valuation: Valuation) -> TotalHarm:
+        timed = valuation.total(self.timed)
+        return TotalHarm(
+            asset=unit,
+            value_due=round(valuation.total(self.values["due"])),
+            value_unsettled=round(valuation.total(self.values["failed"])),
+            value_settled_late=round(valuation.total(self.values["late"])),
+            mean_delay_us=round(valuation.total(self.waited) / timed) if timed else None,
+            at_least=self.at_least,
+            delay_at_least=self.delay_at_least,
+        )
+
+
+def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm, ...]:
+    """The total harm in the home currency, and in each other asset that has no rate to it."""
+    tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
+    for row in table.rows:
+        column = COLUMN_OF.get(row.outcome)
+        if column is None:
+            continue
+        delay_us = _delay_us(table, row)
+        for account in row.amounts:
+            for asset, minor in valuation.amounts(row, account, row.value(account)):
+                tallies[valuation.unit_of(asset)].add(column, asset, minor, delay_us)
+    return tuple(tallies[unit].harm(unit, valuation) for unit in valuation.ordered(tallies))
+
+
+def _delay_us(table: SettlementTable, row: Movement) -> int | None:
+    """The time from a row's planned settlement to its actual one, or else to the scenario's end.
+    None if it was not to settle within the scenario."""
+    planned_us = _planned_us(table, row)
+    if planned_us is None:
+        return None
+    if (settled_us := row.settled_us) is not None:
+        return max(0, settled_us - planned_us)
+    if row.outcome == "open" and row.due.date and table.clock.start_of(row.due.date) is None:
+        # A trade was matched for a day that the scenario doesn't reach.
+        return None
+    # A failure counts until the end too. Otherwise refusing a payment would shorten the delay.
+    return table.end_us - planned_us if planned_us <= table.end_us else None
+
+
+def _planned_us(table: SettlementTable, row: Movement) -> int | None:
+    """When a row was to settle; None in a deployment, which has no plan."""
+    if not table.clock.timed:
+        return None
+    if row.plan.at_us is not None:
+        return row.plan.at_us
+    if row.kind in SALES and row.reference in table.sales_us:
+        # No step pays for unsold bonds, but the issuer expected the proceeds with the others.
+        return table.sales_us[row.reference]
+    if row.plan.attempt:
+        return row.plan.attempt.due_us
+    return row.due.at_us
