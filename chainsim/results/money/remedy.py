@@ -1,0 +1,260 @@
+"""Judges one setting against another by total harm, for ``compare`` and for stress tests.
+
+A change helps if the unsettled value, the late value or the mean delay falls, and none of them
+rises. Differences of up to 1 % don't count, nor does a second of delay. Figures and assets are
+never weighed against each other: if some fall and others rise, that is a trade-off.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from fractions import Fraction
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.results.money.summary.values import TotalHarm
+from chainsim.text.prose import listed
+from chainsim.text.quantities import long_duration, seconds
+
+Harm = Sequence[TotalHarm]
+"""The total harm in each unit of valuation, the home currency first; empty if it is unknown."""
+Figure = Literal["value_unsettled", "value_settled_late", "mean_delay"]
+Verdict = Literal["helps", "worse", "no-difference", "trade-off", "unknown"]
+ShowAmount = Callable[[int, str], str]
+"""Formats minor units of an asset."""
+
+TOLERANCE: Final = Fraction(1, 100)
+DELAY_TOLERANCE_US: Final = 1_000_000
+MAX_SHIFTS: Final = 3
+"""The number of falls, and of rises, that get a sentence."""
+
+NOUNS: Final[dict[Figure, str]] = {
+    "value_unsettled": "unsettled value",
+    "value_settled_late": "late value",
+    "mean_delay": "mean delay",
+}
+_HEADLINES: Final[dict[Verdict, str]] = {
+    "helps": "{} helped",
+    "worse": "{} made it worse",
+    "no-difference": "{} made no notable difference to unsettled value, late value or delay",
+    "trade-off": "{} is a trade-off",
+    "unknown": "it is unknown whether {} helped",
+}
+
+
+class Shift(msgspec.Struct, frozen=True, kw_only=True):
+    """One figure under both settings, in minor units of its asset or in microseconds."""
+
+    figure: Figure
+    asset: str
+    before: int
+    after: int
+    before_at_least: bool
+    after_at_least: bool
+
+
+class Judgement(msgspec.Struct, frozen=True, kw_only=True):
+    """The verdict on a change, and the figures behind it."""
+
+    verdict: Verdict
+    improved: tuple[Shift, ...] = ()
+    worsened: tuple[Shift, ...] = ()
+    offset: tuple[Shift, ...] = ()
+    """Changes of the late value that count for neither side, because the unsettled value changed
+    by as much in the other direction."""
+    assets: tuple[str, ...] = ()
+    """The assets that were compared; empty if the harm under a setting is unknown."""
+    is_final: bool = True
+    """False if settlements were still open under a setting, or had unknown amounts."""
+    has_delay: bool = True
+    """False if the delay is unknown, as in runs up to release 0.7.0."""
+
+
+def average(outages: Sequence[Harm]) -> tuple[TotalHarm, ...]:
+    """The mean harm of one setting over equally weighted outages. It is unknown if that of any
+    outage is, because leaving one out could hide the worst."""
+    if not all(outages):
+        return ()
+    means = []
+    for asset in _assets(outages):
+        harms = [_in_asset(outage, asset) for outage in outages]
+        delays_us = [harm.mean_delay_us for harm in harms if harm.mean_delay_us is not None]
+        mean = TotalHarm(
+            asset=asset,
+            value_due=_mean([harm.value_due for harm in harms]),
+            value_unsettled=_mean([harm.value_unsettled for harm in harms]),
+            value_settled_late=_mean([harm.value_settled_late for harm in harms]),
+            mean_delay_us=_mean(delays_us) if delays_us else None,
+            at_least=any(harm.at_least for harm in harms),
+            delay_at_least=any(harm.delay_at_least for harm in harms),
+        )
+        means.append(mean)
+    return tuple(means)
+
+
+def _mean(values: Sequence[int]) -> int:
+    return round(Fraction(sum(values), len(values)))
+
+
+def _assets(harms: Sequence[Harm]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(part.asset for harm in harms for part in harm))
+
+
+def _in_asset(harm: Harm, asset: str) -> TotalHarm:
+    return next((part for part in harm if part.asset == asset), TotalHarm(asset=asset))
+
+
+def judge(before: Harm, after: Harm) -> Judgement:
+    """Judges the change from ``before`` to ``after``. Both must cover the same outages, in
+    scenarios that end at the same time: what never settles counts as delayed until that end."""
+    if not (before and after):
+        return Judgement(verdict="unknown")
+    assets = _assets([before, after])
+    improved: list[Shift] = []
+    worsened: list[Shift] = []
+    offset: list[Shift] = []
+    for asset in assets:
+        old = _in_asset(before, asset)
+        new = _in_asset(after, asset)
+        for shift in _shifts(old, new):
+            if not _is_notable(shift, shift.after - shift.before):
+                continue
+            if shift.figure == "value_settled_late" and _is_offset(shift, old, new):
+                offset.append(shift)
+            elif shift.after < shift.before:
+                improved.append(shift)
+            else:
+                worsened.append(shift)
+
+    # What is still open can only add to the harm of its own side. It could undo a gain of that
+    # side, but not a loss.
+    open_before = {harm.asset for harm in before if harm.at_least}
+    open_after = {harm.asset for harm in after if harm.at_least}
+    has_gain = any(shift.asset not in open_after for shift in improved)
+    has_loss = any(shift.asset not in open_before for shift in worsened)
+    is_final = not (open_before or open_after)
+    has_delay = _has_delay(before) and _has_delay(after)
+    verdict: Verdict = "unknown"
+    if has_gain and has_loss:
+        verdict = "trade-off"
+    elif has_gain and not (worsened or open_after):
+        verdict = "helps"
+    elif has_loss and not (improved or open_before):
+        verdict = "worse"
+    elif is_final and has_delay:
+        verdict = "no-difference"
+    return Judgement(
+        verdict=verdict,
+        improved=tuple(improved),
+        worsened=tuple(worsened),
+        offset=tuple(offset),
+        assets=assets,
+        is_final=is_final,
+        has_delay=has_delay,
+    )
+
+
+def _has_delay(harm: Harm) -> bool:
+    return any(part.mean_delay_us is not None for part in harm)
+
+
+def figures(harm: TotalHarm) -> dict[Figure, tuple[int, bool]]:
+    """Each known figure, with whether it is a lower bound."""
+    known: dict[Figure, tuple[int, bool]] = {
+        "value_unsettled": (harm.value_unsettled, harm.at_least),
+        "value_settled_late": (harm.value_settled_late, harm.at_least),
+    }
+    if harm.mean_delay_us is not None:
+        known["mean_delay"] = (harm.mean_delay_us, harm.delay_at_least)
+    return known
+
+
+def _shifts(old: TotalHarm, new: TotalHarm) -> Iterator[Shift]:
+    later = figures(new)
+    for figure, (before, before_at_least) in figures(old).items():
+        if figure in later:
+            after, after_at_least = later[figure]
+            yield Shift(
+                figure=figure,
+                asset=old.asset,
+                before=before,
+                after=after,
+                before_at_least=before_at_least,
+                after_at_least=after_at_least,
+            )
+
+
+def _is_notable(shift: Shift, difference: int) -> bool:
+    if shift.figure == "mean_delay" and abs(difference) <= DELAY_TOLERANCE_US:
+        return False
+    # The smaller value is the base, so that swapping the settings mirrors the verdict.
+    return abs(difference) > TOLERANCE * min(shift.before, shift.after)
+
+
+def _is_offset(late: Shift, old: TotalHarm, new: TotalHarm) -> bool:
+    """Whether value only moved between late and unsettled. Late is better than never, so a longer
+    outage gets no credit for making late payments fail, and a remedy no blame for the reverse."""
+    rise = late.after - late.before
+    joint_rise = rise + new.value_unsettled - old.value_unsettled
+    # The tolerance also applies to the value that moved, since averages round each figure.
+    is_rounding = abs(joint_rise) <= TOLERANCE * abs(rise)
+    return rise * joint_rise < 0 or is_rounding or not _is_notable(late, joint_rise)
+
+
+def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change") -> list[str]:
+    """The verdict on ``subject``, and then its reasons. ``prose.sentences`` joins them."""
+    words = [_HEADLINES[judgement.verdict].format(subject)]
+    if not judgement.assets:
+        return [*words, "the harm of at least one run is unknown"]
+    if judgement.verdict == "unknown" and not judgement.is_final:
+        words.append("some settlements were still open at the end, or have unknown amounts")
+    shifts = [*judgement.improved, *judgement.worsened, *judgement.offset]
+    shown = []
+    for side in (judgement.improved, judgement.worsened, judgement.offset):
+        # Money comes before delays, which would otherwise crowd out a second currency.
+        shown += sorted(side, key=lambda shift: shift.figure == "mean_delay")[:MAX_SHIFTS]
+    words += [_shift(shift, show, names_asset=len(judgement.assets) > 1) for shift in shown]
+    if rest := [shift.asset for shift in shifts if shift not in shown]:
+        words.append(f"more figures changed in {listed(list(dict.fromkeys(rest)))}")
+    if not judgement.has_delay:
+        words.append("the mean delay was not recorded, so only values are compared")
+    return words
+
+
+def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
+    noun = NOUNS[shift.figure]
+    if shift.figure == "mean_delay":
+        if names_asset:
+            noun += f" in {shift.asset}"
+        before, after = map(long_duration, (shift.before, shift.after))
+        if before == after:  # both were rounded to the same minute
+            before, after = map(seconds, (shift.before, shift.after))
+    else:
+        before = show(shift.before, shift.asset)
+        after = show(shift.after, shift.asset)
+    verb = "fell" if shift.after < shift.before else "rose"
+    before = _bounded(before, shift.before_at_least)
+    return f"the {noun} {verb} from {before} to {_bounded(after, shift.after_at_least)}"
+
+
+def _bounded(text: str, at_least: bool) -> str:
+    return f"at least {text}" if at_least else text
+
+
+def losses(harm: Harm, show: ShowAmount) -> str:
+    """What one setting loses: ``5.00 EUR unsettled and a mean delay of at least 2 h``. It is empty
+    if nothing is unsettled or late, and the mean delay is at most a second."""
+    words = []
+    for part in harm:
+        for value, state in (
+            (part.value_unsettled, "unsettled"),
+            (part.value_settled_late, "late"),
+        ):
+            if value:
+                words.append(f"{_bounded(show(value, part.asset), part.at_least)} {state}")
+        if part.mean_delay_us and part.mean_delay_us > DELAY_TOLERANCE_US:
+            delay = _bounded(long_duration(part.mean_delay_us), part.delay_at_least)
+            asset = f" in {part.asset}" if len(harm) > 1 else ""
+            words.append(f"a mean delay of {delay}{asset}")
+    return listed(words)
