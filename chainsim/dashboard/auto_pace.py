@@ -6,6 +6,7 @@ from bisect import bisect_right
 from typing import Final, NamedTuple
 
 from chainsim.dashboard.live_run import LiveRun
+from scenarios.opening_hours import OpeningHours
 
 # Speeds are in virtual milliseconds per second.
 SLOW: Final = 2_000
@@ -55,12 +56,18 @@ class AutoPace:
             return Stretch(BUSY, "fast forward", end_us)
         next_us = min((at_us for at_us in times_us if at_us > now_us), default=end_us)
         hours = run.simulation.measurement.service.hours
-        if hours and now_us not in hours:
+        if hours and now_us not in hours and not self._may_be_extended(hours):
             opens_us, _ = next(hours.periods(now_us, next_us), (next_us, 0))
             return Stretch(CLOSED, "skipping closed hours", opens_us)
         if any(fault.until_us is None for fault in run.model.history.faults):
             return Stretch(BUSY, "fast forward", end_us)
         return Stretch(QUIET, "skipping a quiet gap", next_us)
+
+    def _may_be_extended(self, hours: OpeningHours) -> bool:
+        """Whether the present time is after the close, but within ``calendar.extension``."""
+        _, close_us = hours.of_day_at(self._run.now_us)
+        extension_us = self._run.scenario.calendar.extension or 0
+        return close_us <= self._run.now_us < hours.extended(close_us, extension_us)
 
     def _notice(self, now_ns: int) -> None:
         """Starts a slow stretch if a notable event has happened since the last call."""

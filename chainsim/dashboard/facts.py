@@ -40,6 +40,7 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     """(account, asset, partition) -> minor units at genesis."""
     party_names: Mapping[str, str] = {}
     """By id, the names that the ids of parties don't spell."""
+    has_assets: bool = False
     has_market: bool = False
     """Whether the run is a simulation with assets, and so has a market view."""
 
@@ -112,6 +113,7 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
         faults=planned(scenario.faults, given),
         opening=context.opening,
         party_names=obscured_names(merged(scenario).parties),
+        has_assets=has_assets(scenario),
         has_market=has_assets(scenario) and simulation.world.KIND == "simulated",
     )
 

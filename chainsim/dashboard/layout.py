@@ -13,6 +13,7 @@ import msgspec
 
 from chainsim.dashboard.blockers import blocker_lines
 from chainsim.dashboard.panels.headline import verdict_rows
+from chainsim.dashboard.panels.market import overdue_height
 from chainsim.dashboard.scene import Scene
 
 SMALLEST: Final = (40, 10)
@@ -60,10 +61,11 @@ def arrange(width: int, height: int, scene: Scene, overlay: str = "") -> list[Pl
     if overlay:
         return [*places, Place(overlay, 0, top, width, rows)]
     if scene.shows_market and width < BOTH_VIEWS:
-        columns = [(_market(scene, rows), width)]
+        columns = [(_market(scene, width, rows), width)]
     elif scene.shows_market:
         right = max(79, width * 45 // 100)
-        columns = [(_market(scene, rows), width - right - 1), (_consensus(scene), right)]
+        left = width - right - 1
+        columns = [(_market(scene, left, rows), left), (_consensus(scene), right)]
     elif width < TWO_COLUMNS:
         columns = [(_single(scene, rows), width)]
     elif width < THREE_COLUMNS:
@@ -108,11 +110,15 @@ def _fault_rows(scene: Scene) -> int:
     return len(scene.info.faults) * (1 + scene.info.clock.is_real)
 
 
-def _market(scene: Scene, rows: int) -> list[PanelSize]:
+def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     """The panels of the market view. The list of what is due grows while items are held up."""
+    # Overdue items displace all else but the selected party, on which the keys act.
+    needed = max(3, min(1 + overdue_height(scene, width, rows), rows - 2))
+    wanted = max(needed + 2, rows // 3) if scene.market.held else max(needed, rows // 5)
+    activity = [("activity", GROWS, 4)] if rows - needed >= 4 + 2 else []
     return [
-        ("due", max(3, rows // (3 if scene.market.held else 5)), 3),
-        ("activity", GROWS, 4),
+        ("due", wanted, needed),
+        *activity,
         ("parties", 1 + max(1, min(len(scene.market.parties), rows // 5)), 2),
         ("day", rows // 4 if rows >= 28 else 3, 2),
     ]

@@ -164,7 +164,7 @@ class Player:
             self.playing = False
             self.run.go_to(max(before))
         else:
-            self._say("no earlier fault, leader change or violation")
+            self._say(self.run.model.info.say("no earlier fault, view change or violation"))
 
     def _run_until(self, condition: Condition) -> None:
         if self.run.over:

@@ -14,7 +14,6 @@ from chainsim.results.measured import Measured, worth_showing
 from chainsim.results.money.summary.totals import condense
 from chainsim.results.service.periods import Service
 from chainsim.results.tables import Tables
-from chainsim.text.moments import clock_of
 from scenarios.metrics import METRICS
 
 ROWS_PER_FRAME: Final = 1_000
@@ -41,7 +40,7 @@ class Reading:
         self._figures: Final[dict[str, Measured | None]] = {}
         self._place: Final = run.place
         self._size: Final = max(len(self.requests.rows), len(self.requests.planned))
-        self.is_large: Final = self._size > LARGE and run.model.info.has_market and not result
+        self._is_large: Final = self._size > LARGE and run.model.info.has_market and not result
         self._successor: Reading | None = None
         self._stages: Final = self._measure(run, tables)
         if not is_gradual:
@@ -51,11 +50,6 @@ class Reading:
         """Derives the totals and figures from the tables, and yields after each."""
         result, table = run.result, tables.settlements
         self.money = result.money if result else condense(table, with_parties=False)
-        # Even a healthy network carries some transfers past the end of a compressed day.
-        is_real = clock_of(run.scenario).is_real or tables.service.hours
-        timed = self.money.details if is_real else table.owed
-        self.is_late = timed.count("late") > 0
-        self.is_delayed = timed.delayed > 0
         self._frames_left = (self._size + self.money.count("due")) // ROWS_PER_FRAME
         for name in (name for name, metric in METRICS.items() if metric.row):
             yield
@@ -69,7 +63,7 @@ class Reading:
         self._frames_left -= 1
         if place == self._place or (not is_idle and self._frames_left >= 0 and is_same_execution):
             return self
-        if run.over or not (self.is_large and is_same_execution):
+        if run.over or not (self._is_large and is_same_execution):
             return Reading(run)
         if self._successor is None:
             self._successor = Reading(run, tables())

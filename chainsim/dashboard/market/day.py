@@ -48,6 +48,10 @@ class Days:
             if row.settled_us is not None:
                 self._settled[interval // INTERVALS][row.settled_us // self.interval_us] += value
 
+    def clear(self) -> None:
+        self._due.clear()
+        self._settled.clear()
+
     def today(self, now_us: int, provisional: list[Item]) -> Day:
         """The present day, including some items that may still change."""
         last = now_us // self.interval_us

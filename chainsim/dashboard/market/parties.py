@@ -20,8 +20,8 @@ class Party(NamedTuple):
 
     id: str
     cash: int
-    queued: Sum
-    """The held-up value that the party has to pay, in the ledger's queue or on its way there."""
+    to_pay: Sum
+    """The overdue and held-up value that the party has to pay, whether it was sent or not."""
     absence: str
     """The reason why the party can't send anything, such as ``down``; empty if it is connected."""
 
@@ -52,4 +52,4 @@ def read_parties(
 
 
 def _rank(party: Party) -> tuple[bool, int, str]:
-    return not party.absence, -party.queued.value, party.id
+    return not party.absence, -party.to_pay.value, party.id

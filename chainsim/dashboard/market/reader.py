@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 import msgspec
@@ -13,7 +13,9 @@ from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.market.day import Day, Days
 from chainsim.dashboard.market.items import Item, of_rows, of_steps
 from chainsim.dashboard.market.parties import Party, read_parties
-from chainsim.results.money.running import RunningTable
+from chainsim.dashboard.market.standing import Standing, standing_of
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.running import RunningTable, Update
 from chainsim.results.money.summary.value_date import value_date
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.money.table import SettlementTable
@@ -38,11 +40,17 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     recent_us: int
     """The time from which ``ended`` is complete."""
     held: list[Item]
-    """The items that have waited longer than is normal, the largest first."""
+    """The items that have waited longer than is normal: overdue ones first, then by size."""
     upcoming: list[Item]
     parties: Mapping[NodeId, Party]
     day: Day
     money: Settlements
+    standing: Standing
+    is_late: bool
+    """Whether a settlement was late in a way that the verdict warns of."""
+    is_delayed: bool
+    extended_until_us: int | None
+    """While the day is kept open after its close: the time at which it ends at the latest."""
     table: SettlementTable
     steps: Mapping[int, RequestRow]
     absent: Mapping[int, NodeId]
@@ -68,6 +76,8 @@ class MarketReader:
         self._valuation: Final = Valuation(run.scenario, simulation.genesis)
         day_us = info.clock.day_us if info.clock.is_real else info.duration_us + 1
         self._days: Final = Days(day_us, self._valuation.home)
+        self._is_late = False
+        self._is_delayed = False
         self._names: Final = _names(run)
         self._finished: Final[deque[Item]] = deque()
         self._market: Market | None = None
@@ -99,8 +109,8 @@ class MarketReader:
         run, suite, now_us = self._run, self._run.simulation.suite, self._run.now_us
         assert suite.audit is not None
         suite.catch_up()
-        has_settled = run.result is not None and run.result.ended == "settled"
-        finished_rows, table, steps, money = self._table.read(now_us, is_idle=has_settled)
+        finished_rows, table, steps, money = self._update()
+        self._note_delays((*finished_rows, *table.rows))
         finished = list(of_rows(finished_rows, steps, self._valuation))
         items = list(of_rows(table.rows, steps, self._valuation))
         items += of_steps(steps, (*finished, *items))
@@ -119,11 +129,15 @@ class MarketReader:
         return Market(
             ended=sorted(shown, key=_ended_us, reverse=True),
             recent_us=recent_us,
-            held=sorted(held, key=lambda item: -item.worth),
+            held=sorted(held, key=lambda item: (not item.is_overdue, -item.worth)),
             upcoming=sorted(upcoming, key=lambda item: (item.planned_us is None, item.planned_us)),
             parties=read_parties(run, suite.audit.books, table, held, cut_off),
             day=self._days.today(min(now_us, run.scenario.duration - 1), ended + held),
-            money=run.result.money if run.result else money,
+            money=money,
+            standing=standing_of(money, held, is_over=run.over),
+            is_late=self._is_late,
+            is_delayed=self._is_delayed,
+            extended_until_us=None if run.over else _extended_until_us(table),
             table=table,
             steps=steps,
             absent=run.simulation.measurement.log.absent,
@@ -131,12 +145,45 @@ class MarketReader:
             names=self._names,
         )
 
+    def _update(self) -> Update:
+        result = self._run.result
+        if result is None:
+            return self._table.read(self._run.now_us)
+        # A run goes on after its figures are taken, so only the summary's table agrees with them.
+        self._finished.clear()
+        self._days.clear()
+        tables = result.measures.tables
+        steps = dict(enumerate(tables.requests.planned))
+        return Update([], tables.settlements, steps, result.money)
+
+    def _note_delays(self, rows: Iterable[Movement]) -> None:
+        # Even a healthy network carries some transfers past the end of a compressed day.
+        is_real = self._run.model.info.clock.is_real or self._run.scenario.calendar.hours
+        for row in rows:
+            if is_real or row.is_owed:
+                self._is_late |= row.outcome == "late"
+                self._is_delayed |= row.is_delayed
+
     def _keep(self, finished: list[Item], recent_us: int) -> None:
         """Counts newly finished payments, and forgets those that are too old to be shown."""
         self._days.add(finished)
         self._finished.extend(sorted(finished, key=_ended_us))
         while len(self._finished) > MIN_KEPT and _ended_us(self._finished[0]) < recent_us:
             self._finished.popleft()
+
+
+def _extended_until_us(table: SettlementTable) -> int | None:
+    clock = table.clock
+    for row in table.rows:
+        overtime = row.due.overtime
+        if (
+            clock.hours
+            and overtime
+            and row.outcome == "open"
+            and overtime.close_us <= table.until_us
+        ):
+            return clock.hours.extended(overtime.close_us, clock.extension_us)
+    return None
 
 
 def _ended_us(item: Item) -> int:

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from typing import Final
 
 from chainsim.dashboard.market.items import Item, by_asset
 from chainsim.dashboard.market.reader import Market
+from chainsim.dashboard.market.standing import State
 from chainsim.results.money.summary import row_wording, wording
 from chainsim.results.money.summary.subjects import summarise
 from chainsim.results.request_log import RequestRow
@@ -17,6 +19,15 @@ from chainsim.text.scales import spoken
 from nodes.ledger import transactions as tx
 from scenarios.plan.order import body_of
 
+LABELS: Final[dict[State, str]] = {
+    "overdue": "overdue",
+    "failed": "failed",
+    "held": "held up",
+    "late": "late",
+    "on_time": "on time",
+    "open": "open",
+}
+
 
 def value(market: Market, items: Iterable[Item]) -> str:
     """The rounded value of some items; empty if they move none."""
@@ -24,17 +35,20 @@ def value(market: Market, items: Iterable[Item]) -> str:
 
 
 def harm(market: Market) -> str:
-    """The value that is held up, and that has failed or was late; empty if there is none."""
-    overdue = by_asset(item for item in market.held if item.is_overdue)
-    # The table counts overdue rows as failed, although they can still settle.
-    failed = {line.asset: line.failed - overdue[line.asset] for line in market.money.totals}
-    part = wording.in_assets(market.money, overdue)
-    amounts = {
-        "held up" + f" ({part} of it overdue)" * bool(part): value(market, market.held),
-        "failed": wording.in_assets(market.money, failed),
-        "settled late": wording.values(market.money, "late"),
-    }
-    return "; ".join(f"{amount} {label}" for label, amount in amounts.items() if amount)
+    """The value that is overdue, has failed, is held up or was late; empty if there is none."""
+    states: list[State] = ["overdue", "failed", "held"]
+    if market.is_late:
+        states.append("late")
+    amounts = {state: wording.in_assets(market.money, market.standing[state]) for state in states}
+    return "; ".join(f"{amount} {LABELS[state]}" for state, amount in amounts.items() if amount)
+
+
+def totals(market: Market, asset: str, *, is_exact: bool) -> Iterator[str]:
+    """Yields a phrase for each state that has settlements in an asset: ``2 late (5.00 EUR)``."""
+    for state, sums in market.standing.items():
+        if part := sums.get(asset):
+            worth = wording.value(market.money, part, asset, is_exact=is_exact)
+            yield f"{part.count:,} {LABELS[state]} ({worth})"
 
 
 def subject(market: Market, item: Item) -> str:
@@ -87,6 +101,8 @@ def result(market: Market, item: Item) -> tuple[str, str]:
         )
     if row.outcome == "late":
         return f"settled {long_duration(row.lateness.us)} late", "warn"
+    if row.due.overtime:
+        return "settled in the extended day", "warn"
     if row.is_delayed:
         return f"settled, delayed {long_duration(row.delay_us or 0)}", "warn"
     return "settled", "ok"

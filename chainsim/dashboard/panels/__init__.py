@@ -49,6 +49,11 @@ def _market_key(scene: Scene) -> object:
     return scene.market, scene.party
 
 
+def _money_key(scene: Scene) -> object:
+    market = scene.market if scene.info.has_assets else None
+    return scene.model.height, scene.ledger, scene.reading.money, market
+
+
 def _faults_key(scene: Scene) -> object:
     acted = tuple(scene.model.history.faults)
     return acted, scene.info.faults, scene.now_us * 1_000 // scene.info.duration_us
@@ -62,9 +67,7 @@ PANELS: Final[dict[str, Panel]] = {
     "chain": Panel("Chain", agreement.chain, lambda scene: (scene.model.executions, scene.today)),
     "views": Panel("View changes", agreement.views, lambda scene: scene.model.moves),
     "network": Panel("Network", network.network, _network_key),
-    "money": Panel(
-        "Money", money.money, lambda scene: (scene.model.height, scene.ledger, scene.reading.money)
-    ),
+    "money": Panel("Money", money.money, _money_key),
     "finality": Panel("Finality and throughput", flow.finality, lambda scene: scene.reading),
     "timeline": Panel("Faults", flow.timeline, _faults_key),
     "log": Panel("Events", events.log, _log_key),
@@ -116,6 +119,8 @@ def _title(title: str, scene: Scene, name: str, width: int) -> Row:
         note = f": {len(scene.market.parties):,}, the worst off first"
     if name == "day" and not scene.info.clock.is_real:
         title = "The run"
+    if name == "due" and (until_us := scene.market.extended_until_us):
+        note = f": the day is extended, at most until {scene.info.clock.time(until_us)}"
     if name == "properties":
         broken = sum(1 for each in scene.properties if each.breaches)
         judged = sum(1 for each in scene.properties if not each.unjudged)

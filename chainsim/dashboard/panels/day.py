@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.dashboard.market.day import INTERVALS
-from chainsim.dashboard.market.wording import sales
+from chainsim.dashboard.market.wording import sales, totals
 from chainsim.dashboard.rows import Row, row, span, wrapped
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import bar
@@ -25,7 +25,7 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
     progress = row(gauge, f" {part} settled of {whole} due so far")
     texts = list(sales(market))
     for line in money.totals:
-        outcomes = (words for _, words in wording.outcomes(money, line, is_exact=False))
+        outcomes = totals(market, line.asset, is_exact=False)
         texts.append(f"whole run: {', '.join(outcomes)}")
     notes = [row(f" {line}") for text in texts for line in wrapped(text, width - 1, 2)]
     space = height - len(notes) - 2

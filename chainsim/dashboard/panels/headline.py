@@ -10,7 +10,7 @@ from typing import Final
 from chainsim.dashboard.blockers import LABEL, Group, blocker_lines, fitted
 from chainsim.dashboard.market import wording as market_wording
 from chainsim.dashboard.probe import NodeProbe
-from chainsim.dashboard.readings import SERVICE, Reading
+from chainsim.dashboard.readings import SERVICE
 from chainsim.dashboard.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.scene import Scene, most_common_view
 from chainsim.dashboard.view_causes import causes, fault_words, why
@@ -23,6 +23,7 @@ from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, Sta
 from chainsim.text.quantities import plural, seconds
 
 NO_PROPOSALS: Final = "nothing is proposed until the view changes"
+SAFE: Final = "; balances are safe"
 TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗", "alarm")}
 """(symbol, style) of each tone of a verdict."""
 TAB: Final = 40
@@ -283,11 +284,8 @@ def _money(scene: Scene, width: int) -> Row:
         words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
         words += [f"{p.name} violated" for p in sorted(broken, key=lambda p: p.kind != "money")]
         return _answer("MONEY", "alarm", span("✗ NOT SAFE: " + "; ".join(words), "bad"))
-    if (scene.shows_market or scene.reading.is_large) and scene.mode != "OVER":
-        if harm := market_wording.harm(scene.market):
-            return _answer("MONEY", "warn", span(f"! {harm}", "warn"))
-    elif harm := _harm(scene.reading, width - LABEL - 4):
-        if scene.reading.money.details.count("unpaid"):
+    if scene.info.has_assets and (harm := _harm(scene, width - LABEL - 4)):
+        if any(item.is_overdue for item in scene.market.held[:1]):
             return _answer("MONEY", "alarm", span(f"✗ {harm}", "bad"))
         return _answer("MONEY", "warn", span(f"! {harm}", "warn"))
     ledger = scene.ledger
@@ -302,13 +300,25 @@ def _money(scene: Scene, width: int) -> Row:
     return _answer("MONEY", "calm", span("✓ safe", "ok"), words_)
 
 
-def _harm(reading: Reading, width: int) -> str:
-    """Describes the money that failed or is late, more briefly if ``width`` requires it; without
-    such money, the balances that the faults changed, or else delays. Empty if all is well."""
-    found = reading.money
+def _harm(scene: Scene, width: int) -> str:
+    """Describes the money that is harmed or, if there is none, delayed. Empty if all is well."""
+    market = scene.market
+    if scene.mode == "OVER":
+        harm = _final_harm(scene, width)
+    else:
+        harm = market_wording.harm(market)
+        if harm and len(harm + SAFE) <= width:
+            harm += SAFE
+    return harm or (wording.delayed(market.money) if market.is_delayed else "")
+
+
+def _final_harm(scene: Scene, width: int) -> str:
+    """The summary's words on the money that failed or was late, shortened if ``width`` requires
+    it. Without such money: on what remained held up, or on the balances that the faults changed."""
+    found, changes = scene.market.money, scene.reading.changes
     phrases: dict[Column, str] = {
         "failed": wording.failed(found),
-        "late": wording.late(found) if reading.is_late else "",
+        "late": wording.late(found) if scene.market.is_late else "",
     }
     words = "; ".join(filter(None, phrases.values()))
     if len(words) > width:
@@ -317,8 +327,9 @@ def _harm(reading: Reading, width: int) -> str:
             for it in phrases
             if phrases[it]
         )
-    changed = wording.changed(reading.changes) if reading.changes else ""
-    return words or changed or (wording.delayed(found) if reading.is_delayed else "")
+    if not words and scene.market.held:
+        words = wording.still_open(found)
+    return words or (wording.changed(changes) if changes else "")
 
 
 def _service(scene: Scene, width: int) -> Row:
@@ -339,7 +350,9 @@ def _service(scene: Scene, width: int) -> Row:
     if state and len(state + _listed(figures, width)) > space:
         state = f"{LABELS[now.state]}; "
     if service.hours and scene.mode != "OVER" and scene.now_us not in service.hours:
-        state = f"market closed; {LABELS[now.state]}; " if state else "market closed; "
+        is_extended = scene.info.has_assets and scene.market.extended_until_us
+        hours = "day extended" if is_extended else "market closed"
+        state = f"{hours}; {LABELS[now.state]}; " if state else f"{hours}; "
     words = f" {state}{_listed(figures, space - len(state))}"
     style = "alarm" if now.state in OUTAGE_STATES else "calm" if now.state == "serving" else "warn"
     return _answer("SERVICE", style, *strip, words)

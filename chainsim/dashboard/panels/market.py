@@ -2,38 +2,70 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
+from itertools import groupby
 from typing import Final
 
 from rich.cells import cell_len
 
 from chainsim.dashboard.market import wording
 from chainsim.dashboard.market.items import Item
+from chainsim.dashboard.market.standing import State, waiting_state
 from chainsim.dashboard.rows import Row, Span, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.results.money.summary import wording as amounts
 
 AMOUNT: Final = 18
 """The width of a column of amounts."""
+STATE: Final = 7
+"""The width of the column of states."""
 
 
 def due(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws the held-up items, the largest first, and then the next ones."""
+    """Draws the overdue items, then the held-up ones, each by size, and then the next ones."""
     market = scene.market
     entries = [_held(scene, item, width) for item in market.held[:height]]
-    rows = _with_rest(scene, entries, market.held, height, "held up")
+    if overdue_height(scene, width, height) > height:
+        # A cut note is better than a hidden item.
+        entries = [_held(scene, item, None) for item in market.held[:height]]
+    rows = _with_rest(entries, market.held, height, partial(_more_held, scene))
     upcoming = market.upcoming[: height - len(rows)]
     largest = max(market.upcoming, key=lambda item: item.worth, default=None)
     if largest and upcoming[1:] and largest not in upcoming:
         upcoming[-1] = largest
     for item in upcoming:
         when = _deadline(scene, item) if item.planned_us is None else _time(scene, item.planned_us)
-        rows += _entry(scene, span("next", "dim"), item, span(when, "dim"), width)
+        rows += _entry(scene, span("next".ljust(STATE), "dim"), item, span(when, "dim"), width)
     return rows or [row(span(" nothing more is due", "dim"))]
 
 
-def _held(scene: Scene, item: Item, width: int) -> list[Row]:
+def overdue_height(scene: Scene, width: int, limit: int) -> int:
+    """The rows that ``due`` needs to show up to ``limit`` overdue items, and to count the rest."""
+    held = scene.market.held
+    overdue = [item for item in held[:limit] if item.is_overdue]
+    return sum(len(_held(scene, item, width)) for item in overdue) + (len(overdue) < len(held))
+
+
+def _state(scene: Scene, item: Item) -> State:
+    return waiting_state(item, is_over=scene.mode == "OVER")
+
+
+def _held(scene: Scene, item: Item, width: int | None) -> list[Row]:
+    label = wording.LABELS[_state(scene, item)].upper().ljust(STATE)
+    lead = span(label, "bad" if item.is_overdue else "warn")
     facts = filter(None, (_deadline(scene, item), wording.obstacle(scene.market, item)))
-    return _entry(scene, span("HELD", "bad"), item, span(", ".join(facts), "warn"), width)
+    return _entry(scene, lead, item, span(", ".join(facts), "warn"), width)
+
+
+def _more_held(scene: Scene, items: list[Item]) -> str:
+    groups = groupby(items, partial(_state, scene))
+    return ", ".join(_more(scene, wording.LABELS[state], list(group)) for state, group in groups)
+
+
+def _more(scene: Scene, label: str, items: list[Item]) -> str:
+    value = wording.value(scene.market, items)
+    return f"{len(items):,} more {label}" + (f" ({value})" if value else "")
 
 
 def _deadline(scene: Scene, item: Item) -> str:
@@ -59,28 +91,28 @@ def activity(scene: Scene, width: int, height: int) -> list[Row]:
         return [line for lines in rows for line in lines] or [row(span(" nothing yet", "dim"))]
     recent.sort(key=lambda item: -item.worth)
     since = f"since {_time(scene, market.recent_us)}"
-    return _with_rest(scene, list(map(entry, recent[:height])), recent, height, since)
+    return _with_rest(
+        list(map(entry, recent[:height])), recent, height, partial(_more, scene, since)
+    )
 
 
-def _entry(scene: Scene, lead: Span, item: Item, note: Span, width: int) -> list[Row]:
-    """An item's amount and subject. The note gets a row of its own if it doesn't fit."""
+def _entry(scene: Scene, lead: Span, item: Item, note: Span, width: int | None) -> list[Row]:
+    """An item's amount and subject. The note gets a row of its own if it exceeds ``width``."""
     amount = span(f" {wording.value(scene.market, [item]):>{AMOUNT}} ", "strong")
     first = row(" ", lead, amount, wording.subject(scene.market, item), "  ")
-    if sum(cell_len(text) for text, _ in (*first, note)) <= width:
+    if width is None or sum(cell_len(text) for text, _ in (*first, note)) <= width:
         return [(*first, note)]
     return [first, row(" " * min(len(lead[0]) + AMOUNT + 3, width - cell_len(note[0])), note)]
 
 
 def _with_rest(
-    scene: Scene, entries: list[list[Row]], items: list[Item], height: int, label: str
+    entries: list[list[Row]], items: list[Item], height: int, count: Callable[[list[Item]], str]
 ) -> list[Row]:
     """As many of the first items' entries as fit, and a row that counts the other items."""
     rows: list[Row] = []
     for number, entry in enumerate(entries):
         if len(rows) + len(entry) + (number + 1 < len(items)) > height:
-            value = wording.value(scene.market, items[number:])
-            rest = f" and {len(items) - number:,} more {label}" + f" ({value})" * bool(value)
-            return [*rows, row(span(rest, "dim"))]
+            return [*rows, row(span(f" and {count(items[number:])}", "dim"))]
         rows += entry
     return rows
 
@@ -93,7 +125,7 @@ def _time(scene: Scene, at_us: int) -> str:
 
 
 def parties(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws each party's cash, queued value and connection. The selected one is always shown."""
+    """Draws each party's cash, value to pay and connection. The selected one is always shown."""
     market, home = scene.market, scene.market.books.genesis.currency
     clients = list(market.parties)[:height]
     if clients and scene.party not in clients:
@@ -102,7 +134,7 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
     for client in clients:
         party, is_selected = market.parties[client], client == scene.party
         name = cells(market.name(party.id), min(30, max(10, width - 2 * AMOUNT - 26)))
-        queued = amounts.in_assets(market.money, {home: party.queued})
+        to_pay = amounts.in_assets(market.money, {home: party.to_pay})
         rows.append(
             row(
                 "▸" if is_selected else " ",
@@ -110,7 +142,7 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
                 span(f" {party.absence.upper():<9}", "bad") if party.absence else " connected",
                 span(" cash ", "dim"),
                 f"{amounts.rounded(market.money, party.cash, home):>{AMOUNT}}",
-                span(queued and f"  queued {queued:>{AMOUNT}}", "warn"),
+                span(to_pay and f"  to pay {to_pay:>{AMOUNT}}", "warn"),
             )
         )
     return rows

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import Final
 
+from chainsim.dashboard.market import wording as market_wording
+from chainsim.dashboard.market.reader import Market
 from chainsim.dashboard.money import LedgerStatus, SeriesStatus
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import bar
 from chainsim.results.money.summary import row_wording as wording
-from chainsim.results.money.summary.obligations import BREACHES, FAILURES, Obligations, Outcome
-from chainsim.results.money.summary.values import Settlements
-from chainsim.results.money.summary.wording import outcomes
+from chainsim.results.money.summary.obligations import BREACHES, FAILURES
 from chainsim.text.parties import labelled
 
 FREE_TO_TRADE: Final = "LICENSED"
@@ -20,9 +20,8 @@ FREE_TO_TRADE: Final = "LICENSED"
 
 def money(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws settlements, supply, trades, the cap, series, licences and largest accounts."""
-    books, ledger, found = scene.model.money, scene.ledger, scene.reading.money
-    harms = BREACHES if scene.reading.is_late else FAILURES
-    rows = _overdue(found.details, harms, max(1, height // 8))
+    books, ledger = scene.model.money, scene.ledger
+    rows = _harmed(scene, max(1, height // 8)) if scene.info.has_assets else []
     names = min(16, max(map(len, books.issued), default=0))
     for asset, issued in books.issued.items():
         balance = books.total.get(asset, 0)
@@ -34,7 +33,8 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
             words = f"{held} held, {ledger.brief(issued, asset)} issued"
             rows.append(row(name, span(" ✗ UNEQUAL", "alarm"), words))
     rows.append(_dvp(scene))
-    rows += _totals(found)
+    if scene.info.has_assets:
+        rows += _totals(scene.market)
     if ledger.cap_cents:
         rows.append(_cap(ledger))
     rows += [_series(each, ledger) for each in ledger.series]
@@ -56,18 +56,28 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
     return rows[:height]
 
 
-def _totals(found: Settlements) -> Iterator[Row]:
-    """A row for each asset and outcome that has settlements, with their count and value."""
-    for line in found.totals:
-        for _, words in outcomes(found, line):
+def _totals(market: Market) -> Iterator[Row]:
+    """A row for each asset and state that has settlements, with their count and value."""
+    for line in market.money.totals:
+        for words in market_wording.totals(market, line.asset, is_exact=True):
             yield row(f" {words}")
 
 
-def _overdue(owed: Obligations, harms: Sequence[Outcome], limit: int) -> list[Row]:
-    """Rows that show up to ``limit`` totals of payments whose outcome is in ``harms``."""
+def _harmed(scene: Scene, limit: int) -> list[Row]:
+    """Two rows each for up to ``limit`` subjects that are overdue, have failed or were late."""
+    market, owed = scene.market, scene.reading.money.details
+    harms = set(BREACHES if market.is_late else FAILURES)
     rows = []
-    for total in owed.totals[:limit]:
-        if total.outcome in harms:
+    if scene.mode != "OVER":
+        harms -= {"unpaid", "unsold"}  # these may still settle, so the market lists them
+        for item in market.held[:limit]:
+            if item.is_overdue:
+                day = item.rows[0].due.date
+                due = span(f", due {day}" if day else "", "dim")
+                rows.append(row(span(f" ✗ {market_wording.subject(market, item)}", "bad"), due))
+                rows.append(row(f"   {market_wording.value(market, [item])} overdue"))
+    for total in owed.totals:
+        if total.outcome in harms and len(rows) < 2 * limit:
             mark, style = ("!", "warn") if total.outcome == "late" else ("✗", "bad")
             due = span(f", due {total.due}" if total.due_date else "", "dim")
             rows.append(row(span(f" {mark} {wording.subject(total)}", style), due))

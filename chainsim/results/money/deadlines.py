@@ -29,6 +29,8 @@ class Deadlines(NamedTuple):
     """An unsettled row is unpaid if it is due by this time."""
     tolerance_us: int = 0
     """A row is delayed if it settles on time, but more than this after its planned time."""
+    duration_us: int = 0
+    """The planned end of the run. Until then, an extended day may still save an unsettled row."""
 
     def judge(self, row: Movement) -> Movement:
         """The row with its due time, outcome and lateness."""
@@ -81,9 +83,12 @@ class Deadlines(NamedTuple):
             limits_us.append(clock.cut_off(requested_us))
         at_us = _earliest(due.at_us, day_end_us := _earliest(*limits_us))
         overtime = self._overtime(row, at_us) if at_us and at_us == day_end_us else None
-        if overtime and clock.hours and row.settled_us is not None:
+        if overtime and clock.hours:
             extended_us = clock.hours.extended(overtime.close_us, clock.extension_us)
-            if row.settled_us <= (limit_us := min(extended_us, overtime.limit_us)):
+            limit_us = min(extended_us, overtime.limit_us)
+            is_saved = row.settled_us is not None and row.settled_us <= limit_us
+            is_extended_now = overtime.close_us <= self.until_us < min(limit_us, self.duration_us)
+            if is_saved or (row.ending is None and is_extended_now):
                 at_us = limit_us
         return replace(due, date=day, at_us=at_us, overtime=overtime)
 

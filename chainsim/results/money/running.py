@@ -57,14 +57,13 @@ class RunningTable:
         """All finished payments."""
         self._totals: tuple[Line, ...] = ()
 
-    def read(self, now_us: int, *, is_idle: bool) -> Update:
-        """Reads the table at the present time. The audit must have caught up with the chain.
-        The run ``is_idle`` if nothing more will happen, so that what still waits is unpaid."""
+    def read(self, now_us: int) -> Update:
+        """Reads the table at the present time. The audit must have caught up with the chain."""
         self._admit(now_us)
         steps = {position: self._step(position) for position in sorted(self._current)}
         planned = list(steps.values())
         requests = replace(self._requests, rows=planned, planned=planned, end_us=now_us)
-        table = self._settlements.read(requests, is_idle=is_idle, ended=self._ended)
+        table = self._settlements.read(requests, is_idle=False, ended=self._ended)
         finished = [row for row in table.rows if _is_finished(row)]
         digests = {row.opened_by for row in finished}
         self._ended = [row for row in self._ended if row.opened_by not in digests]

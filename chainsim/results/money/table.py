@@ -200,7 +200,9 @@ class SettlementLog:
             until_us = max(now_us, scenario.duration, day_end_us := clock.end_of_day_at(now_us))
             end_us = end_us if clock.hours else max(end_us, min(scenario.duration, day_end_us))
         real = self.real_calendar()
-        return Deadlines(clock, real, books.closed, end_us, until_us, self._tolerance_us)
+        return Deadlines(
+            clock, real, books.closed, end_us, until_us, self._tolerance_us, scenario.duration
+        )
 
     def real_calendar(self) -> RealCalendar | None:
         """The real calendar if the ledger follows it; None in a simulation or a rehearsal."""

@@ -77,7 +77,10 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
             assert label(text, "QUORUM").startswith("HALTED")
             seen.add("halted")
         # Money.
-        assert label(text, "MONEY").startswith("✓ safe")
+        if app.scene().market.held:
+            assert label(text, "MONEY").endswith(" held up; balances are safe")
+        else:
+            assert label(text, "MONEY").startswith("✓ safe")
     assert "primary" in seen
     if name == "cascading-primary-crashes":
         assert {"view change", "halted"} & seen

@@ -1,0 +1,83 @@
+"""Both views and the summary give a settlement the same state."""
+
+import pytest
+
+from chainsim.dashboard.app import App
+from chainsim.dashboard.auto_pace import CLOSED, AutoPace
+from scenarios.loader import load_text
+from tests.unit.dashboard.support import (
+    EVENING,
+    HOUR_US,
+    PAYMENT,
+    finish,
+    label,
+    live,
+    screen,
+    until,
+)
+
+EXTENDED = EVENING + PAYMENT.format("16:30", 100)
+TOO_SHORT = EXTENDED.replace('"3h"', '"30m"')
+
+
+def at(text: str, hour: float) -> App:
+    app = App(live(load_text(text)), 1_000)
+    until(app.run, int(hour * HOUR_US))
+    return app
+
+
+@pytest.mark.parametrize(
+    ("hour", "state", "column"),
+    [
+        (16.75, "held up", "open"),
+        (17.25, "held up", "open"),
+        (17.75, "overdue", "failed"),
+        (18.5, "late", "late"),
+    ],
+)
+def test_both_views_and_the_summary_on_quitting_agree(hour, state, column) -> None:
+    app = at(TOO_SHORT + PAYMENT.format("23:00", 1), hour)
+    for _ in range(2):
+        shown = screen(app, 200, 60)
+        assert f"100.00 EUR {state};" in label(shown, "MONEY")
+        assert f"1 {state} (100.00 EUR)" in shown
+        assert "failed" not in shown
+        assert "queued" not in shown or state == "late"
+        assert ("day extended" in shown) == (hour == 17.25)
+        app.press("tab")
+    (line,) = app.run.leave().money.totals
+    assert line.part(column).value == line.due.value == 100_00
+
+
+def test_payment_is_due_at_the_end_of_the_extension_while_the_day_is_extended() -> None:
+    app = at(EXTENDED, 17.5)
+    shown = screen(app, 80, 24)
+    assert "the day is extended, at most until 20:00" in shown
+    assert "  due 20:00, waits for Primary Dealer One (down)" in shown
+    pace = AutoPace(app.run)
+    pace.forget()
+    assert pace.stretch(0).speed != CLOSED
+    finish(app.run)
+    shown = screen(app, 80, 24)
+    assert "settled in the extended day" in shown
+    assert "is extended" not in shown
+
+
+@pytest.mark.parametrize(("end", "state"), [("16:45", "open"), ("17:45", "failed")])
+def test_finished_run_shows_the_states_of_its_summary(end, state) -> None:
+    app = at(EXTENDED.replace("23:59", end).replace(', for = "2h"', ""), 16.6)
+    screen(app, 80, 24)
+    assert finish(app.run).money.count(state) == 1
+    shown = screen(app, 200, 60)
+    assert label(shown, state.upper()).startswith("100.00 EUR")
+    assert state in label(shown, "MONEY")
+    assert f"whole run: 1 {state} (100.00 EUR)" in shown
+
+
+@pytest.mark.parametrize("count", [1, 5, 14, 20])
+def test_small_screen_lists_overdue_payments_before_larger_held_up_ones(count: int) -> None:
+    steps = PAYMENT.format("16:31", 1) * (count - 1) + PAYMENT.format("17:10", 150) * 5
+    shown = screen(at(TOO_SHORT + steps, 17.75), 80, 24)
+    assert shown.count("OVERDUE") == min(count, 14)
+    assert ("6 more overdue (6.00 EUR), 5 more held up (750.00 EUR)" in shown) == (count == 20)
+    assert "▸" in shown
