@@ -1,6 +1,7 @@
 """The versions of the ledger's rules. A chain starts with that of its genesis.
 
-``rules`` says what each version changed.
+All of these versions are released, so a change to how blocks execute needs a new one. The
+package's README says what each version changed.
 """
 
 from __future__ import annotations
@@ -16,8 +17,8 @@ RULES_V3: Final = 3
 RULES_V4: Final = 4
 """The rules of release 0.5.0."""
 RULES_V5: Final = 5
-"""Version 4, with any weekend, markets without a cap, and cash accounts for income."""
+"""The rules of release 0.6.0."""
 RULES_V6: Final = 6
-"""Version 5, with equal coupons, a simple yield in the last period, and a first coupon date."""
+"""The rules of release 0.7.0."""
 LATEST_RULES: Final = RULES_V6
 """The highest version that this release executes."""

@@ -109,6 +109,7 @@ async def _record(root: Path, sample: str, monkeypatch) -> None:
             assert result.code == (step.expect_code or "OK"), result
             if step.type == "DVP_ACCEPT":
                 await network.kill("v3")
+        await trio.sleep(40)  # so that the next block finds a queued payment past its deadline
         paid = await _pay(network, "paid")
         assert paid.ok, paid
         expected = {"paid": {"number": paid.number, "height": paid.height, "chain": paid.chain}}

@@ -10,8 +10,9 @@ RULES_VERSIONS = {
     "835668c": 3,
     "560c052": 4,
     "4401baa": 5,
+    "54a7b17": 6,
 }
-"""The version of the ledger's rules that each release gives to a chain of its latest schema."""
+"""The latest version of the ledger's rules in each release, which its deployments use."""
 RELEASES = tuple(RULES_VERSIONS)
 
 

@@ -33,6 +33,8 @@ LATER_OVERSEAS = "overseas-investors-1-95243310"
 TENDERMINT = "explore-protocol-1-7b7e454f"
 FRIDAY = "friday-bills-1-e09ec080"
 NAMED = "named-parties-1-9e01ba38"
+EXTENDED = "equal-coupons-extended-1-af44c474"
+LATE = "late-beside-1-84dd7fd9"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

@@ -18,7 +18,13 @@ OUTPUTS = [
     json.loads((STORED / release / "outputs.json").read_bytes())
     for release in releases_with("outputs.json")
 ]
-STRESS_TEST = STORED / "4401baa/stress-test"
+STRESS_TESTS = {
+    "4401baa": "failed-beside.toml --set duration=2027-03-01T12:30 --vary faults[0].node=dealer-a "
+    "--vary faults[0].at=2027-03-01T10:00..2027-03-01T11:00/6h",
+    "54a7b17": "screened-day.toml --screen --vary faults[0].node=every:party "
+    "--vary faults[0].at=2027-03-01T10:00..2027-03-01T15:00/5h",
+}
+"""Arguments of ``run`` that repeat enough of each stored stress test to give all its fields."""
 LAST_DOCUMENTED = "4401baa"
 """The last release in which a mention on any page or in an example made a name public."""
 HOMONYMS = {"chainsim.results.obligations.batch:EXPIRED"}
@@ -75,24 +81,27 @@ def test_json_csv_and_api_results_keep_their_released_fields(chainsim, command: 
     assert sorted(released - set(fields(chainsim, command))) == []
 
 
-def stress_test(chainsim, *options: str) -> str:
-    """Repeats the worst run of the stored stress test, up to soon after its fault."""
-    shutil.copy(STRESS_TEST / "failed-beside.toml", ".")
-    varied = ("faults[0].node=dealer-a", "faults[0].at=2027-03-01T10:00..2027-03-01T11:00/6h")
-    arguments = ("--set", "duration=2027-03-01T12:30", *(f"--vary={it}" for it in varied))
-    done = chainsim("run", "failed-beside.toml", *arguments, "--jobs", "1", *options)
+def stress_test(chainsim, commit: str, form: str) -> tuple[str, str]:
+    """The released and the current output of a stored stress test, as "csv" or "json"."""
+    folder = STORED / commit / "stress-test"
+    scenario, *options = STRESS_TESTS[commit].split()
+    shutil.copy(folder / scenario, ".")
+    done = chainsim("run", scenario, *options, "--jobs", "1", f"--{form}")
     assert done.stdout, done.stderr
-    return done.stdout
+    return (folder / f"runs.{form}").read_text("utf-8"), done.stdout
 
 
 @pytest.mark.slow
-def test_a_stress_test_keeps_its_released_csv_columns(chainsim) -> None:
-    released = (STRESS_TEST / "runs.csv").read_text("utf-8").splitlines()[0].split(",")
-    columns = stress_test(chainsim, "--csv").splitlines()[0].split(",")
-    assert [column for column in columns if column in released] == released
+@pytest.mark.parametrize("commit", releases_with("stress-test"))
+def test_a_stress_test_keeps_its_released_csv_columns(chainsim, commit: str) -> None:
+    tables = stress_test(chainsim, commit, "csv")
+    released, current = (table.splitlines()[0].split(",") for table in tables)
+    assert [column for column in current if column in released] == released
 
 
 @pytest.mark.slow
-def test_a_stress_test_keeps_its_released_json_fields(chainsim) -> None:
-    released = set(json_keys(json.loads((STRESS_TEST / "runs.json").read_bytes())))
-    assert sorted(released - set(json_keys(json.loads(stress_test(chainsim, "--json"))))) == []
+@pytest.mark.parametrize("commit", releases_with("stress-test"))
+def test_a_stress_test_keeps_its_released_json_fields(chainsim, commit: str) -> None:
+    outputs = stress_test(chainsim, commit, "json")
+    released, current = (set(json_keys(json.loads(output))) for output in outputs)
+    assert sorted(released - current) == []

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from nodes.ledger.kinds import PAYMENT
 from tests.cases import sized, slow_if
 from tests.stored.deployment import INVOICE, SAMPLES
 from tests.stored.releases import RULES_VERSIONS, releases_with
@@ -157,6 +158,33 @@ def test_a_stored_chain_keeps_its_friday_weekend_and_a_coupon_in_a_cash_account(
             assert opened["code"] == code
 
     restored("4401baa", "snapshot", tmp_path)
+    operate(tmp_path, work)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sample", ["pbft", "snapshot"])
+def test_a_stored_chain_keeps_its_equal_coupons_and_its_netted_and_expired_payments(
+    call, tmp_path: Path, sample: str
+) -> None:
+    """The amounts follow from ``deployment.toml``."""
+
+    def statuses(network: Network) -> list[str]:
+        ledger = network.services["v0"].validator.ledger
+        payments = ("outward", "return", "expired", "overdue", "waiting")
+        return [ledger.get(PAYMENT, payment).status for payment in payments]
+
+    async def work(network: Network) -> None:
+        assert await free(call, "bank-b/equal") == 3_650_000_00 // 2
+        assert await free(call, "bank-b/stub") == 3_650_000_00 // 2 + 10 * 10_000_00
+        assert statuses(network) == ["SETTLED", "SETTLED", "EXPIRED", "QUEUED", "QUEUED"]
+
+        # This cash would fund both unsettled payments of the account, but it comes too late.
+        mint = 'account = "bank-a/netted", amount = "1100.00 PKR"'
+        assert (await call("sbp", "CASH_MINT", "--body", mint))["code"] == "OK"
+        assert await free(call, "bank-b/netted") == 100_00 - 80_00
+        assert statuses(network) == ["SETTLED", "SETTLED", "EXPIRED", "EXPIRED", "QUEUED"]
+
+    restored("54a7b17", sample, tmp_path)
     operate(tmp_path, work)
 
 

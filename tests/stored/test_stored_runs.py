@@ -7,6 +7,7 @@ external protocol. ``835668c/`` has tax, gold and an exchange of currencies, a R
 under Besu's rules, and the timeline of an external protocol's fork. ``560c052/`` has rules
 version 4, a fork with ``forensics.json``, and changes against the run without faults. ``4401baa/``
 has schema 3, rules version 5, and the tables ``settlements``, ``liquidity`` and ``party_names``.
+``54a7b17/`` has rules version 6, an extended day and typed reasons.
 Stored samples never change; each release adds a folder.
 """
 
@@ -30,11 +31,13 @@ from tests.stored.runs import (
     ABSENCE,
     BESU,
     COUPON,
+    EXTENDED,
     EXTERNAL,
     EXTERNALS,
     FORK,
     FRIDAY,
     INVESTIGATED_BESU,
+    LATE,
     LATER_BESU,
     LATER_OVERSEAS,
     NAMED,
@@ -71,7 +74,7 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "run",
-    sized([FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED], RUNS),
+    sized([FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTENDED], RUNS),
     indirect=True,
 )
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
@@ -286,7 +289,8 @@ def test_the_shrink_and_when_commands_refuse_a_stored_run_whose_violation_is_exp
 def test_a_stored_run_is_loaded_with_its_recorded_chain_id(chainsim: Chainsim, run: str) -> None:
     scenario = load_recorded(Path("runs", run))
     genesis = make_genesis(scenario, Keys(scenario.seed, scenario.consensus.signatures))
-    recorded = 4 if run == TENDERMINT else RULES_VERSIONS[RUNS[run].parent.name]  # its schema is 2
+    earlier_rules = {TENDERMINT: 4, LATE: 5}  # the defaults of schemas 2 and 3
+    recorded = earlier_rules.get(run, RULES_VERSIONS[RUNS[run].parent.name])
     assert genesis.rules_version == recorded
     with closing(sqlite3.connect(Path("runs", run, "chain.sqlite"))) as chain:
         assert dict(chain.execute("SELECT * FROM meta"))["chain"] == genesis.hash.hex()
