@@ -110,6 +110,7 @@ def _fields(compared: Comparison) -> dict[str, object]:
         "runs": compared.runs,
         "rows": rows,
         "partings": compared.partings,
+        "effect": compared.effect,
     }
 
 

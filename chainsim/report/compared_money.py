@@ -5,50 +5,109 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+import msgspec
+
+from chainsim.report.compared_halts import Halt, changed_halts
+from chainsim.results.money import remedy
+from chainsim.results.money.remedy import Harm, Judgement
 from chainsim.results.money.summary import wording
-from chainsim.results.money.summary.values import Column, Line, Sum
+from chainsim.results.money.summary.values import Column, TotalHarm
 from chainsim.results.outcome import outcome_of
+from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
+from chainsim.text.prose import listed, sentences
 
 HARMS: Final[tuple[Column, ...]] = ("failed", "late", "open")
 
 
+class Effect(msgspec.Struct, frozen=True, kw_only=True):
+    """What a change of settings did. Each pair has the run before it, and the run after it."""
+
+    judgement: Judgement
+    harm: tuple[Harm, Harm]
+    without_faults: tuple[Harm, Harm]
+    halts: tuple[Halt, ...]
+
+
+def effect_of(before: RunSummary, after: RunSummary) -> Effect:
+    """Judges a run that repeats another with other settings."""
+    harm = (_total_harm(before), _total_harm(after))
+    halts: tuple[Halt, ...] = ()
+    if _knows_halts(before) and _knows_halts(after):
+        halts = changed_halts(interruptions(before), interruptions(after))
+    return Effect(
+        judgement=remedy.judge(*harm),
+        harm=harm,
+        without_faults=(_without_faults(before), _without_faults(after)),
+        halts=halts,
+    )
+
+
+def _is_sound(run: RunSummary) -> bool:
+    """Whether a run reached its end on a ledger that can be trusted. A halt for good violates
+    liveness, but that is the very harm which a remedy is to remove."""
+    is_complete = run.ended not in ("interrupted", "failed")
+    return is_complete and "safety" not in outcome_of(run).violated
+
+
+def _knows_halts(run: RunSummary) -> bool:
+    return _is_sound(run) and bool(run.service.periods) and not run.service.unknown_us
+
+
+def _total_harm(run: RunSummary) -> Harm:
+    if not (_is_sound(run) and run.money.totals):
+        return ()
+    # Releases up to 0.7.0 recorded no delay and no rates, but the values of each asset.
+    return run.money.total_harm or tuple(
+        TotalHarm(
+            asset=line.asset,
+            value_due=line.due.value,
+            value_unsettled=line.failed.value,
+            value_settled_late=line.late.value,
+            at_least=bool(line.open or line.failed.unknown or line.late.unknown),
+        )
+        for line in run.money.totals
+    )
+
+
+def _without_faults(run: RunSummary) -> Harm:
+    return run.money.baseline_harm if run.faults else _total_harm(run)
+
+
 def has_like_money(summaries: Sequence[RunSummary]) -> bool:
     """Whether the runs' totals count the same kinds of settlement, so that they can be compared."""
-    return len({it.money.source for it in summaries if it.has_assets}) <= 1
+    return len({run.money.source for run in summaries if run.has_assets}) <= 1
 
 
-def money_sentences(
-    names: Sequence[str], summaries: Sequence[RunSummary], *, is_change: bool
-) -> Iterator[str]:
-    """Yield sentences without their full stops, and none if nothing was due. ``is_change`` says
-    that there are two runs, of which the second repeats the first with other settings; their
-    stories then give the details."""
+def money_result(
+    names: Sequence[str], summaries: Sequence[RunSummary], effect: Effect | None
+) -> str:
+    """The verdict on a change, or else each run's harm; empty if nothing was due."""
     if not has_like_money(summaries):
-        limits = (wording.SOURCES[it.money.source] for it in summaries)
-        name, limit = next(it for it in zip(names, limits, strict=True) if it[1])
-        yield f"Money is not compared with {name}: {limit}"
-        return
-    if not any(it.money.totals for it in summaries):
-        return
-    harms = [
-        {
-            (line.asset, it): line.part(it)
-            for line in run.money.totals
-            for it in HARMS
-            if line.part(it)
-        }
-        for run in summaries
-    ]
-    if not any(harms):
-        yield f"Nothing failed or was late in {'any' if names[2:] else 'either'} run"
-        return
-    if is_change and all(map(_is_conclusive, summaries)):
-        yield _effect(*summaries)
-    elif all(it == harms[0] for it in harms) and len(set(map(_harm, summaries))) == 1:
-        yield f"In {'all' if names[2:] else 'both'} runs, {_harm(summaries[0])}"
-    else:
-        yield from (f"{name}: {_harm(run)}" for name, run in zip(names, summaries, strict=True))
+        limits = (wording.SOURCES[run.money.source] for run in summaries)
+        name, limit = next(pair for pair in zip(names, limits, strict=True) if pair[1])
+        return f"Money is not compared with {name}: {limit}."
+    if not any(run.money.totals for run in summaries):
+        return ""
+    breaches = list(map(_breaches, summaries))
+    clauses = []
+    if effect and all(effect.harm):
+        judgement = effect.judgement
+        if any(breaches) or judgement.improved or judgement.worsened:
+            show = _amounts(summaries)
+            clauses = [*remedy.clauses(judgement, show), *_other_business(effect, show)]
+    if not any(breaches):
+        clauses.append(f"nothing failed or was late in {'any' if names[2:] else 'either'} run")
+    elif all(own == breaches[0] for own in breaches) and len(set(map(_harm, summaries))) == 1:
+        clauses.append(f"in {'all' if names[2:] else 'both'} runs, {_harm(summaries[0])}")
+    if clauses:
+        return sentences(clauses)
+    return " ".join(f"{name}: {_harm(run)}." for name, run in zip(names, summaries, strict=True))
+
+
+def _breaches(run: RunSummary) -> dict[str, object]:
+    parts = {line.asset: list(map(line.part, HARMS)) for line in run.money.totals}
+    return {asset: own for asset, own in parts.items() if any(own)}
 
 
 def _harm(run: RunSummary) -> str:
@@ -56,39 +115,43 @@ def _harm(run: RunSummary) -> str:
     return "; ".join(filter(None, phrases)) or "nothing failed or was late"
 
 
-def _is_conclusive(run: RunSummary) -> bool:
-    """Whether the run's failed and late values are final, and stand on a sound ledger."""
-    totals = run.money.totals
-    is_known = not any(it.open or it.failed.unknown or it.late.unknown for it in totals)
-    is_sound = run.ended not in ("interrupted", "failed") and not outcome_of(run).violated
-    return bool(totals) and is_known and is_sound
+def _amounts(summaries: Sequence[RunSummary]) -> remedy.ShowAmount:
+    """Formats each asset by a run that has it, and so knows its unit."""
+    knowing = {line.asset: run for run in summaries for line in run.money.totals}
+    return lambda minor, asset: wording.rounded(
+        knowing.get(asset, summaries[0]).money, minor, asset
+    )
 
 
-def _effect(before: RunSummary, after: RunSummary) -> str:
-    """Judge a change by the fall in each asset's failed value, and in its failed and late value
-    together. So it is an improvement if a payment is late instead of failing."""
-    old, new = ({it.asset: it for it in run.money.totals} for run in (before, after))
-    failed, harmed = dict[str, int](), dict[str, int]()
-    for asset in old | new:
-        first, second = (lines.get(asset, Line(asset=asset)) for lines in (old, new))
-        failed[asset] = first.failed.value - second.failed.value
-        harmed[asset] = failed[asset] + first.late.value - second.late.value
-    falls = [*failed.values(), *harmed.values()]
-    if min(falls) < 0:
-        effect = "reduced one harm and increased another" if max(falls) > 0 else "made it worse"
-        return f"The change {effect}: with it, {_harm(after)}"
-    if not any(falls):
-        return f"The change did not help: with it too, {_harm(after)}"
+def _other_business(effect: Effect, show: remedy.ShowAmount) -> Iterator[str]:
+    """Warns if another value was due, because leaving a payment out also reduces the harm."""
+    old, new = ({part.asset: part.value_due for part in harm} for harm in effect.harm)
+    for asset in effect.judgement.assets:
+        before = old.get(asset, 0)
+        after = new.get(asset, 0)
+        if abs(after - before) > remedy.TOLERANCE * min(before, after):
+            yield f"the value due also changed, from {show(before, asset)} to {show(after, asset)}"
+            return
 
-    def saved(by_asset: dict[str, int], harm: str) -> str:
-        sums = {asset: Sum(1, fall) for asset, fall in by_asset.items() if fall}
-        return f"{wording.in_assets(before.money, sums)} from {harm}" if sums else ""
 
-    late = {asset: max(0, harmed[asset] - failed[asset]) for asset in harmed}
-    loss = "staying unsold" if before.money.is_only_unsold else "failing"
-    savings = ", and ".join(filter(None, (saved(failed, loss), saved(late, "being late"))))
-    if not (after.money.count("failed") or after.money.count("late")):
-        return f"The change helped fully: it saved {savings}"
-    if before.money.has_harm_by_faults and not after.money.has_harm_by_faults:
-        return f"The change saved {savings}; the remaining harm also occurs without the faults"
-    return f"The change helped in part: it saved {savings}"
+def losses_without_faults(
+    names: Sequence[str], summaries: Sequence[RunSummary], effect: Effect
+) -> str:
+    """What each setting loses by itself; empty if the runs have no faults, or no harm at all."""
+    show = _amounts(summaries)
+    has_harm = any(remedy.losses(harm, show) for harm in (*effect.harm, *effect.without_faults))
+    if not (has_harm and any(run.faults for run in summaries)):
+        return ""
+    losses = {}
+    for name, harm in zip(names, effect.without_faults, strict=True):
+        if harm:
+            losses[name] = remedy.losses(harm, show) or "nothing unsettled or late"
+    if all(effect.without_faults) and len(set(losses.values())) == 1:
+        return f"Without faults, both settings have {losses[names[0]]}."
+    clauses = [f"without faults, {name} has {loss}" for name, loss in losses.items()]
+    if unknown := [name for name in names if name not in losses]:
+        runs = listed(unknown) if losses else "both"
+        clauses.append(
+            f'to see the harm without faults, run {runs} again with expect.beside = "undisturbed"'
+        )
+    return sentences(clauses)

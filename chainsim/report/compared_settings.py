@@ -44,7 +44,7 @@ def aligned(documents: Sequence[Raw]) -> list[Raw]:
         if not all(map(_is_array_of_tables, lists)):
             continue
         known: list[Raw] = []
-        orders = [_place(entries, known) for entries in lists]
+        orders = [_place(entries, known, is_fault=array == "faults") for entries in lists]
         shared = set(orders[0]).intersection(*orders)
         # The order decides who leads first and what is drawn, so a new one must not be hidden.
         is_reordered = len({tuple(filter(shared.__contains__, order)) for order in orders}) > 1
@@ -60,10 +60,12 @@ def _is_array_of_tables(value: object) -> bool:
     return isinstance(value, list) and all(isinstance(entry, dict) for entry in value)
 
 
-def _place(entries: Sequence[Raw], known: list[Raw]) -> list[int]:
+def _place(entries: Sequence[Raw], known: list[Raw], *, is_fault: bool) -> list[int]:
     """The position of each entry's match in ``known``. An entry without one is appended to it."""
     candidates = []
-    identities = [enumerate(map(_identity, side)) for side in (entries, known)]
+    identities = [
+        enumerate([_identity(entry, is_fault) for entry in side]) for side in (entries, known)
+    ]
     for (index, identity), (place, other) in product(*identities):
         if identity == other:
             candidates.append((_distance(entries[index], known[place]), index, place))
@@ -80,8 +82,8 @@ def _place(entries: Sequence[Raw], known: list[Raw]) -> list[int]:
     return [places[index] for index in range(len(entries))]
 
 
-def _identity(entry: Raw) -> object:
-    return entry.get("kind"), entry.get("id"), sorted(targets_of(entry))
+def _identity(entry: Raw, is_fault: bool) -> object:
+    return entry.get("kind"), entry.get("id"), targets_of(entry) if is_fault else None
 
 
 def _distance(entry: Raw, other: Raw) -> tuple[int, int]:

@@ -5,8 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from chainsim.report.compared_money import has_like_money, money_sentences
-from chainsim.report.compared_settings import MAX_SETTINGS, Setting, describe, edits_of
+from chainsim.report.compared_halts import halt_sentences
+from chainsim.report.compared_money import (
+    Effect,
+    effect_of,
+    has_like_money,
+    losses_without_faults,
+    money_result,
+)
+from chainsim.report.compared_settings import MAX_SETTINGS, Edits, Setting, describe, edits_of
 from chainsim.report.plain_words import plain
 from chainsim.results.outcome import outcome_of
 from chainsim.results.story.alarms import holdings
@@ -14,7 +21,9 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.settings import Settings
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
+from chainsim.text.prose import sentences
 from scenarios.metrics import METRICS
+from scenarios.syntax.overrides import parse_path
 
 BESIDE_MONEY: Final = ("time_down", "longest_wait")
 """The only figures that the opening mentions if money was due."""
@@ -22,30 +31,56 @@ BESIDE_MONEY: Final = ("time_down", "longest_wait")
 ALIKE_US: Final = 100_000
 """Users don't notice smaller differences between durations."""
 
+YARDSTICKS: Final = frozenset({"duration", "currencies", "fx_fixes", "per_usd", "pkr_per_usd"})
+"""The settings that change how harm is measured. An earlier end or a lower rate is no remedy."""
+
+
+def change_between(summaries: Sequence[RunSummary], settings: Sequence[Setting]) -> Effect | None:
+    """What the differing ``settings`` did; None unless there are two runs, of which the second
+    repeats the first with other settings."""
+    edits = edits_of(settings)
+    if len(summaries) != 2 or not edits.parts or not _is_related(summaries, edits):
+        return None
+    if len({(run.seed, run.version, run.world) for run in summaries}) > 1:
+        return None
+    if any(YARDSTICKS.intersection(parse_path(path) or ()) for path, *_ in edits.settings):
+        return None
+    return effect_of(*summaries)
+
+
+def _is_related(summaries: Sequence[RunSummary], edits: Edits) -> bool:
+    return len({run.scenario for run in summaries}) == 1 or len(edits.parts) <= MAX_SETTINGS + 1
+
 
 def in_words(
     names: Sequence[str],
     summaries: Sequence[RunSummary],
     settings: Sequence[Setting],
     wordings: Sequence[Settings] = (),
+    effect: Effect | None = None,
 ) -> str:
-    """Tells the result in money, the differing settings and the stories, in a line each."""
+    """Tells the result in money, the differing settings, their effect and the stories, in a line
+    each."""
     wordings = wordings or [Settings()] * len(names)
     edits = edits_of(settings)
-    changes = edits.parts
-    is_related = len({it.scenario for it in summaries}) == 1 or len(changes) <= MAX_SETTINGS + 1
-    is_alike = is_related and len({(it.seed, it.version, it.world) for it in summaries}) == 1
-    is_change = is_alike and len(names) == 2 and bool(changes) and "duration" not in changes
-    money = list(money_sentences(names, summaries, is_change=is_change))
-    contrasts = list(_contrasts(summaries))
-    clauses = [f"{name}: {', '.join(own)}" for name, *own in zip(names, *contrasts, strict=True)]
-    service = ["; ".join(clauses)] if contrasts else [] if money else ["Users were served alike"]
-    cause = ["These are runs of different scenarios"]
-    if is_related:
-        cause = describe(edits, names, wordings, is_change=is_change) or [_same_settings(summaries)]
-    result, change, rest = (". ".join(line) + "." * bool(line) for line in (money, cause, service))
-    stories = _stories(names, summaries, wordings, is_change=is_change) if is_related else ()
-    return "\n".join(filter(None, (result, change, *stories, rest)))
+    is_change = effect is not None
+    money = money_result(names, summaries, effect)
+    lines = [money]
+    if _is_related(summaries, edits):
+        changes = describe(edits, names, wordings, is_change=is_change)
+        lines.append(sentences(changes or [_same_settings(summaries)]))
+        if effect:
+            lines.append(sentences(halt_sentences(effect.halts, summaries[0].clock)))
+            lines.append(losses_without_faults(names, summaries, effect))
+        lines += _stories(names, summaries, wordings, is_change=is_change)
+    else:
+        lines.append("These are runs of different scenarios.")
+    if contrasts := list(_contrasts(summaries)):
+        runs = zip(names, *contrasts, strict=True)
+        lines.append("; ".join(f"{name}: {', '.join(own)}" for name, *own in runs) + ".")
+    elif not money:
+        lines.append("Users were served alike.")
+    return "\n".join(filter(None, lines))
 
 
 def _stories(

@@ -18,19 +18,19 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.report import compared_amounts
-from chainsim.report.compared_money import has_like_money
+from chainsim.report.compared_money import Effect, has_like_money
 from chainsim.report.compared_settings import ABSENT, aligned
-from chainsim.report.comparison_words import in_words
+from chainsim.report.comparison_words import change_between, in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.results.measured import FORMATS
 from chainsim.results.money.summary import wording
-from chainsim.results.money.summary.values import Line
+from chainsim.results.money.summary.values import Line, TotalHarm
 from chainsim.results.story.settings import Settings
 from chainsim.results.summary import RunSummary
 from chainsim.runs.replay import Difference, milestones, record_text
 from chainsim.text.amounts import Units
-from chainsim.text.quantities import seconds
+from chainsim.text.quantities import long_duration, seconds
 from scenarios.metrics import METRICS
 
 ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
@@ -85,6 +85,8 @@ class Comparison(msgspec.Struct, frozen=True):
     words: str = ""
     """Plain-language summary; empty for equal runs in which no money failed or was late."""
     title: str = ""
+    effect: Effect | None = None
+    """Set if the second of two runs repeats the first with other settings."""
 
     @property
     def differing(self) -> tuple[Row, ...]:
@@ -120,7 +122,9 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     ):
         return compared
     changed = [(row.name, *row.values) for row in settings if not row.equal]
-    return msgspec.structs.replace(compared, words=in_words(names, summaries, changed, wordings))
+    effect = change_between(summaries, changed)
+    words = in_words(names, summaries, changed, wordings, effect)
+    return msgspec.structs.replace(compared, words=words, effect=effect)
 
 
 def names_of(folders: Sequence[Path]) -> tuple[str, ...]:
@@ -176,7 +180,7 @@ def _added_checks(summaries: Sequence[RunSummary]) -> set[str]:
 
 
 def _money(summaries: Sequence[RunSummary]) -> Iterator[Row]:
-    """A row for each asset and outcome that any run has, with its value and count."""
+    """A row for each asset and outcome that any run has, and for each mean delay."""
     found = [summary.money for summary in summaries] if has_like_money(summaries) else []
     lines = [{line.asset: line for line in it.totals} for it in found]
     for asset, (column, heading) in product(_keys(lines), wording.HEADINGS.items()):
@@ -187,6 +191,19 @@ def _money(summaries: Sequence[RunSummary]) -> Iterator[Row]:
                 for it, part in zip(found, parts, strict=True)
             )
             yield Row(MONEY, f"{asset} {heading}", texts)
+    # A figure that an earlier release didn't record is no difference between the runs.
+    if all(money.total_harm for money in found):
+        delays = [_delays(money.total_harm) for money in found]
+        yield from _rows(MONEY, delays, [])
+
+
+def _delays(harms: Sequence[TotalHarm]) -> dict[str, str]:
+    delays = {}
+    for harm in harms:
+        if harm.mean_delay_us is not None:
+            bound = "at least " if harm.delay_at_least else ""
+            delays[f"{harm.asset} mean delay"] = bound + long_duration(harm.mean_delay_us)
+    return delays
 
 
 def _settlement(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:

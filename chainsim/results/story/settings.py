@@ -62,9 +62,14 @@ def noun(path: str) -> str:
     return NOUNS.get(field, field.replace("_", " "))
 
 
-def targets_of(fault: Raw) -> list[str]:
-    """The selectors in a fault's ``node`` and ``nodes``."""
-    return [str(node) for node in (fault.get("node"), *fault.get("nodes", ())) if node]
+def targets_of(fault: Raw) -> dict[str, list[str]]:
+    """The selectors of a fault's nodes and of the ends of its links, by their preposition."""
+    targets: dict[str, list[str]] = {}
+    for field, preposition in (("node", "of"), ("nodes", "of"), ("from", "from"), ("to", "to")):
+        if stated := fault.get(field):
+            selectors = stated if isinstance(stated, list) else [stated]
+            targets.setdefault(preposition, []).extend(sorted(map(str, selectors)))
+    return targets
 
 
 class Settings:
@@ -112,8 +117,8 @@ class Settings:
         if array != "faults":
             return self._entry(array, index, entry)
         words = [entry["kind"]]
-        if targets := targets_of(entry):
-            words += ["of", listed(first_few(self.value("node", node) for node in targets))]
+        for preposition, targets in targets_of(entry).items():
+            words += [preposition, listed(first_few(self.value("node", node) for node in targets))]
         for field in ("at", "for", "until"):
             if field in entry:
                 words += [field, self.value(field, entry[field])]

@@ -10,10 +10,12 @@ from pathlib import Path
 
 import pytest
 
+import chainsim as api
 from chainsim.cli import report
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load
 from tests.unit.cli.conftest import SMALL, Chainsim
+from tests.unit.cli.stress_market import MARKET
 
 
 @pytest.fixture(scope="module")
@@ -240,3 +242,31 @@ def test_compare_gives_a_row_to_each_differing_field_of_an_obligation(
     assert heading == "settlement: obligations.totals[coupon PIB-5Y 2]"
     assert row.split() == ["≠", "amount", "6.00", "PKR", "7.00", "PKR"]
     assert last.startswith("1 of ")
+
+
+def changed_market(*overrides: dict[str, object]) -> tuple[str, ...]:
+    """Runs the market with each of two settings, and returns the command that compares them."""
+    runs = (
+        api.run(MARKET, {"expect.beside": "undisturbed", **own}, out="runs") for own in overrides
+    )
+    return ("compare", *(str(run.folder) for run in runs), "--label", "A", "--label", "B")
+
+
+def test_a_shorter_halt_helps_although_the_same_value_is_late(chainsim: Chainsim) -> None:
+    halts = ({"faults[0].node": "city:north", "faults[0].for": length} for length in ("5h", "3h"))
+    command = changed_market(*halts)
+    words = " ".join(chainsim(*command).stdout.split())
+    assert "The change helped. The mean delay in EUR fell from " in words
+    assert "≠ USD mean delay 3 h 50 min 1 h 50 min" in words
+    assert "shortened the halt at 2027-03-11 14:00 from 5 h to 3 h." in words
+    assert "Without faults, both settings have nothing unsettled or late." in words
+    effect = json.loads(chainsim(*command, "--json").stdout)["effect"]
+    assert effect["judgement"]["verdict"] == "helps"
+    assert {shift["figure"] for shift in effect["judgement"]["improved"]} == {"mean_delay"}
+
+
+def test_less_cash_is_worse_although_the_outage_then_adds_less(chainsim: Chainsim) -> None:
+    command = changed_market({}, {"genesis.accounts[0].balance[0]": "500.00 EUR"})
+    words = " ".join(chainsim(*command).stdout.split())
+    assert "The change made it worse." in words
+    assert "Without faults, B has 6,500.00 EUR unsettled" in words

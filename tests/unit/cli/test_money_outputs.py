@@ -131,10 +131,8 @@ def test_compare_leads_with_money_and_folds_its_details(chainsim, outage):
     calm = api.run(MARKET, {"faults": []}, out="runs")
     command = ("compare", str(calm.folder), str(outage.folder), "--label", "A", "--label", "B")
     done = chainsim(*command)
-    harm = (
-        "700 JPY failed to settle (1 queued payment); 950.25 EUR missed the close and settled late"
-    )
-    assert f"made it worse: with it, {harm}" in " ".join(lines_of(done))
+    harm = "late value rose from 0.00 EUR to 950.25 EUR. The unsettled value rose from 0 JPY to 700"
+    assert f"made it worse. The {harm}" in " ".join(lines_of(done))
     assert "≠ EUR late 0 950.25 EUR (1)" in lines_of(done)
     assert "obligations.totals" not in done.stdout
     assert "obligations.totals" in chainsim(*command, "--all").stdout

@@ -4,8 +4,11 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim as api
-from chainsim.report.comparison_words import in_words
+from chainsim.report.compared_halts import changed_halts, halt_sentences
+from chainsim.report.comparison_words import change_between, in_words
 from chainsim.results.money.summary.values import Line, Sum
+from chainsim.results.service.periods import Outage, Period
+from chainsim.text.moments import Clock
 from tests.unit.cli.stress_market import MARKET
 
 CHANGE = [("name", "a", "b"), ("calendar.extension", "(none)", "60m")]
@@ -13,62 +16,81 @@ CHANGE = [("name", "a", "b"), ("calendar.extension", "(none)", "60m")]
 
 @pytest.fixture(scope="module")
 def run():
-    """Makes a summary with these values, in cents."""
+    """Makes a summary with these values in cents, without the figures that 0.8.0 added."""
     summary = api.run(MARKET).summary
 
     def with_values(**values):
         line = Line(asset="EUR", **{column: Sum(1, it) for column, it in values.items()})
-        return replace(summary, settlements=replace(summary.money, totals=(line,)))
+        money = replace(summary.money, totals=(line,), total_harm=(), baseline_harm=())
+        return replace(summary, settlements=money)
 
     return with_values
 
 
-def test_an_unchanged_loss_leads_also_if_the_run_was_renamed(run):
+def told(before, after, settings=CHANGE):
+    runs = [before, after]
+    return in_words("ab", runs, settings, effect=change_between(runs, settings))
+
+
+def test_equal_values_without_a_recorded_delay_give_no_verdict_also_if_the_run_was_renamed(run):
     before = run(failed=4_00)
-    result, change, story, after = in_words(
-        "ab", [before, replace(before, scenario="b")], CHANGE
+    result, change, baseline, story, after = told(
+        before, replace(before, scenario="b")
     ).splitlines()
-    assert "was down" in story
-    assert "4.00 EUR failed to settle" in story
+    assert "4.00 EUR" in story
     assert change == "Changed: the calendar extension from none to 1 h."
-    assert result.startswith("The change did not help: with it too, 4.00 EUR failed to settle")
+    assert result.startswith("It is unknown whether the change helped. The mean delay was not rec")
+    assert "In both runs, 4.00 EUR failed to settle" in result
+    assert baseline.startswith("To see the harm without faults, run both again")
     assert after[1:] == story[1:]
 
 
 @pytest.mark.parametrize(
     ("before", "after", "start"),
     [
-        ({"failed": 4_00}, {}, "The change helped fully: it saved 4.00 EUR from failing."),
-        (
-            {"failed": 4_00},
-            {"late": 4_00},
-            "The change helped in part: it saved 4.00 EUR from failing.",
-        ),
-        (
-            {"late": 4_00},
-            {"late": 1_00},
-            "The change helped in part: it saved 3.00 EUR from being late.",
-        ),
-        ({"late": 4_00}, {"failed": 4_00}, "The change made it worse: with it, 4.00 EUR"),
-        ({"late": 4_00}, {"failed": 1_00}, "The change reduced one harm and increased another:"),
-        ({"failed": 10**14}, {"failed": 10**14 + 1}, "The change made it worse:"),
-        ({"failed": 4_00}, {"open": 4_00}, "a: 4.00 EUR failed to settle"),
-        (
-            {"late": 4_00, "failed": 1_00, "failed_anyway": 1_00},
-            {"failed": 1_00, "failed_anyway": 1_00},
-            "The change saved 4.00 EUR from being late; the remaining harm also occurs without",
-        ),
+        ({"failed": 4_00}, {}, "The change helped. The unsettled value fell from 4.00 EUR to 0.00"),
+        ({"failed": 4_00}, {"late": 4_00}, "The change helped."),
+        ({"late": 4_00}, {"late": 1_00}, "The change helped. The late value fell from 4.00 EUR to"),
+        ({"late": 4_00}, {"failed": 4_00}, "The change made it worse. The unsettled value rose"),
+        ({"late": 4_00}, {"failed": 1_00}, "The change is a trade-off."),
+        ({"failed": 4_00}, {"open": 4_00}, "It is unknown whether the change helped. Some settle"),
         ({}, {}, "Nothing failed or was late in either run."),
     ],
 )
 def test_a_change_helped_only_if_no_harm_rose_and_nothing_is_open(run, before, after, start):
-    assert in_words("ab", [run(**before), run(**after)], CHANGE).splitlines()[0].startswith(start)
+    assert told(run(**before), run(**after)).startswith(start)
 
 
-def test_another_seed_or_an_earlier_end_is_no_remedy(run):
+def test_another_seed_rate_or_end_is_no_remedy(run):
     for after, settings in (
         (replace(run(), seed=9), CHANGE),
         (replace(run(), ended="interrupted"), CHANGE),
         (run(), [("duration", "20h", "11h")]),
+        (run(), [("workload[0].per_usd.EUR", "0.9", "0.5")]),
     ):
-        assert "The change" not in in_words("ab", [run(failed=4_00), after], settings)
+        assert "The change" not in told(run(failed=4_00), after, settings)
+
+
+def test_less_business_is_mentioned_beside_the_verdict(run):
+    words = told(run(due=9_00, failed=4_00), run(due=5_00))
+    assert "The value due also changed, from 9.00 EUR to 5.00 EUR." in words
+
+
+def outages(spans):
+    """Outages from (start, end) in seconds; the run ends at 99 s."""
+    periods = (Period("no-quorum", start * 10**6, end * 10**6) for start, end in spans)
+    return [Outage((own,), own.until_us, own.until_us < 99 * 10**6) for own in periods]
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "expected"),
+    [
+        ([(5, 25), (40, 50)], [(40, 51)], ["removed the halt of 20 s at 5 s"]),
+        ([(5, 99)], [(5, 8), (20, 22)], ["shortened the halt at 5 s from at least 94 s to 5 s"]),
+        ([(5, 9)], [(20, 24)], ["removed the halt of 4 s at 5 s", "added a halt of 4 s at 20 s"]),
+        ([(5, 90)], [(80, 99)], []),
+    ],
+)
+def test_halts_are_matched_by_their_overlap(before, after, expected):
+    halts = changed_halts(outages(before), outages(after))
+    assert [*halt_sentences(halts, Clock())] == [f"The change {words}" for words in expected]

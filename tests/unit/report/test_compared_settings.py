@@ -33,6 +33,11 @@ REMOVED = "Removed: fault 1 (crash of ash at 6 s for 2 s)"
     [
         ([ASH, CEDAR], [CEDAR], REMOVED),
         ([ASH], [], REMOVED),
+        (
+            [{"kind": "clog", "from": "a", "to": ["b"]}, {"kind": "clog", "to": "c", "at": "1s"}],
+            [{"kind": "clog", "to": "c", "at": "1s"}],
+            "Removed: fault 1 (clog from a to b)",
+        ),
         ([CEDAR], [ASH, CEDAR], "Added: fault 2 (crash of ash at 6 s for 2 s)"),
         ([ASH], [CEDAR], f"{REMOVED}. Added: fault 2 (crash of cedar at 5 s for 3 s)"),
         ([ASH], [crash("ash", "9s")], "Changed: the start of fault 1 (crash) from 6 s to 9 s"),
