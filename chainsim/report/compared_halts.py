@@ -35,9 +35,10 @@ def changed_halts(before: Sequence[Outage], after: Sequence[Outage]) -> tuple[Ha
             after_at_least=not all(outage.is_over for outage in new),
         )
         shorter_us, longer_us = sorted((halt.before_us, halt.after_us))
+        tolerance_us = max(DELAY_TOLERANCE_US, int(TOLERANCE * shorter_us))
         # An outage that never ended may turn out to be the longer one.
         is_open = halt.before_at_least if halt.before_us == shorter_us else halt.after_at_least
-        if not is_open and longer_us - shorter_us > max(DELAY_TOLERANCE_US, TOLERANCE * shorter_us):
+        if not is_open and longer_us - shorter_us > tolerance_us:
             halts.append(halt)
     return tuple(sorted(halts, key=lambda halt: -abs(halt.after_us - halt.before_us)))
 
