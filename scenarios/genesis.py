@@ -58,16 +58,13 @@ from scenarios.genesis_spec import (
     rates_per_usd,
 )
 from scenarios.keys import Keys
-from scenarios.schema import MatrixLatency, Scenario, declared, ledger_nodes, seats
+from scenarios.schema import Scenario, declared, ledger_nodes, seats
 from scenarios.syntax.conversion import FAILED, Converter, entries, whole
-from scenarios.syntax.shorthands import city_key
 from scenarios.units import Amount, Decimals, parse_amount, ten_thousandths
 from scenarios.weekdays import weekend_of
 
 NOTHING: Final = "none"
 """``include = "none"``: start from an empty ledger."""
-
-DEFAULT_CITY: Final = "karachi"
 
 USUAL_START: Final = datetime.date(2026, 1, 5)
 """The default first business date, unless the scenario or its calendar gives another."""
@@ -357,48 +354,10 @@ def _investor(crowd: CrowdSpec, number: int) -> str:
     return f"{crowd.id}-{number:05d}"
 
 
-def _investors(crowd: CrowdSpec) -> Iterator[str]:
+def investors(crowd: CrowdSpec) -> Iterator[str]:
     """The ids of the investors that own the accounts of a batch (a crowd), one each."""
     count = (crowd.count or 0) if crowd.investors else 0
     return (_investor(crowd, number) for number in range(1, count + 1))
-
-
-def investor_cities(scenario: Scenario) -> dict[str, str]:
-    """Party id -> city for the investors of crowds, which get a client only if they send."""
-    custodians, known = client_cities(scenario), _known_cities(scenario)
-    found: dict[str, str] = {}
-    for crowd in merged(scenario).crowds:
-        city = crowd.city or custodians.get(crowd.custodian or "") or default_city(scenario)
-        city = known.get(city_key(city), default_city(scenario)) if known else city
-        found.update(dict.fromkeys(_investors(crowd), city))
-    return found
-
-
-def client_cities(scenario: Scenario) -> dict[str, str]:
-    """Party id -> the city where its client runs."""
-    cities = {node.id: node.city for node in ledger_nodes(scenario)}
-    elsewhere = default_city(scenario)
-    found = {
-        party.id: party.city or cities.get(party.id) or elsewhere
-        for party in merged(scenario).parties
-    }
-    known = _known_cities(scenario)
-    if not known:
-        return found
-    return {id_: known.get(city_key(city), elsewhere) for id_, city in found.items()}
-
-
-def default_city(scenario: Scenario) -> str:
-    """The clients' default city: Karachi or, if the matrix lacks it, the first validator's."""
-    known = _known_cities(scenario)
-    return known.get(DEFAULT_CITY, scenario.validators[0].city) if known else DEFAULT_CITY
-
-
-def _known_cities(scenario: Scenario) -> dict[str, str]:
-    """The cities of the scenario's custom latency matrix, if any, by normalised name."""
-    latency = scenario.network.latency
-    pairs = latency.pairs if isinstance(latency, MatrixLatency) else ()
-    return {city_key(city): city for pair in pairs for city in (pair.from_, pair.to)}
 
 
 def _parties(scenario: Scenario, spec: GenesisSpec, keys: Keys) -> Iterator[Party]:
@@ -413,7 +372,7 @@ def _parties(scenario: Scenario, spec: GenesisSpec, keys: Keys) -> Iterator[Part
     for crowd in spec.crowds:
         fields = {"role": "investor", "custodian": crowd.custodian or ""}
         fields |= {"country": crowd.country} if crowd.country else defaults
-        for id_ in _investors(crowd):
+        for id_ in investors(crowd):
             yield Party(id=id_, public_key=keys.party(id_).public_key, **fields)
 
 

@@ -66,7 +66,8 @@ class PartySpec(Table, frozen=True, kw_only=True):
     name: str | None = None
     """The party's full name."""
     city: str | None = None
-    """The city of the party's client. Left out: its validator's city, else karachi."""
+    """The city of the party's client. Left out: its validator's city, else karachi. Under schema 4,
+    a party that sends can't rely on karachi if a fault selects a city."""
     licence: Licence | None = None
     """For an exchange: its initial licence state."""
     custodian: PartyId | None = None

@@ -50,6 +50,7 @@ from scenarios.schema import Calendar, Network, Scenario, declared, is_long
 from scenarios.sources import Source, check_depth, read_text
 from scenarios.syntax import overrides as setting
 from scenarios.syntax import shorthands
+from scenarios.syntax.city_names import unify_cities
 from scenarios.syntax.conversion import Converter, Families, struct_type
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.field_remedies import Homes, homes_of
@@ -60,6 +61,7 @@ from scenarios.syntax.minor_units import (
 )
 from scenarios.syntax.toml_writer import to_toml
 from scenarios.timetable import timetable_of
+from scenarios.validation.backlog import backlog_warnings
 from scenarios.validation.closed_days import closed_day_warnings
 from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
@@ -67,6 +69,7 @@ from scenarios.validation.expect import placement_warnings
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.issue_rates import rate_warnings
 from scenarios.validation.old_rules import upgrade_warnings
+from scenarios.validation.placement import city_warnings
 from scenarios.validation.rules import problems
 from scenarios.validation.scripted_rates import scripted_rate_warnings
 from scenarios.validation.targeted_requests import target_warnings
@@ -160,7 +163,7 @@ def load_text(
     read: list[FileSummary | str] = []
     unread, located = expand(document, folder or Path(), read.append, earlier)
     errors += unread
-    shorthands.spell_cities(document)
+    unify_cities(document)
     # Data files can add scripts that define series.
     notation = Notation(document, {} if stored else RawGenesis(document).series_places())
     errors += notation.rewrite_bodies()
@@ -195,6 +198,7 @@ def load_text(
         read += (*parsed.warnings, *override_warnings(scenario, parsed))
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
         read += (*market_warnings(scenario), *placement_warnings(scenario))
+        read += (*city_warnings(scenario), *backlog_warnings(scenario))
         read += scripted_rate_warnings(scenario)
         read += rollover_warnings(scenario, programmes.auctions)
         read += first_week_warnings(scenario, programmes.auctions)
@@ -289,6 +293,8 @@ def brief_toml(scenario: Scenario) -> str:
     document |= written(msgspec.structs.replace(scenario, genesis=genesis), brief=True)
     rotation = cycle(scenario.cities or [shorthands.DEFAULT_NODE_CITY])
     for table, validator in zip(document["validators"], scenario.validators, strict=True):
+        if scenario.meanings.stated_cities and not scenario.cities:
+            break  # ``written`` has kept exactly the stated cities.
         table["city"] = validator.city
         if validator.city == next(rotation):
             del table["city"]

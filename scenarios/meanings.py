@@ -11,7 +11,7 @@ from typing import Any, Final, Literal, get_args
 
 from nodes.ledger.rules import Rule
 
-Schema = Literal[1, 2, 3]
+Schema = Literal[1, 2, 3, 4]
 SCHEMAS: Final[tuple[Schema, ...]] = get_args(Schema)
 """The schemas that this release reads, oldest first."""
 
@@ -39,3 +39,6 @@ class Meanings:
     rules_v5 = Rule(3)  # A chain starts with rules version 5, even if it needs none of them.
     market_defaults = Rule(3)  # Income goes to cash accounts, and an empty genesis is neutral.
     opening_holdings_count = Rule(3)  # A stated cap counts opening holdings without per_usd.
+
+    stated_cities = Rule(4)  # A city has one spelling, and its faults rely on no default city.
+    ordered_transfers = Rule(4)  # In real days, cash transfers keep their planned order.

@@ -36,6 +36,7 @@ from scenarios.real_weeks import RealWeeks
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import token_decimals
+from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import to_document
 from scenarios.timetable import Timetable, timetable_of
 from scenarios.units import (
@@ -209,6 +210,12 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
     document: Raw = to_document(scenario, brief=brief, decimals=decimals)
     if brief and scenario.calendar.hours and scenario.workload:  # they have other default times
         document["workload"] = [to_document(it, decimals=decimals) for it in scenario.workload]
+    if scenario.meanings.stated_cities:  # A default city must not become a stated one.
+        tables = (*document["validators"], *document.get("observers", ()))
+        for table, node in zip(tables, (*scenario.validators, *scenario.observers), strict=True):
+            table["city"] = node.city
+            if node.city is DEFAULT_NODE_CITY:
+                del table["city"]
     for _, step in _steps(document) if decimals else ():
         if "body" in step:
             step["body"] = convert_amounts(step["tx"], step["body"], as_written, decimals)

@@ -48,6 +48,11 @@ class RawGenesis:
         self.currencies: Final = [str(it) for it in codes] if isinstance(codes, list) else [PKR]
         self.home: Final = next(iter(self.currencies), PKR) if PKR not in self.currencies else PKR
 
+    @property
+    def included_cities(self) -> list[str]:
+        """The cities of the parties of the included genesis."""
+        return [party["city"] for party in tables(self._below, "parties") if "city" in party]
+
     def merged(self, field: str) -> dict[str, Raw]:
         """The tables of an array such as ``parties``, by id."""
         found: dict[str, Raw] = {}

@@ -54,8 +54,8 @@ class Calendar(Table, frozen=True, kw_only=True):
     """Business date of the first DAY_OPEN. Left out: 2026-01-05, or, if the calendar of genesis
     lacks that year, the first business day that it has after the last exchange rate of genesis."""
     day: Duration = 20_000_000
-    """Virtual time of one business day. Market measures are scaled by it. With ``"24h"`` under
-    schema 3, weekends and holidays take their time too."""
+    """Virtual time of one business day. Market measures are scaled by it. With ``"24h"``, from
+    schema 3 on, weekends and holidays take their time too."""
     hours: Hours | None = None
     """The market's opening hours on each business day. Uptime and rates count only them, and the
     close is the cut-off for payments and obligations. Left out: the whole day."""
@@ -302,9 +302,10 @@ class Scenario(Table, frozen=True, kw_only=True):
     """A complete scenario file."""
 
     schema: Schema = 1
-    """The version of this format; write 3 in new files. Under 3, the weekend follows the calendar,
-    and real days run through it. From 2 on, a data file is refused unless every column is accounted
-    for. An earlier version keeps its results, and warns where the latest would differ."""
+    """The version of this format; write 4 in new files. Under 4, a fault of a city relies on no
+    default city, and transfers keep their order in real days. From 3 on, the weekend follows the
+    calendar, and real days run through it. From 2 on, a data file is refused unless every column is
+    accounted for. An earlier version keeps its results, and warns where the latest would differ."""
     name: Name
     """Names the scenario, and the folder of its runs."""
     title: str = ""

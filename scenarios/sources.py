@@ -36,6 +36,8 @@ MAX_BASES: Final = 10
 """The maximum length of a chain of files that extend one another."""
 RELEASED_WITH_SCHEMA_2: Final = "library-0.5.0.txt"
 """Lists the shipped scenarios whose variants inherit schema 2, as they did in that release."""
+RELEASED_WITH_SCHEMA_3: Final = ("national-day", "sovereign-week")
+"""The shipped scenarios of a later schema whose variants still inherit schema 3."""
 
 
 class Source:
@@ -88,6 +90,8 @@ class Source:
         self._base = Source(text, named, path.parent if path else folder, chain)
         if named in data_text(RELEASED_WITH_SCHEMA_2).split():
             self._base.document["schema"] = 2
+        elif named in RELEASED_WITH_SCHEMA_3:
+            self._base.document["schema"] = 3
         move_files(self._base.document, Path(named).parent)
         self._extension = extension = Extension(replaced)
         self.document = extension.merged(self._base.document, self.document)

@@ -24,7 +24,7 @@ from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.toml_writer import inline
 from scenarios.units import UnitError, parse_duration, show_duration
-from scenarios.validation.rules import selectable_cities
+from scenarios.validation.placement import missing_cities, occupied_cities
 
 EVERY: Final = "every:"
 TARGET_PATH: Final = re.compile(r"faults\[[0-9]+\]\.nodes?")
@@ -38,10 +38,17 @@ def _parties(scenario: Scenario) -> list[str]:
     return [node for node, party in client_parties(scenario).items() if party in active]
 
 
+def _cities(scenario: Scenario) -> list[str]:
+    """The selector of each city. Raises ``UnitError`` if it is unknown who is there."""
+    if reasons := list(missing_cities(scenario)):
+        raise UnitError("; also, ".join(reasons))
+    return [f"city:{city}" for city in occupied_cities(scenario)]
+
+
 TARGETS: Final[dict[str, Callable[[Scenario], list[str]]]] = {
     "party": _parties,
     "validator": lambda scenario: [it.id for it in scenario.validators],
-    "city": lambda scenario: [f"city:{it}" for it in selectable_cities(scenario)],
+    "city": _cities,
     "owner": lambda scenario: [OWNER + it for it in owners(scenario)],
 }
 """For each word after ``every:``, the selectors that it stands for."""

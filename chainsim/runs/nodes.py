@@ -23,7 +23,7 @@ from nodes.durable import CLIENT_FORMATS, formats
 from nodes.ledger.memo import Memo
 from nodes.observer import Observer as LightObserver
 from nodes.validator import Validator
-from scenarios.genesis import client_cities, default_city, investor_cities
+from scenarios.cities import client_cities, default_city, investor_cities
 from scenarios.keys import Keys
 from scenarios.plan.clients import active_parties, room_problem
 from scenarios.plan.membership import Council, council_secretary, later_terms

@@ -14,6 +14,7 @@ from scenarios.files import names, table
 from scenarios.files.amounts import FACE_VALUE, UNIT_COLUMN, money
 from scenarios.files.balance_assets import Assets
 from scenarios.files.header import Column, find
+from scenarios.files.holder_cities import city_column, place_holders
 from scenarios.files.money_words import MONEY
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import Entry, Record, Table
@@ -52,14 +53,15 @@ _KIND_OF_NAME: Final = re.compile(r"\b(bic|swift|code|name)\b")
 
 def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     """Read the rows of ``genesis.balances``; add new holders. Raises ``FileError``."""
-    found = table.read(find(sheets, COLUMNS, options), COLUMNS, options)
+    columns = (*COLUMNS, city_column(options))
+    found = table.read(find(sheets, columns, options), columns, options)
     if _EXPORTED.items() <= found.headers.items() and "amount" not in found.units:
         found = msgspec.structs.replace(found, units={"amount": "minor"})
         options.summary.note("recognised as an export of chainsim")
     refuse_contradictions(found, options, options.currencies[""], "currency", "asset", "unit")
     assets, directory = Assets(found, options), options.directory
     other, bics_and_names = _second_name(found, options)
-    account_for(found, COLUMNS, options, used=(*assets.used, *other))
+    account_for(found, columns, options, used=(*assets.used, *other))
     holders = _Holders(options, bics_and_names)
     names.refuse_unknown_assets(found, options)
 
@@ -77,6 +79,7 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
 
     rows, found = converted(found, row, options)
     holders.question_conflicts()
+    place_holders(rows, found, options)
     _check_denominations(rows, found, options)
     balances = Counter((it["account"], it["amount"].split()[-1], "frozen_by" in it) for it in rows)
     if added := [f"{key[0]} ({count:,} rows)" for key, count in balances.items() if count > 1]:

@@ -17,6 +17,7 @@ from scenarios.files.sheets import FileError, Remedy
 from scenarios.genesis_spec import ACCOUNT_ID, PARTY_ROLES
 from scenarios.party_names import NameIndex, are_alike, derived_id, letters, name_key
 from scenarios.raw_genesis import Raw, RawGenesis, named_tables
+from scenarios.syntax.city_names import shipped_cities, spellings
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 
 _MAX_STEM_WORDS: Final = 20
@@ -28,6 +29,8 @@ class Directory:
 
     def __init__(self, document: Raw) -> None:
         self._document = document
+        self.shipped_cities: Final = shipped_cities(document)
+        self.city_spellings: Final = spellings(document)
         self.genesis: Final = RawGenesis(document)
         merged = self.genesis.merged
         nodes = (*named_tables(document, "validators"), *named_tables(document, "observers"))
@@ -168,6 +171,23 @@ class Directory:
         self.created.add(id_)
         self._append("parties", party)
         return id_
+
+    def city_of(self, party: str) -> str:
+        """The city of a party, or else of its node; empty if neither states one."""
+        tables = (self.parties[party], *(node for node in self._nodes if node["id"] == party))
+        return next((str(table["city"]) for table in tables if "city" in table), "")
+
+    def place(self, cities: dict[str, str]) -> None:
+        """Write the city of each of these parties into the genesis."""
+        genesis = self._document.get("genesis", {})
+        own = {table["id"]: table for table in named_tables(genesis, "parties")}
+        for party, city in cities.items():
+            self.parties[party] = self.parties[party] | {"city": city}
+            if party in own:
+                own[party]["city"] = city
+            else:
+                role = self.parties[party].get("role")
+                self._append("parties", {"id": party, "role": role, "city": city})
 
     def shown(self, party: str) -> str:
         """A party's full name, if it has one, with its id."""

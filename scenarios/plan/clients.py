@@ -22,13 +22,19 @@ FEW_PARTIES: Final = 100
 the workload then doesn't affect the random numbers of other clients."""
 
 
+def sending_parties(scenario: Scenario, plan: Collection[Submission]) -> list[str]:
+    """The parties that send planned transactions, new keys or evidence."""
+    parties = [secretary] if (secretary := council_secretary(scenario, plan)) else []
+    parties += dict.fromkeys(submission.party for submission in plan)
+    parties += (desk.from_ for desk in scenario.workload if isinstance(desk, EvidenceDesk))
+    return parties
+
+
 def active_parties(scenario: Scenario, plan: Collection[Submission]) -> list[str]:
     """The parties that get a client node: those that send a transaction or whose client a fault
     names. If genesis has at most ``FEW_PARTIES`` and there is room, all of them get one."""
     listed = client_parties(scenario)
-    needed = [secretary] if (secretary := council_secretary(scenario, plan)) else []
-    needed += dict.fromkeys(submission.party for submission in plan)
-    needed += (it.from_ for it in scenario.workload if isinstance(it, EvidenceDesk))
+    needed = sending_parties(scenario, plan)
     everybody = list(dict.fromkeys((*listed.values(), *needed)))
     if len(listed) <= FEW_PARTIES and len(everybody) <= room_for_clients(scenario):
         return everybody

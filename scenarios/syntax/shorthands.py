@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from enum import StrEnum
 from typing import Any, Final
 
 import msgspec
@@ -10,8 +11,17 @@ import msgspec
 from scenarios.errors import ScenarioError, quoted
 from scenarios.syntax.field_remedies import unquoted
 
+
+class _Default(StrEnum):
+    CITY = "islamabad"
+
+    __repr__ = str.__repr__
+
+
+DEFAULT_NODE_CITY: Final[str] = _Default.CITY
+"""The city of a node that states none. It equals "islamabad", but ``is`` tells it from a stated
+city, also in another process."""
 MAX_VALIDATORS: Final = 1000
-DEFAULT_NODE_CITY: Final = "islamabad"
 
 _CITY: Final = re.compile(r"validators\[([0-9]+)\]\.city")
 
@@ -46,7 +56,7 @@ def spell_cities(document: dict[str, Any]) -> None:
     """Respell the cities of a custom latency matrix, and of the faults' selectors, to match those
     of nodes and parties."""
     placed = (("validators",), ("observers",), ("genesis", "parties"))
-    cities: list[Any] = [DEFAULT_NODE_CITY]
+    cities: list[Any] = [str(DEFAULT_NODE_CITY)]
     cities += [one.get("city") for path in placed for one in _items(document, dict, *path)]
     cities += _items(document, str, "cities")
     spelled = {city_key(city): city for city in cities if isinstance(city, str)}
@@ -55,16 +65,16 @@ def spell_cities(document: dict[str, Any]) -> None:
             if isinstance(pair.get(end), str):
                 pair[end] = spelled.get(city_key(pair[end]), pair[end])
     nodes = [one.get("city") for path in placed[:2] for one in _items(document, dict, *path)]
-    _spell_selectors(document.get("faults"), [it for it in nodes if isinstance(it, str)])
+    spell_selectors(document.get("faults"), [it for it in nodes if isinstance(it, str)])
 
 
-def _spell_selectors(value: Any, cities: list[str]) -> None:
+def spell_selectors(value: Any, cities: list[str]) -> None:
     """Respell each ``city:NAME`` in nested tables and arrays as in ``cities``."""
     if not isinstance(value, dict | list):
         return
     for key, item in list(value.items() if isinstance(value, dict) else enumerate(value)):
         if not isinstance(item, str):
-            _spell_selectors(item, cities)
+            spell_selectors(item, cities)
         elif item.startswith("city:") and (name := item.removeprefix("city:")) not in cities:
             like = (it for it in (*cities, DEFAULT_NODE_CITY) if city_key(it) == city_key(name))
             value[key] = f"city:{next(like, name)}"

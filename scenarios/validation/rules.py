@@ -17,12 +17,19 @@ from msgspec.structs import replace
 from consensus.types import Tolerance, max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.business_days import CLOCK_DAY_US
-from scenarios.cities import CityMatrix, city_matrix, format_pairs, matrix_names, own_matrix
+from scenarios.cities import (
+    CityMatrix,
+    city_matrix,
+    client_cities,
+    format_pairs,
+    investor_cities,
+    matrix_names,
+    own_matrix,
+)
 from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
-from scenarios.genesis import client_cities, investor_cities
-from scenarios.genesis_spec import PartySpec
+from scenarios.genesis_spec import CrowdSpec, PartySpec
 from scenarios.keys import Keys
 from scenarios.opening_hours import OpeningHours
 from scenarios.plan.attackers import busy_problems, client_parties, client_problems
@@ -48,6 +55,12 @@ from scenarios.validation.expect import expect_problems
 from scenarios.validation.faults import fault_problems
 from scenarios.validation.genesis import cheap_keys, checked_genesis
 from scenarios.validation.observers import observer_problems
+from scenarios.validation.placement import (
+    missing_cities,
+    occupied_cities,
+    placement_problems,
+    unplaced_nodes,
+)
 from scenarios.validation.protocol import protocol_problems
 from scenarios.validation.reliability import reliability_problems
 from scenarios.workload import Workload
@@ -85,12 +98,15 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
         *expect_problems(scenario, genesis),
         *reliability_problems(scenario, matrix.cities if matrix else None, invalid),
     ]
+    if not (found or invalid):  # Only a valid scenario has a plan, which shows who sends.
+        found += placement_problems(scenario)
     return [error for error in found if error.path not in invalid]
 
 
 def outage_problems(scenario: Scenario) -> list[ScenarioError]:
     """The errors that a valid scenario can get from other targets and times of its outages."""
-    return [*_times(scenario), *_fault_nodes(scenario), *fault_problems(scenario)]
+    errors = [*_times(scenario), *_fault_nodes(scenario), *fault_problems(scenario)]
+    return errors or list(placement_problems(scenario))
 
 
 def _with_stand_ins(scenario: Scenario) -> Scenario:
@@ -156,6 +172,9 @@ def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError(f"{unplaced[0]}.city", _unplaced(field, matrix))
     for path, party in entries("genesis.parties", scenario.genesis.parties, PartySpec):
         yield from _unknown_city(f"{path}.city", party.city, matrix)
+    if scenario.meanings.stated_cities:
+        for path, crowd in entries("genesis.crowds", scenario.genesis.crowds, CrowdSpec):
+            yield from _unknown_city(f"{path}.city", crowd.city, matrix)
 
 
 def _unknown_city(path: str, city: object, matrix: CityMatrix) -> Iterator[ScenarioError]:
@@ -300,9 +319,14 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
         return ""
     if kind == "random" and (rest == "f" or rest.isdecimal()):
         return _random_problem(rest, len(validators), declared(scenario).fault_model)
+    if kind == "city" and scenario.meanings.stated_cities:
+        known = occupied_cities(scenario)
+        if rest in known or unplaced_nodes(scenario):  # ``placement_problems`` reports those
+            return ""
+        return f"no validator or party has the city {quoted(rest)}{did_you_mean(rest, known)}"
     if kind in ("role", "city") and rest:
         known = sorted(
-            {it.role for it in validators} if kind == "role" else selectable_cities(scenario)
+            {it.role for it in validators} if kind == "role" else occupied_cities(scenario)
         )
         hint = did_you_mean(rest, known)
         return "" if rest in known else f'no validator has the {kind} "{rest}"{hint}'
@@ -341,12 +365,8 @@ def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def selectable_cities(scenario: Scenario) -> list[str]:
-    """The cities that a fault may name. Those that have only clients count if the validators are
-    in several cities; otherwise the user has probably forgotten to place the validators."""
-    cities = dict.fromkeys(it.city for it in seats(scenario))
-    if len(cities) > 1:
-        cities |= dict.fromkeys(client_cities(scenario).values())
-    return list(filter(whole, cities))
+    """The cities that a new fault of a valid scenario can select."""
+    return [] if any(missing_cities(scenario)) else occupied_cities(scenario)
 
 
 def _workloads(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:

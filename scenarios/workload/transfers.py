@@ -101,7 +101,10 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
         return PaymentQueue(source=source, target=target, amount=amount, deadline_us=deadline_us)
 
     def ordering(self, context: Context) -> Ordering:
-        """Cash transfers wait for no other step, so that only the network limits their rate."""
+        """In real days, a backlog drains in the planned order, so that the result doesn't depend
+        on which client reconnects first. Otherwise cash transfers wait for no other step."""
+        if context.meanings.ordered_transfers and context.real_weeks:
+            return "overlapping"
         is_cash = self._limits(context.genesis)[0].asset in context.genesis.currencies
         return "none" if is_cash else "overlapping"
 

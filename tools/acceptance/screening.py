@@ -15,7 +15,7 @@ from scenarios.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 
-FIRST, MARKETS = 2_000, 20
+FIRST, MARKETS = 4_000, 20
 NETWORKS: Final = {
     "pbft": {"protocol": "pbft"},
     "qbft": {"protocol": "qbft"},
@@ -36,8 +36,13 @@ def _millions(count: int) -> str:
     return f"{count}000000.00 PKR"
 
 
-def _genesis(rng: Stream, banks: list[str]) -> dict[str, Any]:
-    cash = rng.pick((100, 300, 1_000))
+def _is_tight(seed: int) -> bool:
+    """Whether cash is scarce and no payment queues, as in half the markets, of every network."""
+    return sum(divmod(seed, len(NETWORKS))) % 2 == 0
+
+
+def _genesis(rng: Stream, banks: list[str], *, is_tight: bool) -> dict[str, Any]:
+    cash = 100 if is_tight else rng.pick((100, 300, 1_000))
     bond = {"instrument": "pib", "coupon": 8, "maturity_date": "2030-03-01"}
     bond |= {"denomination": "100000.00 PKR", "issuer_account": "mof/cash"}
     accounts = [{"id": "mof/cash", "owner": "mof", "balance": [_millions(rng.pick((1, 500)))]}]
@@ -60,11 +65,12 @@ def _genesis(rng: Stream, banks: list[str]) -> dict[str, Any]:
     }
 
 
-def _workloads(rng: Stream, banks: list[str]) -> list[dict[str, Any]]:
+def _workloads(rng: Stream, banks: list[str], *, is_tight: bool) -> list[dict[str, Any]]:
     payments = {"kind": "transfers", "rate": f"{rng.between(30, 150)}/h", "arrivals": "random"}
     payments |= {"amounts": "log-normal", "shares": rng.pick(("equal", "zipf"))}
     payments |= {"smallest": "100000.00 PKR", "largest": _millions(200)}
-    payments |= rng.pick(({}, {"queue": True}, {"queue": True, "deadline": "20m"}))
+    if not is_tight:
+        payments |= rng.pick(({"queue": True}, {"queue": True, "deadline": "20m"}))
     minutes = sorted(rng.sample(range(OPENS + 2, CLOSES, 5), 6))
     names = "opens", "first_bid", "closes", "allots", "settles"
     auction = {"kind": "auction", "id": "a", "series": "PIB-3Y", "target": _millions(60)}
@@ -86,7 +92,7 @@ def stress_test(seed: int) -> tuple[dict[str, Any], dict[str, list[str]]]:
     seats = {"mof": CITIES[0], "sbp": CITIES[1], "v3": CITIES[0], "v4": CITIES[2]}
     kind, minutes = rng.pick(("crash", "crash", "isolate", "pause")), rng.between(25, 50)
     scenario = {
-        "schema": 3,
+        "schema": 4,
         "name": f"market-{seed}",
         "seed": seed,
         "duration": _time(CLOSES + 180),
@@ -94,8 +100,8 @@ def stress_test(seed: int) -> tuple[dict[str, Any], dict[str, list[str]]]:
         "consensus": {"signatures": "fast", **list(NETWORKS.values())[seed % len(NETWORKS)]},
         "network": {"latency": "pakistan-gulf"},
         "validators": [{"id": id_, "city": city} for id_, city in seats.items()],
-        "genesis": _genesis(rng, banks),
-        "workload": _workloads(rng, banks),
+        "genesis": _genesis(rng, banks, is_tight=_is_tight(seed)),
+        "workload": _workloads(rng, banks, is_tight=_is_tight(seed)),
         "faults": [{"kind": kind, "node": "mof", "at": _time(OPENS), "for": f"{minutes}m"}],
     }
     targets = ["city:islamabad", "city:karachi", "sbp.desk", *rng.sample(banks, 2)]
@@ -118,6 +124,7 @@ def measure(seed: int) -> dict[str, Any]:
     confirmed = [full[row.point] for row in screened if not row.is_screened]
     return {
         "network": list(NETWORKS)[seed % len(NETWORKS)],
+        "is_tight": _is_tight(seed),
         "harmed": sum(map(any, pairs.values())),
         "different": {title: pair for title, pair in pairs.items() if pair[0] != pair[1]},
         "confirms_worst": max(full.values()) in confirmed,
@@ -137,10 +144,10 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     exact = harmed - sum(len(market["different"]) for market in markets)
     confirmed = sum(market["confirms_worst"] for market in markets)
     return [
-        Verdict(figure, "95 %", f"{count} of {total}", 100 * count >= 95 * total)
-        for figure, count, total in (
-            ("harmed rows with the full run's value", exact, harmed),
-            ("markets whose worst row is confirmed", confirmed, len(markets)),
+        Verdict(figure, f"{percent} %", f"{count} of {total}", 100 * count >= percent * total)
+        for figure, percent, count, total in (
+            ("harmed rows with the full run's value", 97, exact, harmed),
+            ("markets whose worst row is confirmed", 95, confirmed, len(markets)),
         )
     ]
 

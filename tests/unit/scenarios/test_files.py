@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.cities import own_matrix
+from scenarios.cities import client_cities, own_matrix
 from scenarios.files import sheets as reading
-from scenarios.genesis import client_cities, make_genesis
+from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
 from scenarios.schema import MatrixLatency, Scenario

@@ -8,7 +8,8 @@ import pytest
 
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Rules
-from scenarios.genesis import client_cities, make_genesis, shipped_geneses
+from scenarios.cities import client_cities
+from scenarios.genesis import make_genesis, shipped_geneses
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text
 from scenarios.schema import client_id

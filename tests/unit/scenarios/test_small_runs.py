@@ -6,7 +6,7 @@ import pytest
 
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
-from scenarios.genesis import client_cities
+from scenarios.cities import client_cities
 from scenarios.loader import ScenarioErrors, load_text
 
 SMALL = """

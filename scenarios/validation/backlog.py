@@ -1,0 +1,69 @@
+"""Warns where cash transfers race after an outage, as they do before schema 4."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from msgspec.structs import replace
+
+from consensus.types import quorum_size
+from scenarios.business_days import CLOCK_DAY_US
+from scenarios.cities import client_cities
+from scenarios.faults import Fault
+from scenarios.faults.network import Partition
+from scenarios.genesis import make_genesis
+from scenarios.plan.attackers import client_parties
+from scenarios.plan.submissions import context_of
+from scenarios.schema import Scenario, declared, selected
+from scenarios.validation.genesis import cheap_keys
+from scenarios.workload.transfers import Transfers
+
+MIN_OUTAGE_US: Final = 60_000_000
+"""A shorter outage tests a failover rather than a market, and gets no warning."""
+
+
+def backlog_warnings(scenario: Scenario) -> Iterator[str]:
+    """Warn once if an outage in real days holds up the cash transfers of several payers."""
+    if scenario.meanings.ordered_transfers or scenario.ordered is False:
+        return
+    outages = [fault for fault in scenario.faults if fault.OUTAGE]
+    if scenario.calendar.day != CLOCK_DAY_US or not outages:
+        return
+    keys = cheap_keys(scenario)
+    context = context_of(scenario, make_genesis(scenario, keys), keys)
+    for index, load in enumerate(scenario.workload):
+        if not isinstance(load, Transfers) or load.ordering(context) != "none":
+            continue
+        payers = {account.owner for account in load.accounts(context.genesis)}
+        for fault in outages:
+            from_us = fault.at or 0
+            until_us = fault.until or from_us + (fault.length_us() or scenario.duration)
+            if until_us - from_us < MIN_OUTAGE_US or until_us >= scenario.duration:
+                continue
+            during = replace(load, start=max(load.start, from_us), stop=min(load.stop, until_us))
+            count = during.steady_count(context.hours, context.real_weeks)
+            if count > 1 and len(_held_up(scenario, fault, payers)) > 1:
+                yield (
+                    f"workload[{index}]: after an outage, its transfers settle in the order in "
+                    "which the payers reconnect, so failed payments and the need for liquidity "
+                    "depend on chance; set schema = 4 to keep the planned order"
+                )
+                return
+
+
+def _held_up(scenario: Scenario, fault: Fault, payers: set[str]) -> set[str]:
+    """The payers that an outage may leave without service."""
+    names = fault.selectors()
+    running = {node.id for node in scenario.validators}
+    quorum = quorum_size(len(running), declared(scenario).fault_model)
+    for name in names:
+        running.difference_update(selected(scenario, name) or ())
+    if len(running) < quorum or isinstance(fault, Partition):
+        return payers
+    cities = client_cities(scenario)
+    return payers & {
+        party
+        for client, party in client_parties(scenario).items()
+        if client in names or f"city:{cities[party]}" in names
+    }

@@ -1,0 +1,95 @@
+"""In real days, a backlog of cash transfers drains in the planned order."""
+
+import pytest
+
+import chainsim
+from scenarios.loader import load_text
+from scenarios.plan.submissions import plan_of
+
+MARKET = """
+schema = 4
+name = "backlog"
+seed = 3
+duration = 2027-03-01T23:00:00
+calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00" }
+consensus.signatures = "fast"
+validators = 4
+cities = ["islamabad", "karachi", "islamabad", "dubai"]
+faults = [{ kind = "crash", node = "city:karachi", at = 2027-03-01T13:00:00, for = "2h" }]
+expect.beside = "undisturbed"
+
+[genesis]
+include = "none"
+currencies = ["EUR"]
+parties = [
+  { id = "cb", role = "central-bank", city = "karachi" },
+  { id = "ash", role = "bank", city = "karachi" },
+  { id = "birch", role = "bank", city = "karachi" },
+  { id = "cedar", role = "bank", city = "karachi" },
+]
+accounts = [
+  { id = "ash/cash", owner = "ash", balance = ["10000000.00 EUR"] },
+  { id = "birch/cash", owner = "birch", balance = ["10000000.00 EUR"] },
+  { id = "cedar/cash", owner = "cedar", balance = ["10000000.00 EUR"] },
+]
+
+[[workload]]
+kind = "days"
+
+[[workload]]
+kind = "transfers"
+rate = "3/h"
+arrivals = "random"
+smallest = "1000000.00 EUR"
+largest = "9000000.00 EUR"
+"""
+
+
+def load(*settings, report=None):
+    return load_text(MARKET, overrides=settings, report=report)
+
+
+def test_banks_that_return_together_lose_nothing_in_a_screened_or_full_run():
+    starts = {"faults[0].at": ["2027-03-01T13:00..2027-03-01T13:00/1h"]}
+    (row,) = chainsim.vary(load(), starts, screen=True, jobs=1).rows
+    for money in (row.estimate, row.money):
+        assert money.impact("EUR").figure("value_failed_or_late") == 0
+
+
+def test_backlog_after_a_halt_needs_no_extra_liquidity_whenever_it_ends():
+    scenario = load(
+        "faults[0].node=city:islamabad",
+        'workload[1]={kind="transfers", rate="12/h", arrivals="random", queue=true, '
+        "start=2027-03-01T13:00:00, stop=2027-03-01T15:00:00}",
+    )
+    rows = chainsim.vary(scenario, {"faults[0].for": ["2h", "2h1s"]}, jobs=1).rows
+    assert [row.money.impact("EUR").figure("extra_liquidity") for row in rows] == [0, 0]
+
+
+@pytest.mark.parametrize("setting", ["schema=3", "calendar.day=1h", "ordered=false"])
+def test_transfers_have_no_order_in_older_schemas_and_compressed_days(setting):
+    plan = plan_of(load(setting))
+    assert {step.ordering for step in plan if step.type == "TRANSFER"} == {"none"}
+
+
+@pytest.mark.parametrize(
+    ("setting", "warns"),
+    [
+        ("faults[0].node=city:karachi", True),
+        ("faults[0].node=city:islamabad", True),
+        ("faults[0].node=v0", False),
+        ("faults[0].for=10s", False),
+        ("faults[0].at=2027-03-01T18:00:00", False),
+        ("schema=4", False),
+    ],
+)
+def test_older_schema_warns_if_an_outage_holds_up_several_payers(setting, warns):
+    read = []
+    load("schema=3", setting, report=read.append)
+    assert any("keep the planned order" in warning for warning in read) == warns
+
+
+@pytest.mark.parametrize("base", ["sovereign-week", "national-day"])
+def test_variant_of_a_shipped_stress_test_keeps_schema_3_unless_it_states_another(base):
+    assert load_text(f'extends = "{base}"').schema == 3
+    assert load_text(f'schema = 4\nextends = "{base}"').schema == 4

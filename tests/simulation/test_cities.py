@@ -1,0 +1,150 @@
+"""Who is in a city: spellings, inheritance, defaults, and the column of a register."""
+
+import pickle
+
+import pytest
+
+import chainsim
+from scenarios.cities import client_cities, stated_cities
+from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
+from scenarios.moved_outages import with_moved_outages
+from scenarios.validation.rules import selectable_cities
+
+KENYA = """
+schema = 4
+name = "kenya"
+duration = 2027-03-15T20:00:00
+calendar = { start = 2027-03-15, day = "24h", hours = "09:00-16:00" }
+validators = 4
+cities = ["kisumu", "mombasa", "nakuru", "nairobi"]
+consensus.signatures = "fast"
+network.latency = { kind = "constant", value = "5ms" }
+faults = [{ kind = "crash", node = "city:nairobi", at = 2027-03-15T15:00:00, for = "90m" }]
+
+[genesis]
+include = "none"
+currencies = ["KES"]
+parties = [{ id = "cb", role = "central-bank" }, { id = "east", role = "bank" }]
+balances = { file = "b.csv", text = "Holder,Amount\\neast,900\\nwest,800", defaults.role = "bank" }
+
+[[workload]]
+kind = "log"
+rows = [
+  { time = "15:10", from = "east", to = "west", amount = "100.00 KES" },
+  { time = "15:20", from = "west", to = "east", amount = "30.00 KES" },
+]
+"""
+REGISTER = 'genesis.balances.text="Holder,City,Amount\\neast,Nairobi,900\\nwest,NAIROBI,800"'
+DECLARED = "genesis.parties[1].city=Nairobi", "genesis.balances.defaults.city=Eldoret"
+CASH = 'schema = 4\nname = "cash"\nduration = "9s"\nvalidators = 4\ngenesis.include = "cash"'
+
+
+def load(*settings, text=KENYA):
+    return load_text(text, overrides=settings)
+
+
+def warnings(*settings, text=KENYA):
+    read = []
+    load_text(text, overrides=settings, report=read.append)
+    return "\n".join(item for item in read if isinstance(item, str))
+
+
+@pytest.mark.parametrize(
+    ("settings", "late"),
+    [(DECLARED, 100_00), ((*DECLARED, "schema=3"), 0), ((REGISTER, "schema=3"), 130_00)],
+)
+@pytest.mark.filterwarnings("ignore:.*count as two cities")
+def test_outage_of_a_city_delays_the_payments_of_its_banks(settings, late):
+    (row,) = chainsim.vary(load(*settings), {"expect.beside": ["undisturbed"]}, jobs=1).rows
+    assert row.money.impact("KES").figure("value_failed_or_late") == late
+
+
+def test_every_field_that_names_a_city_ignores_letter_case():
+    scenario = load(
+        'cities=["Karachi", "DUBAI", "karachi"]',
+        'faults=[{kind="partition", groups=[["city:Dubai"], ["city:KARACHI"]], at="1s"}]',
+        'reliability.cities={Dubai={mtbf="1y", mttr="1h"}}',
+        text=CASH,
+    )
+    assert stated_cities(scenario) == ["karachi", "dubai"]
+    assert scenario.faults[0].selectors() == ("city:dubai", "city:karachi")
+    assert list(scenario.reliability.cities) == ["dubai"]
+
+
+def test_party_inherits_the_city_of_its_validator_unless_it_states_one():
+    settings = "validators[0].id=sbp", 'cities=["london"]'
+    cities = client_cities(load(*settings, text=CASH))
+    assert (cities["sbp"], cities["v1"], cities["dealer-d"]) == ("london", "london", "dubai")
+    own = 'genesis.parties=[{id="sbp", city="dubai"}]'
+    assert client_cities(load(*settings, own, text=CASH))["sbp"] == "dubai"
+    assert client_cities(load(*settings, "schema=3", text=CASH))["sbp"] == "karachi"
+    fault = 'faults=[{kind="crash", node="city:london", at="1s"}]'
+    assert "sbp is in karachi" in warnings(*settings, "schema=3", fault, text=CASH)
+
+
+@pytest.mark.parametrize(
+    ("settings", "who"), [((), "east, west;"), ((REGISTER, "cities=[]"), "v0, v1, v2, v3;")]
+)
+def test_no_city_can_be_selected_while_a_validator_or_sender_has_none(settings, who):
+    with pytest.raises(ScenarioErrors, match=f"no city: {who} give each a city"):
+        load(*settings)
+    scenario = load(*settings, "faults[0].node=v0")
+    assert selectable_cities(scenario) == []
+    assert with_moved_outages(scenario, ["faults[0].node=city:nairobi"]) is None
+    with pytest.raises(chainsim.Refused, match=f"every:city: .* no city: {who}"):
+        chainsim.vary(scenario, {"faults[0].node": ["every:city"]}, jobs=1)
+
+
+def test_idle_party_needs_no_city_and_adds_none():
+    assert selectable_cities(load(*DECLARED))[3:] == ["nairobi", "Eldoret"]
+
+
+def test_older_schema_warns_only_if_a_fault_selects_a_city():
+    assert "in karachi only by default: east, west;" in warnings("schema=3")
+    assert '"nairobi" and "Nairobi" count as two' in warnings("schema=3", *DECLARED)
+    mixed = "cities=[]", "validators[0].city=nairobi"
+    assert "in islamabad only by default: v1, v2, v3;" in warnings("schema=3", *mixed)
+    assert warnings("schema=3", "faults[0].node=v0") == warnings("schema=3", REGISTER) == ""
+
+
+@pytest.mark.parametrize("schema", [1, 4])
+def test_default_cities_are_not_stated_even_in_a_copy(schema):
+    scenario = load(f"schema={schema}", text=CASH)
+    assert stated_cities(scenario) == stated_cities(load_text(resolved_toml(scenario))) == []
+    mixed = load(f"schema={schema}", "validators[1].city=dubai", text=CASH)
+    assert stated_cities(pickle.loads(pickle.dumps(mixed))) == ["dubai"]
+
+
+@pytest.mark.parametrize("write", [resolved_toml, brief_toml])
+def test_stated_islamabad_stays_stated_in_a_saved_scenario(write):
+    scenario = load("validators[0].city=Islamabad", text=CASH)
+    assert stated_cities(load_text(write(scenario))) == ["islamabad"]
+
+
+@pytest.mark.parametrize("schema", [1, 2, 3, 4])
+def test_column_of_a_register_places_new_and_declared_holders(schema):
+    scenario = load(REGISTER, f"schema={schema}", 'genesis.balances.meanings={City="city"}')
+    cities = client_cities(load_text(resolved_toml(scenario)))
+    assert (cities["east"], cities["west"]) == ("nairobi", "nairobi")
+
+
+@pytest.mark.parametrize(
+    "setting",
+    ["schema=1", 'genesis.balances.ignore=["City"]', 'genesis.balances.where={City="Nairobi"}'],
+)
+def test_register_that_loaded_without_its_cities_keeps_its_meaning(setting):
+    assert client_cities(load(REGISTER, "schema=3", setting))["east"] == "karachi"
+
+
+@pytest.mark.parametrize(
+    ("setting", "error"),
+    [
+        ("genesis.parties[1].city=kisumu", 'line 2.*"east" is in "nairobi", but already in'),
+        (REGISTER.replace("west,NAIROBI", "east,Kisumu"), "line 3.*give each holder one city"),
+        ("network.latency=pakistan-gulf", 'line 2.*lacks the city "nairobi"'),
+        (REGISTER.replace("NAIROBI", ""), "no city: west;"),
+    ],
+)
+def test_register_with_a_conflicting_unknown_or_blank_city_is_refused(setting, error):
+    with pytest.raises(ScenarioErrors, match=error):
+        load(REGISTER, setting)
