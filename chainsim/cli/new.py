@@ -15,7 +15,7 @@ TEMPLATE = """\
 # A scenario defines the validators, the workload, the faults and the expected outcome.
 # Check it with "chainsim validate {file}", run it with "chainsim run {file}".
 # "chainsim schema" prints a JSON Schema for completion in editors.
-schema = 3
+schema = 4
 name = "{name}"                           # lower-case letters, digits and hyphens
 title = "One line on what this scenario tests"
 description = "The expected outcome, and why it matters."

@@ -15,7 +15,7 @@ from typing import Final, TypeAlias, TypeVar
 import msgspec
 
 from chainsim.planning.bottleneck import Bottleneck
-from chainsim.planning.steady_load import SteadyLoad, steady_load
+from chainsim.planning.steady_load import SteadyLoad, as_pure_load, steady_load
 from chainsim.planning.variation import Limit, Point, Row, Search, measure
 from scenarios.schema import Scenario
 
@@ -78,12 +78,17 @@ class CapacitySearch:
         self, load: Callable[[Point], Scenario], path: str, limit: Limit, *, burst: bool = False
     ) -> None:
         """With ``burst``, runs are not lengthened and their backlog may grow."""
-        self._load: Final = load
+        self._load_as_written: Final = load
         self._path: Final = path
         self._limit: Final = limit
         self._burst: Final = burst or path.rpartition(".")[2] in LENGTH_SETTINGS
         self._trials: Final[dict[str, Trial]] = {}
         self._overload: Row | None = None
+
+    def _load(self, point: Point) -> Scenario:
+        scenario = self._load_as_written(point)
+        # A search for the longest tolerable outage concerns the market, and so keeps its order.
+        return scenario if self._path.startswith("faults") else as_pure_load(scenario)
 
     def run(self, search: Search) -> Capacity:
         """Runs the whole search in this process."""

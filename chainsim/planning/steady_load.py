@@ -23,6 +23,7 @@ from scenarios.real_weeks import RealWeeks
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.steady import Steady
+from scenarios.workload.transfers import Transfers
 
 LENGTHENING: Final = 10
 """The confirming run's load lasts at least this many times as long as the scenario's."""
@@ -186,6 +187,16 @@ def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
         stop_us=main.stop,
         varied_per_hour=varied,
     )
+
+
+def as_pure_load(scenario: Scenario) -> Scenario:
+    """A copy whose cash transfers wait for no other step, unless they state ``ordered``. Payers
+    that wait for each other would spare the network, or be mistaken for its limit."""
+    workloads = tuple(
+        replace(load, ordered=bool(load.ordered)) if isinstance(load, Transfers) else load
+        for load in scenario.workload
+    )
+    return replace(scenario, workload=workloads)
 
 
 def _first_period(workload: Steady, hours: OpeningHours | None, weeks: RealWeeks | None) -> Steady:

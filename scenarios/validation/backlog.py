@@ -35,6 +35,8 @@ def backlog_warnings(scenario: Scenario) -> Iterator[str]:
     for index, load in enumerate(scenario.workload):
         if not isinstance(load, Transfers) or load.ordering(context) != "none":
             continue
+        if load.ordered is False:  # The user has asked for the race.
+            continue
         payers = {account.owner for account in load.accounts(context.genesis)}
         for fault in outages:
             from_us = fault.at or 0

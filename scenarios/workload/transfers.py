@@ -54,6 +54,9 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
     shares: Literal["equal", "zipf"] | None = None
     """The distribution of payments over accounts. With ``"zipf"``, the nth account, in genesis
     order, is drawn as payer or payee with the weight 1/n. Left out: equal."""
+    ordered: bool | None = None
+    """Whether cash transfers keep their planned order, as the payments of a log do. Left out: true
+    in real days under schema 4, except in a search for capacity."""
 
     def _limits(self, genesis: Genesis) -> tuple[Amount, Amount]:
         """The smallest and the largest amount."""
@@ -103,10 +106,11 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
     def ordering(self, context: Context) -> Ordering:
         """In real days, a backlog drains in the planned order, so that the result doesn't depend
         on which client reconnects first. Otherwise cash transfers wait for no other step."""
-        if context.meanings.ordered_transfers and context.real_weeks:
-            return "overlapping"
+        is_ordered = self.ordered
+        if is_ordered is None:
+            is_ordered = context.meanings.ordered_transfers and context.real_weeks is not None
         is_cash = self._limits(context.genesis)[0].asset in context.genesis.currencies
-        return "none" if is_cash else "overlapping"
+        return "none" if is_cash and not is_ordered else "overlapping"
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         low, high = self._limits(context.genesis)

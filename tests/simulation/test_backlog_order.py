@@ -3,6 +3,9 @@
 import pytest
 
 import chainsim
+from chainsim.planning.capacity import CapacitySearch
+from chainsim.planning.steady_load import steady_load
+from chainsim.planning.variation import Search, measure, parse_limit
 from scenarios.loader import load_text
 from scenarios.plan.submissions import plan_of
 
@@ -93,3 +96,35 @@ def test_older_schema_warns_if_an_outage_holds_up_several_payers(setting, warns)
 def test_variant_of_a_shipped_stress_test_keeps_schema_3_unless_it_states_another(base):
     assert load_text(f'extends = "{base}"').schema == 3
     assert load_text(f'schema = 4\nextends = "{base}"').schema == 4
+
+
+SLOW_NETWORK = """
+schema = 4
+name = "slow"
+duration = "60s"
+validators = 4
+calendar.day = "24h"
+consensus = { signatures = "fast", block_max_txs = 5 }
+cpu.execute = "100ms"
+genesis.include = "cash"
+workload = [{ kind = "transfers", rate = "20/s", arrivals = "random", start = "1s", stop = "9s" }]
+"""
+
+
+def test_overload_shows_in_the_backlog_and_latency_of_ordered_transfers():
+    scenario = load_text(SLOW_NETWORK)
+    row = measure(scenario, (), steady_load(scenario))
+    assert row.is_growing
+    assert row.metrics["finality_max"] > 8_000_000  # 160 transfers take 16 s, and arrive in 8 s
+
+
+def test_capacity_search_makes_the_same_runs_as_under_schema_3():
+    def first_run(*settings):
+        search = CapacitySearch(
+            lambda point: load_text(SLOW_NETWORK, overrides=(*settings, *point)),
+            "workload[0].rate",
+            parse_limit("finality_p99 <= 5s"),
+        )
+        return plan_of(next(search.steps(Search("5/s", "20/s")))[0])
+
+    assert first_run() == first_run("schema=3") != first_run("workload[0].ordered=true")

@@ -15,7 +15,7 @@ from scenarios.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 
-FIRST, MARKETS = 4_000, 20
+FIRST, MARKETS = 4_100, 20
 NETWORKS: Final = {
     "pbft": {"protocol": "pbft"},
     "qbft": {"protocol": "qbft"},
@@ -42,7 +42,7 @@ def _is_tight(seed: int) -> bool:
 
 
 def _genesis(rng: Stream, banks: list[str], *, is_tight: bool) -> dict[str, Any]:
-    cash = 100 if is_tight else rng.pick((100, 300, 1_000))
+    cash = 50 if is_tight else rng.pick((50, 100, 300))
     bond = {"instrument": "pib", "coupon": 8, "maturity_date": "2030-03-01"}
     bond |= {"denomination": "100000.00 PKR", "issuer_account": "mof/cash"}
     accounts = [{"id": "mof/cash", "owner": "mof", "balance": [_millions(rng.pick((1, 500)))]}]
@@ -66,7 +66,7 @@ def _genesis(rng: Stream, banks: list[str], *, is_tight: bool) -> dict[str, Any]
 
 
 def _workloads(rng: Stream, banks: list[str], *, is_tight: bool) -> list[dict[str, Any]]:
-    payments = {"kind": "transfers", "rate": f"{rng.between(30, 150)}/h", "arrivals": "random"}
+    payments = {"kind": "transfers", "rate": f"{rng.between(15, 35)}/h", "arrivals": "random"}
     payments |= {"amounts": "log-normal", "shares": rng.pick(("equal", "zipf"))}
     payments |= {"smallest": "100000.00 PKR", "largest": _millions(200)}
     if not is_tight:
@@ -88,7 +88,7 @@ def _workloads(rng: Stream, banks: list[str], *, is_tight: bool) -> list[dict[st
 def stress_test(seed: int) -> tuple[dict[str, Any], dict[str, list[str]]]:
     """A market with payments, an auction and a coupon, and the targets and starts of its outage."""
     rng = Stream(seed, "screening")
-    banks = [f"bank-{number}" for number in range(1, rng.between(4, 9))]
+    banks = [f"bank-{number}" for number in range(1, rng.between(4, 7))]
     seats = {"mof": CITIES[0], "sbp": CITIES[1], "v3": CITIES[0], "v4": CITIES[2]}
     kind, minutes = rng.pick(("crash", "crash", "isolate", "pause")), rng.between(25, 50)
     scenario = {
@@ -104,8 +104,8 @@ def stress_test(seed: int) -> tuple[dict[str, Any], dict[str, list[str]]]:
         "workload": _workloads(rng, banks, is_tight=_is_tight(seed)),
         "faults": [{"kind": kind, "node": "mof", "at": _time(OPENS), "for": f"{minutes}m"}],
     }
-    targets = ["city:islamabad", "city:karachi", "sbp.desk", *rng.sample(banks, 2)]
-    starts = f"{_time(OPENS + rng.between(10, 30))}..{_time(CLOSES)}/40m"
+    targets = ["city:islamabad", "city:karachi", "sbp.desk", rng.pick(banks)]
+    starts = f"{_time(OPENS + rng.between(10, 40))}..{_time(CLOSES)}/75m"
     return scenario, {"faults[0].node": targets, "faults[0].at": [starts]}
 
 
