@@ -267,7 +267,7 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     """The full name of the series."""
     pkr_per_usd: Decimal | None = None
     """The exchange rate at which holdings at the start count towards the programme. Left out: they
-    don't count, unless the scenario has schema 3 and states a cap. With 0 they never count."""
+    don't count, unless a scenario of schema 3 or 4 states a cap. With 0 they never count."""
     rules: RulesSpec | None = None
     """Restrictions on holders and transfers."""
     underlying: str | None = None
@@ -330,7 +330,7 @@ class PolicySpec(Table, frozen=True, kw_only=True):
 
     programme_cap: Money | None = None
     """The maximum outstanding value of all securities, in USD at their issue-day rates. Left out:
-    2 billion, but no cap under schema 3 with ``include = "none"``."""
+    2 billion, but no cap from schema 3 on with ``include = "none"``."""
     request_window: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
     """The maximum number of a party's request numbers that may be open at once."""
     fx_max_age_business_days: Annotated[int, msgspec.Meta(ge=0, le=366)] | None = None
@@ -390,11 +390,11 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     balances: Annotated[tuple[BalanceSpec, ...], takes_file("balances")] = ()
     """Opening balances, as a list or a file."""
     rules_version: Annotated[int, msgspec.Meta(ge=RULES_V1, le=LATEST_RULES)] | None = None
-    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: 5 under schema 3,
+    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: 5 from schema 3,
     otherwise 4, or a later one if the genesis needs it."""
     decimals: dict[str, int] | None = None
     """The decimal places of tokens among ``currencies``, from 0 to 6, like ``{ USDC = 2 }``. Left
     out: a token is counted in whole units."""
     weekend: tuple[Weekday, ...] | None = None
     """The days that are closed in every week, like ``["friday", "saturday"]``. Left out: under
-    schema 3, those of the countries and markets in ``calendar``; otherwise Saturday and Sunday."""
+    schema 3 or 4, those of the countries and markets in ``calendar``; else Saturday and Sunday."""

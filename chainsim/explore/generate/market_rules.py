@@ -52,9 +52,10 @@ def with_latest_rules(scenario: Scenario) -> Scenario:
 
 def without_cap(scenario: Scenario) -> Scenario:
     """Remove the programme cap of a scenario with the latest rules, and so its need for fixings.
-    Only a genesis of schema 3 that includes nothing can lack one."""
+    Only a genesis of schema 3 or later that includes nothing can lack one."""
     spec = merged(scenario)
     parties = tuple(replace(it, country=it.country or "PK") for it in spec.parties)
     policies = replace(spec.policies, programme_cap=None)
     genesis = replace(spec, include=NOTHING, parties=parties, policies=policies)
-    return replace(scenario, schema=3, genesis=genesis)
+    schema = scenario.schema if scenario.meanings.market_defaults else 3
+    return replace(scenario, schema=schema, genesis=genesis)
