@@ -16,7 +16,8 @@ import msgspec
 from chainsim.checks.results import all_receipts
 from chainsim.results.money.summary.market import DVP_STEPS, cancelled_by
 from chainsim.results.request_log import Position, refusals_in
-from chainsim.text.amounts import amount, unit_of
+from chainsim.text.amounts import unit_of
+from chainsim.text.scales import spoken
 from nodes.block import Block
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.execution import Ledger
@@ -115,9 +116,9 @@ class LedgerStatus(msgspec.Struct, frozen=True):
     decimals: tuple[tuple[str, int], ...] = ()
 
     def brief(self, minor: int, asset: str) -> str:
-        """An abbreviated amount with its unit, but without the name of its series."""
+        """A rounded amount with its unit, but without the name of its series."""
         unit = next((each.unit for each in self.series if each.id == asset), asset)
-        return amount(minor, unit, decimals=dict(self.decimals), is_brief=True)
+        return spoken(minor, unit, decimals=dict(self.decimals))
 
     @property
     def coupons_due(self) -> int:

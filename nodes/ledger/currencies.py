@@ -52,8 +52,6 @@ Decimals = Mapping[str, int]
 """Token -> its decimal places. A token is a currency of the ledger that ISO 4217 doesn't list."""
 NO_DECIMALS: Final[Decimals] = MappingProxyType({})
 
-_SCALES: Final = ((10**12, "tn"), (10**9, "bn"), (10**6, "m"))
-
 
 def minor_per_unit(currency: str) -> int:
     """The minor units in one unit of a currency: 100 for EUR, 1 for JPY and for an unknown code."""
@@ -71,19 +69,12 @@ def amount(
     asset: str,
     unit: str = "",
     decimals: Decimals = NO_DECIMALS,
-    *,
-    is_brief: bool = False,
 ) -> str:
     """Formats cash as ``1,000.00 PHP``. A series needs its ``unit``, a currency or ``OUNCES``:
-    ``1,000,000.00 PHP of RTB-31``. A token needs the chain's ``decimals``. ``is_brief`` truncates
-    a million or more to the form ``30.25 bn PHP``."""
+    ``1,000,000.00 PHP of RTB-31``. A token needs the chain's ``decimals``."""
     places = places_of(unit or asset, decimals)
     whole, part = divmod(abs(minor), 10**places)
     number = f"{whole:,}.{part:0{places}d}" if places else f"{whole:,}"
-    for size, name in _SCALES if is_brief else ():
-        if whole >= size:
-            number = f"{whole // size:,}.{whole * 100 // size % 100:02d} {name}"
-            break
     text = f"{'-' if minor < 0 else ''}{number} {unit or asset}"
     return f"{text} of {asset}" if unit and asset else text
 

@@ -11,7 +11,7 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.market import wording
 from chainsim.dashboard.market.items import Item
-from chainsim.dashboard.market.standing import State, waiting_state
+from chainsim.dashboard.market.standing import waiting_state
 from chainsim.dashboard.rows import Row, Span, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.results.money.summary import wording as amounts
@@ -47,20 +47,22 @@ def overdue_height(scene: Scene, width: int, limit: int) -> int:
     return sum(len(_held(scene, item, width)) for item in overdue) + (len(overdue) < len(held))
 
 
-def _state(scene: Scene, item: Item) -> State:
-    return waiting_state(item, is_over=scene.mode == "OVER")
+def _label(scene: Scene, item: Item) -> str:
+    if not item.rows:  # a step such as a bid is no settlement, so no total counts it
+        return "waiting"
+    return wording.LABELS[waiting_state(item, is_over=scene.mode == "OVER")]
 
 
 def _held(scene: Scene, item: Item, width: int | None) -> list[Row]:
-    label = wording.LABELS[_state(scene, item)].upper().ljust(STATE)
+    label = _label(scene, item).upper().ljust(STATE)
     lead = span(label, "bad" if item.is_overdue else "warn")
     facts = filter(None, (_deadline(scene, item), wording.obstacle(scene.market, item)))
     return _entry(scene, lead, item, span(", ".join(facts), "warn"), width)
 
 
 def _more_held(scene: Scene, items: list[Item]) -> str:
-    groups = groupby(items, partial(_state, scene))
-    return ", ".join(_more(scene, wording.LABELS[state], list(group)) for state, group in groups)
+    groups = groupby(items, partial(_label, scene))
+    return ", ".join(_more(scene, label, list(group)) for label, group in groups)
 
 
 def _more(scene: Scene, label: str, items: list[Item]) -> str:

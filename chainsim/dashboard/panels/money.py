@@ -47,7 +47,7 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
         rows += [
             row(
                 f" {cells(labelled(account, scene.info.party_names), 18)} "
-                f"{ledger.brief(balance, asset):>14}",
+                f"{ledger.brief(balance, asset):>18}",
                 span(f" of {asset}" if asset in series else "", "dim"),
             )
             for (account, asset), balance in ranked[: space - 1]

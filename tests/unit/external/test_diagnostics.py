@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from chainsim import wall_clock
+from chainsim.dashboard.facts import run_info
 from chainsim.dashboard.panels.detail import detail
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.shrink import shrinker
@@ -88,9 +89,9 @@ def test_trace_and_report_show_the_data_of_packets() -> None:
 
 
 def test_dashboard_detail_lists_received_packets() -> None:
-    world = build(scenario(), Recorder()).world
-    world.run(50_000)
-    rows = detail(world, "a", 120, 40)
+    simulation = build(scenario(), Recorder())
+    simulation.world.run(50_000)
+    rows = detail(simulation.world, run_info(simulation, 0), "a", 120, 40)
     assert 'from b, term 1, index 0: {"wanted": 1}' in str(rows)
 
 

@@ -33,19 +33,6 @@ def test_amount_of_an_unknown_asset_is_marked_as_minor_units() -> None:
 
 
 @pytest.mark.parametrize(
-    ("minor", "asset", "shown"),
-    [
-        (99_999_999, "PKR", "999,999.99 PKR"),
-        (-250_000_000, "PKR", "-2.50 m PKR"),
-        (4_409_999_999_999, "PKR", "44.09 bn PKR"),
-        (1_050_000_000_000, "JPY", "1.05 tn JPY"),
-    ],
-)
-def test_brief_amount_is_truncated_from_a_million_on(minor: int, asset: str, shown: str) -> None:
-    assert amount(minor, asset, is_brief=True) == shown
-
-
-@pytest.mark.parametrize(
     ("detail", "subject", "shown"),
     [
         ("bank-7/cash has 150 PHP free", "RTB-31", "bank-7/cash has 1.50 PHP free"),
