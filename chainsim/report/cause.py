@@ -19,7 +19,7 @@ from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service.periods import ClientDowntime, Outage, Period
 from chainsim.results.story.names import city_name
 from chainsim.results.story.recovery import interruptions
-from chainsim.results.summary import FaultLine, NodeLine, RunSummary
+from chainsim.results.summary import FaultLine, NodeLine
 from chainsim.results.verdict import RESOURCES
 from chainsim.runs.settings import parameters
 from chainsim.text.prose import first_few, listed, sentences, spelled
@@ -43,15 +43,8 @@ def cause(observed: Observed) -> str:
 
 
 def money_cause(observed: Observed) -> str:
-    """The reasons for failed settlements that the story leaves out; empty without any."""
-    return sentences([_unattributed(observed.summary), *_own_reasons(observed)])
-
-
-def _unattributed(summary: RunSummary) -> str:
-    money = summary.money
-    if money.is_compared or not (money.has_harm_by_faults and summary.effective_faults):
-        return ""
-    return "no amount is attributed to a fault: settlements were not compared with a fault-free run"
+    """The recorded reasons for the largest failed settlements; empty without any."""
+    return sentences(_own_reasons(observed))
 
 
 def _own_reasons(observed: Observed) -> Iterator[str]:

@@ -13,7 +13,7 @@ from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import outcome_of
 from chainsim.results.requests import Requests
 from chainsim.results.story.alarms import holdings
-from chainsim.results.story.names import Names, city_name
+from chainsim.results.story.names import city_name
 from chainsim.results.summary import RunSummary
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import plural, seconds
@@ -59,8 +59,6 @@ def _tried(summary: RunSummary) -> Iterator[str]:
         yield "the faults were injected on purpose"
     elif summary.messages.dropped:
         yield "connections lost some messages"
-    if culprits := [line.node for line in summary.misbehaviour]:
-        yield f"there is proof that {Names(summary).of(culprits)} cheated"
     yield from (f"note: {note}" for note in first_few(it.note for it in acted if it.note))
 
 
@@ -110,7 +108,7 @@ def _own_downtime(requests: Requests) -> str:
 
 def _money(summary: RunSummary) -> Iterator[str]:
     if "safety" not in outcome_of(summary).violated:  # or else the story says it
-        yield holdings(summary, is_cut_short=summary.ended in ("interrupted", "failed"))
+        yield holdings(summary, is_cut_short=summary.is_cut_short)
     yield wording.extra(summary.money)
     yield still_due(summary.money.details)
     yield "; ".join(first_few(map(str, summary.settlement.extended_offers or ())))

@@ -31,6 +31,8 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
     def completed(line: FaultLine) -> FaultLine:
         fault = scenario.faults[line.index]
         line = replace(line, hostile=fault.makes_hostile(), targets=tuple(fault.selectors()))
+        if (leader := history.leader_before(line.from_us)) in line.nodes:
+            line = replace(line, leader=leader)
         if isinstance(fault, Partition):
             return replace(line, groups=_sides(fault, validators))
         if isinstance(fault, ByzantineFault):

@@ -30,6 +30,8 @@ from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, NodeId, Sequence, View
 
+REPAIRS: Final = ("disk-repaired", "state-piece-refused", "state-transferred")
+
 Place = tuple[int, Sequence, View]
 """(epoch, height, view). The height is 0 unless views are rounds, which restart at each height."""
 
@@ -105,6 +107,8 @@ class History:
         """The first proof by (culprit, kind), in order of time."""
         self.entered: Final[dict[int, int]] = {committee.epoch: 0}
         """When an honest validator first entered each epoch."""
+        self.repairs: Final[dict[str, list[NodeId]]] = {}
+        """For each milestone in ``REPAIRS``, the nodes that reached it."""
         self._first: Final = committee
         self._follows: Final[dict[NodeId, Committee]] = {}
         """The committee of each node that has left the first epoch."""
@@ -123,6 +127,7 @@ class History:
         subscribe(FaultTouched, self._on_effects)
         subscribe(Accused, self._on_accused)
         subscribe(Reached, self._on_halt, ("halted",))
+        subscribe(Reached, self._on_repair, REPAIRS)
         subscribe(Reached, self._on_view, ("view-change-started", "new-view-entered"))
         subscribe(Reached, self._on_epoch, ("epoch-entered",))
         subscribe(Reached, self._on_election, (LEADER_ELECTED,))
@@ -287,6 +292,11 @@ class History:
 
     def _on_halt(self, record: Reached) -> None:
         self.halts[record.node] = record
+
+    def _on_repair(self, record: Reached) -> None:
+        nodes = self.repairs.setdefault(record.event, [])
+        if record.node not in nodes:
+            nodes.append(record.node)
 
     def _on_fault(self, record: FaultChanged) -> None:
         places = self._periods.setdefault(record.index, [])

@@ -99,6 +99,8 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """Why the fault lasts longer than the scenario says."""
     censored: tuple[Censored, ...] | msgspec.UnsetType = msgspec.UNSET
     """What the behaviour ``censor`` left out; unset for other faults."""
+    leader: str | msgspec.UnsetType = msgspec.UNSET
+    """The one of ``nodes`` that was the leader when the fault began, if any."""
 
     @property
     def places(self) -> tuple[str, ...]:

@@ -23,6 +23,7 @@ from chainsim.results.check_values import (
     Shown,
     Subject,
 )
+from chainsim.results.highlight_values import Highlights
 from chainsim.results.measured import Measured, worth_showing
 from chainsim.results.money.summary.market_values import Settlement
 from chainsim.results.money.summary.obligations import Obligations, ValueDate
@@ -167,6 +168,13 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     """The totals of the table of settlements. Outputs read ``money``, which handles older runs."""
     party_names: dict[str, str] = {}
     """By id, the names that a party's derived id doesn't spell, such as those in other scripts."""
+    highlights: Highlights | None = None
+    """Further events for the run's story; None up to release 0.7.0."""
+
+    @property
+    def is_cut_short(self) -> bool:
+        """Whether the run stopped before its end, so that more could still have happened."""
+        return self.ended in ("interrupted", "failed")
 
     @property
     def shows_places(self) -> bool:

@@ -176,7 +176,8 @@ def money(run: RunResult | RunSummary) -> Iterator[str]:
 
 def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
     found, totals = outcome_of(run).concerns, run.money
-    harms = [wording.failed(totals), wording.late(totals) if "late" in found else ""]
+    failed = wording.failed(totals, is_cut_short=run.ended in ("interrupted", "failed"))
+    harms = [failed, wording.late(totals) if "late" in found else ""]
     waiting = wording.still_open(totals) if "open" in found else ""
     harms_lead = any(harms) and totals.has_harm_by_faults
     changed = wording.changed(run.changes, with_party=not harms_lead) if run.changes else ""

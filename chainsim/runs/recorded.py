@@ -19,6 +19,7 @@ from chainsim.output_files import write_file
 from chainsim.results import run_folder, seats
 from chainsim.results.evidence import write_evidence
 from chainsim.results.fault_lines import fault_lines
+from chainsim.results.highlights import highlights_of
 from chainsim.results.money.summary.market import settlement
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
@@ -305,6 +306,7 @@ def summarise(
         has_assets=any(check.kind == "money" for check in result.checks),
         settlements=result.money,
         party_names=obscured_names(merged(scenario).parties),
+        highlights=highlights_of(result),
     )
 
 

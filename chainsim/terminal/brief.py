@@ -14,7 +14,7 @@ from chainsim.results.money.summary.market_values import Auction
 from chainsim.results.money.summary.obligations import BREACHES, Obligations, Total
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.service.periods import Service
-from chainsim.results.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
+from chainsim.results.summary import OF_WORKLOAD, NodeLine, RunSummary
 from chainsim.results.verdict import concerns, lag, losses, saturation, without_effect
 from chainsim.terminal.baseline import change_lines
 from chainsim.terminal.layout import figure_rows, grid
@@ -29,24 +29,26 @@ MAX_LINES: Final = 3
 """Entries shown under one label; the others are counted."""
 LABEL_WIDTH: Final = 16
 """Cells left of the entries, margins included."""
+_SIMILAR: Final = {
+    "longest_wait": "finality_max",
+    "submit_to_final_p99": "finality_p99",
+    "sent_rate": "offered_rate",
+}
+"""Figures that are left out if they read the same as another one."""
 
 
 def overview(summary: RunSummary, dot: str, width: int) -> Table:
     """A table of labelled rows, whose length doesn't grow with the size of the run."""
     gap, room = f" {dot} ", max(24, width - LABEL_WIDTH)
     settlement, money = summary.settlement, summary.money
-    faults = [_fault(fault, summary.clock, room) for fault in summary.effective_faults]
-    figures = figure_rows(summary, gap)
-    delayed = settlements.delayed(money)
+    figures = figure_rows(summary, gap, without=_repeated_figures(summary))
     rows: dict[str, Sequence[str | Text]] = {
         "money": list(_money(summary, gap)) if summary.has_assets else [],
         **_overdue(money.details),
-        "delayed": [Text(delayed, "yellow")] if delayed else [],
         "log delays": delay_lines(settlement.log, MAX_LINES - 1) if settlement.log else [],
         "auctions": _capped(_auctions(settlement.auctions)),
         "liquidity": list(_liquidity(money)),
         "changed": _changes(summary),
-        "faults": _capped(faults, 4),
         "outages": list(_outages(summary.service, summary.clock)),
         "transactions": list(_transactions(summary, gap)),
         **{row: [words] for row, words in figures.items()},
@@ -55,7 +57,7 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
         if summary.observers
         else [],
         "warnings": [
-            Text(it, "yellow") for it in _capped(list(dict.fromkeys(_warnings(summary, room))), 5)
+            Text(it, "yellow") for it in _capped(list(dict.fromkeys(_warnings(summary))), 5)
         ],
     }
     table = grid("", "", header=False)
@@ -75,12 +77,21 @@ def _needless_rows(summary: RunSummary) -> Iterator[str]:
         yield from ("service", "opening hours")
     if summary.clock.is_real and "saturated" not in states:
         yield from ("load", "main load")
-    if [fault.kind for fault in summary.effective_faults] == ["crash"]:
-        yield "faults"
     if summary.money.is_only_unsold:
         yield "unsold"
-    if not summary.money.has_harm_by_faults:
-        yield "delayed"
+
+
+def _repeated_figures(summary: RunSummary) -> set[str]:
+    """The names of the figures that the story or another figure already gives."""
+    shown = {name: str(figure) for name, figure in summary.measured.items()}
+    repeated = {name for name, other in _SIMILAR.items() if shown.get(name) == shown.get(other)}
+    repeated.add("longest_recovery")
+    if len(summary.service.outages()) == 1:
+        repeated.add("time_down")
+    # The main load differs from the whole one only by its period, unless it wasn't served.
+    if shown.get("main_offered_rate") == shown.get("main_final_rate"):
+        repeated.update(("main_offered_rate", "main_final_rate"))
+    return repeated
 
 
 def _capped(lines: list[str], limit: int = MAX_LINES) -> list[str]:
@@ -110,26 +121,12 @@ def _validators(summary: RunSummary, gap: str, room: int) -> str:
     return gap.join(words)
 
 
-def _fault(fault: FaultLine, clock: Clock, room: int) -> str:
-    kind = f"{fault.kind} ({fault.behaviour})" if fault.behaviour else fault.kind
-    head, sides = f"{clock.span(fault.from_us, fault.until_us)}: {kind}", fault.sides
-    who = fault.who
-    if len(head) + len(who) >= room:
-        share = (room - len(head) + 2) // len(sides) - 3
-        who = " | ".join(fit_names(side, share) for side in sides)
-    return "; ".join(filter(None, (f"{head} {who}".rstrip(), fault.censorship)))
-
-
 def _transactions(summary: RunSummary, gap: str) -> Iterator[str]:
     work = summary.transactions
     others = {"refused": work.failed, "repeated": work.repeats, "open": work.open}
     others["without a result"] = sum(work.without_result.values())
     counts = (f"{count:,} {name}" for name, count in others.items() if count)
     yield gap.join((f"{work.submitted:,} submitted", f"{work.final:,} final", *counts))
-    if summary.beside and summary.beside.disturbed != summary.beside.undisturbed:
-        other, rate = summary.beside.undisturbed, summary.throughput_ratio
-        before = f"finality p99 {other.finality('p99')} without faults"
-        yield f"{before}{gap}throughput against that run: {rate}"
 
 
 def _changes(summary: RunSummary) -> list[str]:
@@ -143,7 +140,8 @@ def _outages(service: Service, clock: Clock) -> Iterator[str]:
     outages = service.outages()
     longest = sorted(outages, key=lambda outage: -outage.length_us)[: MAX_LINES - 1]
     for outage in sorted(longest, key=lambda outage: outage.from_us):
-        yield f"{outage.length} from {clock.at(outage.from_us)}, {outage.explanation}"
+        until_us = outage.until_us if outage.is_over else None
+        yield f"{clock.span(outage.from_us, until_us)}, {outage.explanation}"
     if shorter := len(outages) - len(longest):
         yield f"and {plural(shorter, 'shorter one')}"
 
@@ -171,10 +169,12 @@ def _money(summary: RunSummary, gap: str) -> Iterator[str]:
     if failed or not checks:
         yield f"{failed} of {len(checks)} checks FAIL" if failed else "not judged"
     money = summary.money
+    is_told = money.count("on_time") == money.count("due") and len(money.totals) == 1
     yield from _capped(
         [
             gap.join(it for _, it in settlements.outcomes(money, line, is_exact=False))
             for line in money.totals
+            if not is_told
         ]
     )
     if money.totals and (limit := settlements.SOURCES[money.source]):
@@ -211,7 +211,7 @@ def _total(owed: Obligations, total: Total) -> str:
     return ", ".join(words)
 
 
-def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
+def _warnings(summary: RunSummary) -> Iterator[str]:
     yield from filter(None, [settlements.extra(summary.money)])
     yield from (it.long for it in concerns(summary) if it.topic == "liveness-not-judged")
     yield from summary.notes
@@ -219,13 +219,9 @@ def _warnings(summary: RunSummary, room: int) -> Iterator[str]:
     yield from (fault.note for fault in summary.faults if fault.note)
     yield from lag(summary.nodes, summary.faults, summary.observers)
     yield from saturation(summary.resources)
-    if culprits := list(dict.fromkeys(line.node for line in summary.misbehaviour)):
-        yield f"proven misbehaviour: {fit_names(culprits, room - 21)}"
     for watcher in summary.watchers:
         if watcher.stopped:
             yield f"observer {watcher.id} stopped: {watcher.stopped}"
-        if watcher.liars:
-            yield f"{watcher.id} got invalid answers from {fit_names(watcher.liars, room // 2)}"
     for line in summary.expectations:
         if line.applicable and not line.asked and line.subject in OF_WORKLOAD:
             yield f"refused: {line.name}: {line.got}"

@@ -148,7 +148,7 @@ def _opening(
         yield Text(summary.title, style="italic", justify="center")
     if summary.clock.is_real:
         yield Text(summary.clock.span(0, summary.virtual_time_us), style="dim", justify="center")
-    yield Text(" ".join(sentences_of(story_of(summary, scenario))))
+    yield Text("\n\n".join(sentences_of(story_of(summary, scenario))))
 
 
 def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:

@@ -74,6 +74,10 @@ class Join:
             if self._causes and (effect or share)
             else None
         )
+        if self._causes and cause and cause.kind != "absent" and row.outcome == "late":
+            whole = self._causes.of_delay(row.plan.step)
+            if whole and whole.kind == "absent":
+                other = replace(other, prolonged_by=whole)
         return replace(other, cause=cause)
 
     def _effect(self, row: Movement, account: str, twin: Movement | None) -> Effect | None:

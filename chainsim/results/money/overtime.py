@@ -8,15 +8,25 @@ from __future__ import annotations
 
 from chainsim.results.money.extension import Extension, Kind
 from chainsim.results.money.movement import Movement
-from chainsim.results.money.summary.obligations import FAILURES
+from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.values import COLUMN_OF
 from chainsim.results.money.table import SettlementTable
 
 
-def _fails_anyway(row: Movement) -> bool:
-    """Whether a row fails with the faults and without, and so says nothing about their remedy."""
-    others = map(row.comparisons.get, row.amounts)
-    return row.outcome in FAILURES and all(other and other.outcome in FAILURES for other in others)
+def _is_no_better_without_faults(row: Movement, limit_us: int, tolerance_us: int) -> bool:
+    """Whether a late or failed row says nothing about the remedy for the faults: its twin is as
+    late, or has not settled by ``limit_us``, the end of the longest extension."""
+    if row.outcome not in BREACHES:
+        return False
+    sooner_us = limit_us
+    if row.settled_us is not None:
+        sooner_us = min(limit_us, row.settled_us - tolerance_us)
+    for twin in map(row.comparisons.get, row.amounts):
+        if twin is None or twin.outcome not in BREACHES:
+            return False
+        if twin.settled_us is not None and twin.settled_us <= sooner_us:
+            return False
+    return True
 
 
 def extension_of(table: SettlementTable) -> Extension | None:
@@ -30,7 +40,7 @@ def extension_of(table: SettlementTable) -> Extension | None:
         overtime = row.due.overtime
         if overtime is None or overtime.close_us > table.until_us or row.outcome not in COLUMN_OF:
             continue
-        if _fails_anyway(row):
+        if _is_no_better_without_faults(row, overtime.limit_us, table.tolerance_us):
             continue
         close_us, limit_us = overtime
         overrun_us = hours.extension_until(close_us, min(row.ended_us or table.until_us, limit_us))

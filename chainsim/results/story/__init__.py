@@ -1,6 +1,9 @@
-"""The story of a run: what happened, what it cost, who bore it, and whether the day recovered.
+"""The story of a run: what business was done, what the faults did, and what they added to its harm.
 
 ``facts.story_of`` derives a ``Story`` from a run's summary, and ``wording.sentences_of`` puts it
-into at most four sentences, with which the terminal and the pages begin. The macros in
-``report/assets/story.html`` render those, the table of parties and the recovery objectives.
+into the short paragraphs with which the terminal and the pages begin. ``alarms``, ``business``,
+``faults``, ``network`` and ``cost`` each write one subject. The macros in
+``report/assets/story.html`` render the story, the table of parties and the recovery objectives.
+
+No sentence begins with a party's name, which may be an id that must not be capitalised.
 """

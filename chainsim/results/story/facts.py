@@ -2,38 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import Final, NamedTuple
+from collections.abc import Mapping
 
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.changes.values import MAX_CAUSES, Cause, joint
+from chainsim.results.changes.values import Cause, joint
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import BREACHES
+from chainsim.results.money.summary.setbacks import plain_cause
 from chainsim.results.money.summary.values import Settlements, Usage
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.story.alarms import alarms, caveats, holdings
+from chainsim.results.story.business import rulings, settled
+from chainsim.results.story.faults import fault_clauses, unreliable_links
 from chainsim.results.story.names import Names, party_names, party_of
+from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
 from chainsim.results.story.recovery import Recovery, recovery_of
-from chainsim.results.summary import FaultLine, RunSummary
+from chainsim.results.story.setbacks import named_setbacks
+from chainsim.results.summary import RunSummary
 from chainsim.text.prose import first_few
-from chainsim.text.quantities import long_duration
-from scenarios.faults import traits_of
 from scenarios.schema import Scenario
-
-_OF_OUTAGE: Final = ("outage", "deadline", "unfinished")
-"""The kinds of cause that the story doesn't tell apart if an outage is their root."""
-
-
-class Blame(NamedTuple):
-    """The main cause of what the faults did to the money."""
-
-    cause: Cause
-    is_sole: bool
-    missed_auction: bool
-    """Whether the harm is an unsold issue, and the cause's absent parties were to bid for it."""
 
 
 class Story(msgspec.Struct, frozen=True, kw_only=True):
@@ -43,16 +33,25 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     outcome: Outcome
     alarms: tuple[str, ...]
     """The broken rules and missed expectations, and an early end of the run."""
+    is_cut_short: bool
+    """Whether the run was interrupted or the simulator failed, so that more could still settle."""
+    business: tuple[str, ...]
+    rulings: tuple[str, ...]
+    """The acts of authorities, and the steps that the ledger refused."""
     faults: tuple[str, ...]
-    """The first few faults that had an effect."""
-    when: str
-    """The time of the faults; empty unless they share one."""
+    """The faults that had an effect, each with its time."""
+    links: str
+    defences: tuple[str, ...]
+    aftermath: tuple[str, ...]
+    has_faulty_leader: bool
     has_planned_faults: bool
     money: Settlements
-    """The totals and impacts, without the lists of parties and rows."""
+    """The totals, impacts and setbacks, without the lists of parties and rows."""
+    delayed: str
+    """What settled later, for a summary that doesn't have the value held up."""
     holdings: str
     """The state of the holdings if a safety rule was broken; otherwise empty."""
-    blame: Blame | None
+    late_bidders: tuple[str, ...]
     parties: tuple[PartyTable, ...]
     held_up: tuple[str, ...]
     """The first few payers that no fault hit, but whose payments another's absence held up."""
@@ -60,6 +59,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     """The largest extra need of liquidity, in the first currency that has one."""
     changed: str
     """The party that lost most in the final balances; empty if the faults changed none."""
+    cause_of_change: Cause | None
+    """The cause of the changed balances, if they share one."""
     recovery: Recovery
     caveats: tuple[str, ...]
 
@@ -74,69 +75,47 @@ def story_of(
     the ``scenario`` or the names of its ``parties``, only validators have names."""
     names = Names(summary, party_names(summary, scenario) if scenario else parties)
     outcome, money = outcome_of(summary), summary.money
-    faults = list(_merged(fault for fault in summary.effective_faults if fault.began))
-    times = {_when(summary, fault) for fault in faults}
+    setbacks = tuple(named_setbacks(money, names))
+    late_bids = (bid for sale in summary.settlement.auctions for bid in sale.late_bids or ())
     breaches = tuple(total for total in money.details.totals if total.outcome in BREACHES)
     details = replace(money.details, totals=breaches, worst=(), longest_delays=())
     needs = (replace(need, party=names.party(need.party)) for need in money.liquidity if need.extra)
     return Story(
         outcome=outcome,
         alarms=tuple(alarms(summary, outcome)),
-        faults=tuple(first_few(map(names.fault, faults))),
-        when=times.pop() if len(times) == 1 else "",
+        is_cut_short=summary.is_cut_short,
+        business=tuple(settled(summary, outcome)),
+        rulings=tuple(rulings(summary, names)),
+        faults=tuple(fault_clauses(summary, names, scenario)),
+        links=unreliable_links(scenario),
+        defences=tuple(defences(summary, outcome, names)),
+        aftermath=tuple(aftermath(summary, outcome, names)),
+        has_faulty_leader=any(line.leader and line.behaviour for line in summary.effective_faults),
         has_planned_faults=bool(summary.faults),
-        money=replace(money, payers=(), payees=(), liquidity=(), details=details),
+        money=replace(
+            money, payers=(), payees=(), liquidity=(), details=details, setbacks=setbacks
+        ),
+        delayed=wording.delayed(money),
         holdings=holdings(summary) if summary.has_assets and "safety" in outcome.violated else "",
-        blame=_blame(summary, names),
+        late_bidders=tuple(dict.fromkeys(names.party(bid.bidder) for bid in late_bids)),
         parties=tuple(party_tables(money, names)),
         held_up=tuple(first_few(map(names.party, _held_up(summary)))),
-        need=next(needs, None),
+        # In compressed days without a close, a second's delay moves a need into another day.
+        need=next(needs, None) if summary.clock.is_real or summary.service.hours else None,
         changed=_changed(summary, names),
+        cause_of_change=_cause_of_change(summary, names),
         recovery=recovery_of(summary, outcome),
         caveats=tuple(caveats(summary, outcome)),
     )
 
 
-def _merged(faults: Iterable[FaultLine]) -> Iterable[FaultLine]:
-    """Merges simultaneous faults of one kind."""
-    at_once: dict[object, FaultLine] = {}
-    for fault in faults:
-        key = (fault.kind, fault.from_us, fault.until_us, fault.groups)
-        one = at_once.get(key) or replace(fault, nodes=(), targets=())
-        nodes, targets = one.nodes + fault.nodes, one.targets + fault.targets
-        at_once[key] = replace(one, nodes=nodes, targets=targets)
-    return at_once.values()
-
-
-def _when(summary: RunSummary, fault: FaultLine) -> str:
-    start = summary.clock.at(fault.from_us)
-    if moment := summary.clock.moment(fault.from_us):
-        start = f"{moment:%A} {start}"
-    if traits_of(fault.kind).SUDDEN or fault.until_us == fault.from_us:
-        return f"{'on' if moment else 'at'} {start}"
-    if fault.until_us is None:
-        return f"from {start} on"
-    return f"for {long_duration(fault.until_us - fault.from_us)} from {start}"
-
-
-def _blame(summary: RunSummary, names: Names) -> Blame | None:
-    """The cause of the failed and late settlements, or else of the changed balances."""
-    money, balances = summary.money, summary.changes.balances if summary.changes else ()
-    of_balances = (cause for balance in balances for cause in balance.causes)
-    causes = [
-        Cause("outage") if cause.outage and cause.kind in _OF_OUTAGE else cause
-        for cause in (money.causes if money.has_harm_by_faults or not balances else of_balances)
-    ]
-    if not causes or (main := causes[0]).kind == "unknown":
+def _cause_of_change(summary: RunSummary, names: Names) -> Cause | None:
+    balances = summary.changes.balances if summary.changes else ()
+    recorded = [cause for balance in balances for cause in balance.causes]
+    causes = [plain_cause(cause) for cause in recorded or summary.money.causes]
+    if len({cause and cause.kind for cause in causes}) != 1 or not (cause := joint(causes)):
         return None
-    roots = {cause.root for cause in causes}
-    is_sole = len(roots) == 1
-    if all(cause.kind == "absent" and cause.outage == main.outage for cause in causes):
-        main, is_sole = joint(causes) or main, len(roots) < MAX_CAUSES
-    bidders = {bid.bidder for sale in summary.settlement.auctions for bid in sale.late_bids or ()}
-    is_absence = main.kind == "absent" and not (main.censor or main.outage)
-    missed_auction = is_absence and money.is_only_unsold and bidders >= {*main.parties}
-    return Blame(names.in_cause(main), is_sole, missed_auction)
+    return names.in_cause(cause)
 
 
 def _held_up(summary: RunSummary) -> list[str]:

@@ -100,9 +100,13 @@ class Names:
         bids = tuple(replace(it, bidder=self.party(it.bidder)) for it in auction.late_bids or ())
         return list(replace(auction, late_bids=bids).remarks())
 
-    def fault(self, fault: FaultLine) -> str:
-        """Describe a fault and its targets, such as ``Manila and Cebu were down``."""
-        template = traits_of(fault.kind).PHRASE
+    def are_validators(self, nodes: Iterable[str]) -> bool:
+        return self._members.issuperset(nodes)
+
+    def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
+        """Describe a fault and its targets, such as ``Manila and Cebu were down``. A ``template``
+        replaces the phrase of the fault's kind."""
+        template = template or traits_of(fault.kind).PHRASE
         if fault.kind == "partition":
             if len(fault.groups) == 2 and len(fault.groups[0]) == len(fault.groups[1]):
                 template = "the network was split, with {who} on one side"
@@ -113,6 +117,8 @@ class Names:
 
         def target(party: str) -> str:
             name = self.party(party)
+            if with_leader and party == fault.leader:
+                return f"{name} (the leader)"
             return name if party in fault.nodes else own_system(name)
 
         hit = fault.places or [*dict.fromkeys(map(party_of, fault.nodes))]

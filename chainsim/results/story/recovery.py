@@ -2,6 +2,7 @@
 
 Key consideration 6 asks that operations can resume within two hours of a disruption, and that
 settlement can be completed by the end of its day. One run can miss them, but can't show compliance.
+Both objectives are about the network, so they apply only if its service stopped.
 """
 
 from __future__ import annotations
@@ -10,13 +11,16 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from chainsim.results.highlight_values import Completion
 from chainsim.results.outcome import LONG_OUTAGE_US, Outcome
-from chainsim.results.service.periods import Outage, State
+from chainsim.results.service.periods import DECISIVE, OUTAGE_STATES, Outage, State
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import while_closed
 from chainsim.text.quantities import long_duration
 
 RESUMPTION_US: Final = 2 * 3_600_000_000
+_SECOND_US: Final = 1_000_000
+_HALF_MINUTE_US: Final = 30 * _SECOND_US
 
 
 class Objective(NamedTuple):
@@ -34,6 +38,12 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     longest_us: int = 0
     state: State = "serving"
     """The state that best explains the longest outage."""
+    after_fault_us: int | None = None
+    """For the longest outage, the time from the end of its fault until service resumed. None if
+    service has not resumed, or did so without waiting for a fault to end."""
+    leader_changes: int = 0
+    is_only_failover: bool = False
+    """Whether each outage was a change of the leader that succeeded."""
     is_over: bool = True
     """False if the run ends in an outage, or has ``unopened_days``."""
     unopened_days: int = 0
@@ -45,11 +55,11 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """False if the state of the service is unknown for a part of the run."""
     has_real_days: bool = False
     resumed_in_time: bool | None = None
-    """Whether every outage ended within two hours; None if that is unknown."""
+    """Whether every outage ended within two hours, to the nearest minute; None if unknown."""
     completed: bool | None = None
-    """Whether all that was due settled by its deadline; None if that is unknown."""
+    """Whether the outages let all that was due on their days settle on time; None if unknown."""
     has_other_breaches: bool = False
-    """Whether ``completed`` leaves out settlements that fail or are late without the faults too."""
+    """Whether ``completed`` leaves out settlements that failed or were late for other reasons."""
     is_only_unsold: bool = False
     """Whether unsold securities are all that failed or was late."""
     is_only_late: bool = False
@@ -57,15 +67,26 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     is_extended: bool = False
 
     @property
-    def objectives(self) -> tuple[Objective, Objective]:
-        margin = scope = "" if self.has_real_days else "the run has no real business days"
-        if self.resumed_in_time is False:
-            excess = long_duration(self.longest_us - RESUMPTION_US)
-            margin = f"{'' if self.is_over else 'at least '}{excess} too late"
-        elif self.resumed_in_time and not self.outages:
-            margin = "the shared network never stopped"
+    def after_fault(self) -> str:
+        """A clause on ``after_fault_us``, the part of an outage that is no assumption."""
+        if self.after_fault_us is None:
+            return ""
+        is_prompt = self.after_fault_us < _SECOND_US
+        length = "under a second" if is_prompt else long_duration(self.after_fault_us)
+        return f"once the fault had ended, recovery took {length}"
+
+    @property
+    def objectives(self) -> tuple[Objective, ...]:
+        """The two objectives; none unless service stopped in a run with real days."""
+        if not (self.outages and self.has_real_days):
+            return ()
+        stop = (
+            f"the stop lasted {'' if self.is_over else 'at least '}{long_duration(self.longest_us)}"
+        )
+        margin = "; ".join(filter(None, (stop, self.after_fault)))
+        scope = ""
         if self.completed and self.has_other_breaches:
-            scope = "apart from what also fails or is late without the faults"
+            scope = "apart from what failed or was late for other reasons"
         elif self.completed and self.is_extended:
             scope = "after the regular close"
         elif self.completed is False and self.is_only_unsold:
@@ -95,33 +116,67 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     is_over = all(outage.is_over for outage in outages) and not unopened_days
     is_observed = bool(service.periods) and all(it.state != "unknown" for it in service.periods)
     is_sound = summary.ended in ("settled", "duration") and "safety" not in outcome.violated
-    is_waiting = "open" in outcome.concerns or any(it.still_open for it in money.impacts)
+    completion = summary.highlights.completion if summary.highlights else _recorded(summary)
     is_counted = bool(money.totals) and money.source == "plan"
 
     def judged(*, is_missed: bool, is_known: bool) -> bool | None:
-        is_decided = summary.clock.is_real and (is_missed or (is_known and is_sound))
+        is_decided = summary.clock.is_real and outages and (is_missed or (is_known and is_sound))
         return not is_missed if is_decided else None
 
     return Recovery(
         outages=len(outages),
         longest_us=longest_us,
         state=longest.origin.state if longest else "serving",
+        after_fault_us=_after_fault_us(summary, longest) if longest else None,
+        leader_changes=summary.view_changes,
+        is_only_failover=is_over
+        and {outage.origin.state for outage in outages} == {"changing-leader"}
+        and summary.view_changes >= len(outages),
         is_over=is_over,
         unopened_days=unopened_days,
         is_out_of_hours=all(while_closed(service, outage) for outage in outages),
         is_observed=is_observed,
         has_real_days=summary.clock.is_real,
         resumed_in_time=judged(
-            is_missed=longest_us > RESUMPTION_US, is_known=is_observed and is_over
+            is_missed=longest_us >= RESUMPTION_US + _HALF_MINUTE_US,
+            is_known=is_observed and is_over,
         ),
         completed=judged(
-            is_missed=money.has_harm_by_faults, is_known=is_counted and not is_waiting
+            is_missed=completion == "missed" and not summary.is_cut_short,
+            is_known=is_counted and is_over and completion != "unknown",
         ),
-        has_other_breaches=any(it.failed_anyway or it.late_anyway for it in money.totals),
+        has_other_breaches=completion == "apart",
         is_only_unsold=money.is_only_unsold,
         is_only_late=is_sound and is_counted and not (money.count("failed") or money.count("open")),
         is_extended="extended" in outcome.concerns,
     )
+
+
+def _after_fault_us(summary: RunSummary, outage: Outage) -> int | None:
+    """The time from the end of the last fault that ruled out service to the end of the outage."""
+    blocked = [
+        period
+        for period in outage.periods
+        if period.state == "no-quorum" or period.reason.kind in DECISIVE
+    ]
+    if not blocked or not outage.is_over:
+        return None
+    ends_us = (fault.until_us or 0 for fault in summary.effective_faults)
+    within_us = [us for us in ends_us if outage.from_us < us <= blocked[-1].until_us]
+    return outage.until_us - max(within_us) if within_us else None
+
+
+def _recorded(summary: RunSummary) -> Completion:
+    """The completion that a summary up to release 0.7.0 shows. It lists only the largest rows."""
+    money = summary.money
+    stopped = summary.service.spans(*OUTAGE_STATES)
+    for row in money.details.worst:
+        is_caused = row.baseline and not row.baseline.shares(row.outcome)
+        if is_caused and row.due_us and row.due_us - 1 in stopped:
+            return "missed"
+    if money.has_harm_by_faults or money.count("open"):
+        return "unknown"
+    return "apart" if money.count("failed") or money.count("late") else "complete"
 
 
 def interruptions(summary: RunSummary) -> list[Outage]:

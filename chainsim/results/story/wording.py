@@ -1,152 +1,144 @@
-"""Puts a ``Story`` into at most four plain sentences.
-
-No sentence begins with a party's name, which may be an id that must not be capitalised.
-"""
+"""Puts a ``Story`` into short paragraphs of short sentences."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.results.changes.wording import brief_cause
 from chainsim.results.money.summary import wording
-from chainsim.results.money.summary.subjects import in_turns
-from chainsim.results.money.summary.values import Breach, Sum
-from chainsim.results.outcome import LONG_OUTAGE_US
+from chainsim.results.outcome_values import Concern
 from chainsim.results.service.periods import State
+from chainsim.results.story.cost import added_by_faults, own_setbacks
 from chainsim.results.story.facts import Story
-from chainsim.results.story.recovery import RESUMPTION_US, Recovery
-from chainsim.text.prose import MAX_NAMED, first_few, listed, sentences
+from chainsim.results.story.recovery import Recovery
+from chainsim.text.prose import listed, sentences
 from chainsim.text.quantities import long_duration, plural
 
-_ROUNDING_US: Final = 30_000_000
-"""An excess below this is lost when a duration is rounded to minutes."""
+MAX_PARAGRAPH: Final = 6
+"""With more sentences than this, the faults and the network's response get a paragraph each."""
+
 _STOPS: Final[dict[State, str]] = {
-    "no-quorum": " because too few validators could work together",
-    "changing-leader": " while the validators chose a leader",
+    "no-quorum": ", because too few validators could work together",
+    "changing-leader": ", while the validators chose a leader",
 }
+AMBER: Final[dict[Concern, str]] = {
+    "unpaid": "unpaid settlements",
+    "failed": "failed settlements",
+    "late": "late settlements",
+    "changed": "changed balances",
+    "open": "open settlements",
+    "missed-bids": "missed bids",
+    "extended": "the extended day",
+    "dropped": "transactions without a result",
+    "outage": "the length of the outage",
+    "short-outages": "the total length of the outages",
+    "held": "steps that still wait",
+    "doubt": "a check's warning",
+    "liveness-not-judged": "a check without a verdict",
+    "idle-faults": "faults without an effect",
+}
+"""The reason for an amber mark that each concern gives."""
 
 
 def sentences_of(story: Story, *, has_objectives: bool = False) -> tuple[str, ...]:
-    """Say what happened, what it cost, who bore it, and whether the day recovered. Any alarms come
-    first, and the cost and its bearers then share a sentence. A page that ``has_objectives`` says
-    there whether the day's settlement was completed."""
-    cost, bearers = [story.holdings, *_cost(story)], [*_bearers(story)]
-    money = [cost + bearers] if story.alarms else [cost, bearers]
-    recovery = [_recovered(story, has_objectives), wording.extension(story.money), *story.caveats]
-    groups = [[*story.alarms], [_happened(story)], *money, recovery]
-    return tuple(sentences(["; ".join(filter(None, group))]) for group in groups if any(group))
+    """The story's sentences, joined into a string for each paragraph: any alarms, the business, the
+    faults, and what they added. A page that ``has_objectives`` shows those itself."""
+    objectives = [] if has_objectives else _objectives(story.recovery)
+    closing = [*objectives, wording.extension(story.money), *story.caveats, _amber(story)]
+    cost = list(added_by_faults(story))
+    if len(cost) == 1:  # too little for a paragraph
+        closing.insert(0, cost.pop())
+    faults = list(filter(None, (*_faults(story), *story.defences)))
+    coping = list(filter(None, (*_service(story), *story.aftermath)))
+    network = [faults, coping] if len(faults + coping) > MAX_PARAGRAPH else [faults + coping]
+    business = list(filter(None, (*story.business, *own_setbacks(story))))
+    if len(business) == 1 and not (story.rulings or story.faults):  # a quiet run needs only one
+        network[0].insert(0, business.pop())
+    paragraphs = (
+        [*story.alarms, story.holdings],
+        business,
+        story.rulings,
+        *network,
+        cost,
+        closing,
+    )
+    return tuple(filter(None, map(sentences, paragraphs)))
 
 
-def _happened(story: Story) -> str:
-    recovery = story.recovery
+def _faults(story: Story) -> Iterator[str]:
     if story.faults:
-        words = f"{story.when or 'in this run'}, {'; '.join(story.faults)}"
-    elif story.has_planned_faults:
-        words = "the planned faults had no effect, so the run tests none"
+        yield from story.faults
+    elif not story.has_planned_faults:
+        yield "no faults were injected"
+    elif story.is_cut_short:
+        yield "the planned faults had had no effect yet"
     else:
-        words = "no faults were injected"
-    if not recovery.outages or story.outcome.violated:  # the alarm says more
-        return words
-    how = f" {recovery.outages:,} times" if recovery.outages > 1 else _STOPS.get(recovery.state, "")
-    if recovery.is_over and recovery.longest_us < LONG_OUTAGE_US:
-        how = f" briefly{how}"
-    link = "; " if story.faults[1:] else ", and " if story.faults else ", but "
-    return f"{words}{link}service stopped{how}"
+        yield "the planned faults had no effect, so the run tests none"
+    yield story.links
 
 
-def _cost(story: Story) -> Iterator[str]:
-    money = story.money
-    harms: dict[Breach, str] = {
-        "failed": wording.failed(money, in_detail=True),
-        "late": wording.late(money, in_detail=True),
-    }
-    if caused := [part for part in harms if any(line.caused(part) for line in money.totals)]:
-        is_partial = any(it.caused(part) != it.part(part) for it in money.totals for part in caused)
-        yield " and ".join(map(harms.pop, caused)) + _why(story, is_aside=is_partial)
-    yield from harms.values()
-    if money.totals and not (caused or any(harms.values()) or story.holdings):
-        counted = "obligation" if money.source == "obligations" else "settlement"
-        yield f"no {counted} failed or missed its deadline"
-    if "open" in story.outcome.concerns:
-        yield wording.still_open(money)
-    if not caused:
-        yield wording.delayed(money)
-    if not money.details.count("unsold"):
-        yield wording.missed_bids(money)
-
-
-def _why(story: Story, *, is_aside: bool = False) -> str:
-    """The end of a clause, which gives its cause; empty if that is unknown."""
-    if not (blame := story.blame):
-        return ""
-    cause = brief_cause(blame.cause)
-    if blame.missed_auction:
-        cause = f"{listed(first_few(blame.cause.parties))} missed the auction"
-    if is_aside or blame.cause.kind == "fault":
-        return f" ({'' if blame.is_sole else 'main '}cause: {cause})"
-    return f"{'' if blame.is_sole else ', mainly'} because {cause}"
-
-
-def _bearers(story: Story) -> Iterator[str]:
-    if unpaid := _payees(story, "failed"):
-        yield f"the shortfall fell on {unpaid}"
-    if waiting := _payees(story, "late"):
-        yield f"the late payments went to {waiting}"
-    if story.changed and not story.money.has_harm_by_faults:
-        yield f"against the run without faults, {story.changed}{_why(story)}"
-    if need := story.need:
-        extra = wording.rounded(story.money, need.extra, need.currency)
-        bound = "at least " * any(impact.is_unsettled for impact in story.money.impacts)
-        yield f"the need for liquidity rose most for {need.party}, by {bound}{extra}"
-
-
-def _payees(story: Story, part: Breach) -> str:
-    """List the parties with the largest failed or late receipts; a sole one needs no amount."""
-    rankings = []
-    for table in story.parties:
-        rows = (
-            (it.name, table.asset, it.late if part == "late" else it.failed) for it in table.rows
-        )
-        rankings.append(sorted((row for row in rows if row[2]), key=lambda row: -row[2].value))
-    shares: dict[str, dict[str, Sum]] = {}
-    for name, asset, share in in_turns(rankings):
-        shares.setdefault(name, {})[asset] = share
-    named = [name for name in shares if name]
-    if len(shares) == 1:
-        return listed(named)
-    shown = named if len(shares) <= MAX_NAMED else named[: MAX_NAMED - 1]
-    words = [f"{name} ({wording.in_assets(story.money, shares[name])})" for name in shown]
-    if rest := len(shares) - len(shown):
-        words.append("others" if "" in shares else f"{rest} others")
-    return listed(words)
-
-
-def _recovered(story: Story, has_objectives: bool) -> str:
-    if "safety" in story.outcome.violated:  # validators halt after that, so outages only follow
-        return ""
+def _service(story: Story) -> Iterator[str]:
     recovery = story.recovery
-    is_contradicted = story.outcome.violated and not recovery.outages
-    service = "" if is_contradicted else _service(recovery)
-    if recovery.completed is None or has_objectives:
-        return service
-    day = "the day's settlement was not completed as planned"
-    if recovery.completed:
-        day = f"{'the rest of ' * recovery.has_other_breaches}the day's settlement was completed"
-    link = ", and " if recovery.completed == recovery.is_over else ", but "
-    return link.join(filter(None, (service, day)))
+    if "safety" in story.outcome.violated:  # validators halt after that, so outages only follow
+        return
+    if recovery.outages:
+        yield from _stops(recovery)
+    elif not recovery.is_observed:
+        yield "availability is unknown"
+    elif not story.outcome.violated:
+        yield "the network kept serving"
+    is_told = recovery.is_only_failover and recovery.outages == recovery.leader_changes
+    if recovery.leader_changes and not is_told and not recovery.has_real_days:
+        yield f"the leader was replaced {_times(recovery.leader_changes)}"
+    elif story.has_faulty_leader and not recovery.leader_changes and not recovery.outages:
+        yield "the leader was not voted out"
 
 
-def _service(recovery: Recovery) -> str:
-    if not recovery.outages:
-        return "the network kept serving" if recovery.is_observed else "availability is unknown"
-    if recovery.unopened_days:
-        return f"{plural(recovery.unopened_days, 'business day')} passed without being opened"
+def _times(count: int) -> str:
+    return {1: "once", 2: "twice"}.get(count, f"{count:,} times")
+
+
+def _stops(recovery: Recovery) -> Iterator[str]:
     length = long_duration(recovery.longest_us)
+    why = _STOPS.get(recovery.state, "")
+    if recovery.unopened_days:
+        yield f"{plural(recovery.unopened_days, 'business day')} passed without being opened"
+        return
+    if recovery.outages > 1:
+        yield f"service stopped {_times(recovery.outages)}"
+        if recovery.is_only_failover:
+            yield f"each time, a new leader took over within {length}"
+        else:
+            yield f"the longest stop lasted {length}{why}"
+    elif recovery.is_only_failover:
+        yield f"service stopped for {length}, until a new leader took over"
+    else:
+        yield f"service stopped for {'' if recovery.is_over else 'at least '}{length}{why}"
     if not recovery.is_over:
-        since = f", after {length}" if recovery.outages == 1 else ""
-        return f"service had not resumed when the run ended{since}"
-    if recovery.resumed_in_time is False and recovery.longest_us < RESUMPTION_US + _ROUNDING_US:
-        length = f"just over {length}"
-    words = "service resumed after" if recovery.outages == 1 else "the longest outage lasted"
-    return f"{words} {length}" + ", while the market was closed" * recovery.is_out_of_hours
+        yield "service had not resumed when the run ended"
+    elif recovery.is_out_of_hours:
+        yield "the market was closed at the time"
+    if recovery.after_fault_us is not None:
+        yield recovery.after_fault
+
+
+def _objectives(recovery: Recovery) -> Iterator[str]:
+    if not recovery.objectives:
+        return
+    if recovery.resumed_in_time is not None:
+        verdict = "met" if recovery.resumed_in_time else "missed"
+        yield f"the objective of resuming within two hours was {verdict}"
+    if recovery.completed is False:
+        yield "settlement on the day of the outage was not completed on time"
+    elif recovery.completed and recovery.has_other_breaches:
+        yield "the outage itself kept nothing from settling on its day"
+    elif recovery.completed:
+        yield "settlement on the day of the outage was completed"
+
+
+def _amber(story: Story) -> str:
+    """The reason for an amber mark, unless an alarm gives it."""
+    if story.outcome.tone != "warning" or story.alarms or not story.outcome.concerns:
+        return ""
+    reasons = [AMBER[concern] for concern in story.outcome.concerns]
+    return f"the result is marked amber for {listed(reasons)}"

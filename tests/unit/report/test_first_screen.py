@@ -211,7 +211,7 @@ def test_totals_and_parties_count_coupons_and_transfers_together(market: Observe
 
 
 def test_without_a_comparison_no_money_is_attributed_to_a_fault(market: Observed) -> None:
-    assert money_cause(market).startswith("No amount is attributed to a fault")
+    assert "No amount is attributed to a fault" in banner(market.summary)
 
 
 def test_a_payment_that_fails_in_both_runs_is_not_put_under_the_outage(tmp_path: Path) -> None:
@@ -219,7 +219,7 @@ def test_a_payment_that_fails_in_both_runs_is_not_put_under_the_outage(tmp_path:
     observed = run(tmp_path, text, "duration=8s", "expect.beside=undisturbed")
     failed = table_of(observed, "totals")["Total in KES"]["failed"]
     assert failed == "1: 7,000.00 KES also without the faults"
-    assert "7,000.00 KES failed to settle (1 transfer), but not because of the faults" in banner(
+    assert "With or without the faults, 7,000.00 KES failed to settle (a transfer)" in banner(
         observed.summary
     )
     assert "shortfall" not in banner(observed.summary)
@@ -266,7 +266,7 @@ def test_figures_do_not_give_the_words_of_settlements_another_meaning(market: Ob
     [
         ("cancelled by cb", "cancelled by Central Bank"),
         ("E_DEADLINE", "the deadline had passed"),
-        ("E_TRAVEL", "a rule of the ledger forbade it (E_TRAVEL)"),
+        ("E_LEI", "a rule of the ledger forbade it (E_LEI)"),
     ],
 )
 def test_explanation_gives_the_recorded_reason_of_a_failed_settlement(
@@ -297,7 +297,9 @@ def test_first_screen_gives_what_the_run_without_faults_shows(market: Observed) 
     lines = (replace(line, delayed_anyway=one, longest_delay_us=2_000_000),)
     need = Usage(date=None, party="cb", currency="KES", used=900, baseline_used=200)
     needs = need, replace(need, party="mof", used=300)
-    money = Settlements(totals=lines, payees=lines, liquidity=needs, missed_bids=1)
+    money = Settlements(
+        totals=lines, payees=lines, liquidity=needs, missed_bids=1, is_compared=True
+    )
     observed = replace(market, summary=replace(market.summary, settlements=money))
     assert table_of(observed, "payees")["a"]["on_time"] == (
         "2: 3.00 KES delayed by up to 2 s, 1.00 KES of it also without the faults"
@@ -344,8 +346,8 @@ def test_first_screen_shows_the_title_the_money_and_html_escaped_names(market: O
     assert opening.strip().startswith("Power <b>fails</b>")
     assert "East <i>Bank</i>" in opening
     assert "4 validators in Nairobi, Mombasa and Kisumu" in opening
-    assert "457.00 KES missed the close and settled late (4 of 5 settlements, " in opening
-    assert "including 450.00 KES for coupon 1 of B)." in opening
+    assert "457.00 KES missed the close and settled up to " in opening
+    assert "(a coupon of B for 450.00 KES and a transfer)." in opening
     assert "in KES 458.00 (5) 1.00 (1) 457.00 (4) none" in " ".join(opening.split())
 
 
@@ -358,7 +360,8 @@ def test_changes_caused_by_faults_are_listed_and_totalled_for_each_party(tmp_pat
     observed = run(tmp_path, MARKET.replace(', until = "6s"', ""), *settings)
     text = Reader(page(observed)).ids
     # East misses a coupon of 400 KES and keeps the 7 KES that it could not send to West.
-    assert "network was out; the shortfall fell on East <i>Bank</i> (400.00 KES)" in text["answer"]
+    assert "Because the network was out, " in text["answer"]
+    assert "The shortfall fell on East <i>Bank</i> (400.00 KES)" in text["answer"]
     assert "East <i>Bank</i>ends with 393.00 KES less" in text["changes"]
     assert "Treasuryends with 450.00 KES more" in text["changes"]
     assert "Treasuryissuer9,000.00 KES8,550.00 KES" in text["changes"]
@@ -383,7 +386,7 @@ def test_a_changed_balance_leads_the_page_and_is_explained(market: Observed) -> 
     )
     assert "Treasury ends with 5.00 KES less" in banner(summary)
     assert "misplaced" not in str(narrative(summary))
-    assert "because Central Bank was absent" in banner(summary)
+    assert "Because Central Bank was absent" in banner(summary)
 
 
 def test_an_older_run_gives_what_it_recorded_and_says_what_is_missing(market: Observed) -> None:

@@ -129,12 +129,11 @@ FORKED = replace(
 
 def banner(summary: RunSummary, scenario: Scenario | None = None) -> str:
     sentences = sentences_of(story_of(summary, scenario))
-    assert len(sentences) <= 4
     return " ".join(sentences)
 
 
 def test_narrative_of_a_passing_run_reports_answers_and_correct_money() -> None:
-    assert banner(QUIET).startswith("No faults were injected.")
+    assert banner(QUIET).startswith("40 of 40 requests got a final answer. No faults were")
     assert str(narrative(QUIET)) == (
         "40 of 40 "
         "transactions got a final answer. No money was misplaced. In this simulation, 4 validators "
@@ -172,17 +171,18 @@ def test_narrative_of_a_fork_does_not_say_that_money_vanished() -> None:
 
 
 def test_narrative_of_a_fork_calls_ownership_uncertain() -> None:
-    story = narrative(FORKED)
-    assert "exchange-a and exchange-b cheated" in banner(FORKED)
+    assert "exchange-a and exchange-b colluded" in banner(FORKED)
     assert "there are two ledgers now." in banner(FORKED)
-    assert "There is proof that exchange-a cheated." in story.tried
+    assert "proof that exchange-a cheated. The run recorded no proof against exchange-b." in banner(
+        FORKED
+    )
     assert "Ownership is uncertain." in banner(FORKED)
 
 
 @pytest.mark.parametrize(
     ("other", "reverted", "words"),
     [
-        (check("client-history", "safety", ok=False), False, "users were told results"),
+        (check("client-history", "safety", ok=False), False, "Users were told results"),
         (replace(check("durability", "safety", ok=False), categories=("replaced",)), True, "lost"),
         (check("conservation", "money"), True, "it has ended"),
     ],
@@ -201,8 +201,8 @@ def test_repaired_split_leaves_ownership_uncertain_if_it_may_have_reached_users(
 @pytest.mark.parametrize(
     ("wanted", "words"),
     [
-        ("violated", "the scenario is designed to show this failure."),
-        ("ignore", "the scenario permits this outcome, but it is a failure."),
+        ("violated", "The scenario is designed to show this failure."),
+        ("ignore", "The scenario permits this outcome, but it is a failure."),
     ],
 )
 def test_narrative_reports_a_failure_even_if_the_scenario_allows_it(
@@ -245,7 +245,7 @@ def test_narrative_claims_nothing_if_no_check_was_judged() -> None:
         expectations=(),
     )
     story = banner(idle) + str(narrative(idle))
-    assert "whether the network serves its users in time could not be judged." in story
+    assert "Whether the network serves its users in time could not be judged." in story
     assert "Nothing could be judged, so the run proves nothing." in story
     assert "No transaction was requested." in story
     assert "Whether holdings are correct could not be judged." in story
@@ -319,7 +319,7 @@ def test_narrative_names_the_smaller_side_of_a_partition(
 ) -> None:
     fault = FaultLine(kind="partition", nodes=(), from_us=0, groups=groups, note="it stays so")
     run = replace(QUIET, faults=(fault,))
-    assert banner(run).startswith(f"From 0 s on, {words}.")
+    assert f"From the start, {words}." in banner(run)
     assert narrative(run).tried == "The faults were injected on purpose. Note: it stays so."
 
 

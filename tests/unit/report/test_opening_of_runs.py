@@ -16,7 +16,7 @@ def test_narrative_mentions_unsettled_auctions_and_lapsed_bids() -> None:
     unsettled = Auction(series="PIB", title="", state="ALLOTTED", source="", rows=(row,))
     unpaid = replace(unsettled, state="SETTLED", rows=(row, replace(row, outcome="lapsed")))
     run = replace(QUIET, settlement=Settlement(auctions=(unsettled, unpaid)))
-    assert "an auction of PIB was not settled" in banner(run)
+    assert "An auction of PIB was not settled" in banner(run)
     assert "1 winning bid lapsed" in banner(run)
 
 

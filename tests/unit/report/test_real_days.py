@@ -38,8 +38,8 @@ def test_report_of_a_passing_run_opens_with_a_long_outage_as_a_warning(
     assert "<title>holiday, seed 1: needs attention</title>" in html
     assert re.findall(r'class="(?:story|verdict) (\w+)"', html) == ["warning"] * 2
     opening = Reader(html).ids["answer"]
-    assert "! For 5 min from Monday 2027-03-29 00:15, " in opening
-    assert "Service resumed after 5 min" in opening
+    assert "From 00:15 to 00:20 on Monday 29 March, " in opening
+    assert "Service stopped for 5 min" in opening
     assert "Two of four validators are in Karachi, and three are needed." in opening
     assert "Bangko <b>Sentral</b>" in opening, "as text"
 

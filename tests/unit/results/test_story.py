@@ -3,6 +3,7 @@
 import pickle
 
 import pytest
+from msgspec import UNSET
 from msgspec.structs import replace
 
 import chainsim
@@ -92,10 +93,16 @@ def delayed():
 def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
     summary = run(text=AUCTION)
     assert sentences_of(pickle.loads(pickle.dumps(story_of(summary)))) == (
-        "For 2 h from Monday 2027-05-03 09:30, b and c were down.",
-        "4.00 trillion IDR of FR (face value) stayed unsold because b and c missed the auction.",
-        "The shortfall fell on treasury.",
-        "The network kept serving, but the day's settlement was not completed as planned.",
+        "An allotment settled on time: 3.99 trillion IDR.",
+        "The ledger refused 2 bids because the request came after the close.",
+        "From 09:30 to 11:30 on Monday 3 May, b and c were down. The network kept serving.",
+        (
+            "At the worst moment, the faults held up 3.99 trillion IDR, 50 % of the day's value. "
+            "None of it had settled when the run ended. Because b and c missed the auction, "
+            "4.00 trillion IDR of face value stayed unsold (an auction of FR, 50 % of the day's "
+            "value). The shortfall fell on treasury."
+        ),
+        "The result is marked amber for failed settlements, changed balances and missed bids.",
     )
     assert cells(summary) == {("treasury", "trillion IDR"): ("4.00", "none", "none")}
     assert [row.name for row in money_table(summary, Names(summary)).payers] == ["unsold", "a"]
@@ -115,21 +122,24 @@ def late_auction():
     stop = 2027-05-04T12:30:00
     largest = "100.00 IDR"
     """
-    return run(PAST_THE_CLOSE, "duration=2027-05-04T20:00:00", text=AUCTION + transfers).money
+    return run(PAST_THE_CLOSE, "duration=2027-05-04T20:00:00", text=AUCTION + transfers)
 
 
 def test_late_money_is_described_with_its_delay_and_the_sale_among_it(late_auction):
-    assert wording.late(late_auction, in_detail=True) == (
-        "7.98 trillion IDR missed the close and settled up to 40 min late "
-        "(4 of 4 settlements, including 7.98 trillion IDR for 2 allotments in the sale of FR)"
-    )
+    older = replace(late_auction, settlements=replace(late_auction.money, setbacks=UNSET))
+    for summary in (late_auction, older):
+        assert (
+            "7.98 trillion IDR missed the close and settled up to 40 min late "
+            "(a sale of FR for 7.98 trillion IDR and 2 transfers"
+        ) in banner(summary)
 
 
 def test_the_sale_is_named_even_if_plain_payments_outweigh_it(late_auction):
-    sale, transfers = late_auction.details.totals
+    money = late_auction.money
+    sale, transfers = money.details.totals
     totals = (replace(transfers, amount=2 * sale.amount), sale)
-    money = replace(late_auction, details=replace(late_auction.details, totals=totals))
-    assert "including 7.98 trillion IDR for 2 allotments" in wording.late(money, in_detail=True)
+    money = replace(money, setbacks=UNSET, details=replace(money.details, totals=totals))
+    assert "a sale of FR for 7.98 trillion IDR" in banner(replace(late_auction, settlements=money))
 
 
 def test_a_payment_that_is_never_funded_does_not_hide_the_extension_that_an_outage_needs():
@@ -150,20 +160,25 @@ def test_a_payment_that_is_never_funded_does_not_hide_the_extension_that_an_outa
     assert "2 of the 3 settlements outstanding at the close of 2 days" in banner(alone)
 
 
-def test_no_delay_is_stated_for_compressed_days_or_from_a_part_of_the_totals(late_auction):
-    details = late_auction.details
-    for other in (replace(details, day_us=HOUR_US), replace(details, totals=details.totals[:1])):
-        money = replace(late_auction, details=other)
-        assert "and settled late (4 of 4" in wording.late(money, in_detail=True)
+def test_no_delay_is_stated_from_a_part_of_an_older_summarys_totals(late_auction):
+    details = late_auction.money.details
+    details = replace(details, totals=details.totals[:1])
+    money = replace(late_auction.money, setbacks=UNSET, details=details)
+    assert "and settled late (4 settlements)" in banner(replace(late_auction, settlements=money))
+
+
+def test_a_delay_in_compressed_days_states_their_scale(late_auction):
+    money = replace(late_auction.money, details=replace(late_auction.money.details, day_us=HOUR_US))
+    story = banner(replace(late_auction, settlements=money))
+    assert "16 h late, with 1 h counting as a day" in story
 
 
 def test_an_extension_is_not_offered_as_the_cure_for_failed_payments():
     story = story_of(run("faults[0].node=city:north", "faults[0].for=150m"))
     totals = tuple(replace(line, failed=line.late) for line in story.money.totals)
     story = replace(story, money=replace(story.money, totals=totals))
-    assert sentences_of(story, has_objectives=True)[-1] == (
-        "Service resumed after 2 h 30 min; an extension of 31 min would have saved only late "
-        "settlements, not failed ones."
+    assert sentences_of(story, has_objectives=True)[-1].startswith(
+        "An extension of 31 min would have saved only late settlements, not failed ones."
     )
 
 
@@ -174,26 +189,24 @@ def test_a_payer_that_waits_for_an_absent_partys_cash_is_named():
 
 def test_late_receipts_are_given_for_each_party_and_currency():
     summary = run("faults[0].node=city:north", "faults[0].for=150m")
-    assert sentences_of(story_of(summary))[2:] == (
-        "The late payments went to cedar (3,500.00 EUR) and birch (8,000.00 USD and 3,000.00 EUR).",
-        (
-            "Service resumed after 2 h 30 min, but the day's settlement was not completed as "
-            "planned; an extension of 31 min would have been needed."
-        ),
-    )
+    assert (
+        "The late payments went to cedar (3,500.00 EUR) and birch (8,000.00 USD and 3,000.00 EUR). "
+        "The objective of resuming within two hours was missed. Settlement on the day of the "
+        "outage was not completed on time. An extension of 31 min would have been needed."
+    ) in banner(summary)
     assert cells(summary)["birch", "USD"] == ("none", "8,000.00", "none")
 
 
-def test_a_delay_within_the_day_costs_liquidity_and_meets_both_objectives(delayed):
+def test_a_delay_within_the_day_costs_liquidity_and_has_no_objectives_without_an_outage(delayed):
     assert cells(delayed) == {("cedar", "EUR"): ("none", "none", "200.00")}
-    assert [it.is_met for it in story_of(delayed).recovery.objectives] == [True, True]
+    assert story_of(delayed).recovery.objectives == ()
 
 
 @pytest.mark.parametrize(
     ("state", "length_us", "is_over", "is_met"),
     [
-        ("no-quorum", 2 * HOUR_US, True, True),
-        ("no-quorum", 2 * HOUR_US + 1, True, False),
+        ("no-quorum", 2 * HOUR_US + 29_999_999, True, True),
+        ("no-quorum", 2 * HOUR_US + 30_000_000, True, False),
         ("no-quorum", HOUR_US, False, None),
         ("no-quorum", 3 * HOUR_US, False, False),
         ("unknown", HOUR_US, True, None),
@@ -210,13 +223,20 @@ def test_operations_resume_in_time_only_if_every_outage_is_seen_to_end_within_tw
 @pytest.mark.parametrize(
     "change", [{"ended": "interrupted"}, {"checks": FORKED.checks}, {"clock": QUIET.clock}]
 )
-def test_no_objective_is_met_after_an_interruption_or_a_fork_or_without_real_days(delayed, change):
-    objectives = story_of(replace(delayed, **change)).recovery.objectives
-    assert [it.is_met for it in objectives] == [None, None]
+def test_no_objective_is_met_after_an_interruption_or_a_fork_or_without_real_days(change):
+    summary = run("faults[0].node=city:north", "faults[0].at=2027-03-11T11:00:00")
+    assert [objective.is_met for objective in story_of(summary).recovery.objectives] == [True, True]
+    recovery = story_of(replace(summary, **change)).recovery
+    assert (recovery.resumed_in_time, recovery.completed) == (None, None)
 
 
 def test_the_completion_of_a_day_is_unknown_while_payments_are_held_up():
-    assert story_of(run("duration=2027-03-11T15:45:00")).recovery.completed is None
+    assert (
+        story_of(
+            run("faults[0].node=city:north", "duration=2027-03-11T15:45:00")
+        ).recovery.completed
+        is None
+    )
 
 
 def test_a_party_bears_only_what_the_faults_added_and_unrecorded_liquidity_is_unknown():

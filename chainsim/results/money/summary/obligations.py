@@ -78,6 +78,9 @@ class Comparison(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The part of the row's value that is late or fails only with faults; None if it is unknown."""
     is_shared: bool = False
     """Whether the row's business lacks some of that value without faults too."""
+    prolonged_by: Cause | msgspec.UnsetType = msgspec.UNSET
+    """For a late row: the absence that explains its whole delay, if ``cause``, which explains why
+    it missed its deadline, is something else."""
 
     def shares(self, outcome: Outcome) -> bool:
         """Whether a row with this outcome is also late, or also fails, without faults."""

@@ -17,6 +17,7 @@ from chainsim.results.changes.values import MAX_CAUSES, Cause
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.overtime import extension_of
 from chainsim.results.money.summary.obligations import BREACHES
+from chainsim.results.money.summary.setbacks import setbacks_of
 from chainsim.results.money.summary.subjects import in_turns, limit_of, summarise
 from chainsim.results.money.summary.values import COLUMN_OF, Line, Part, Settlements, Sum, Usage
 from chainsim.results.money.table import SettlementTable
@@ -80,6 +81,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         hold_ups=table.hold_ups,
         extension=extension_of(table) or msgspec.UNSET,
         queue_overflow=overflow or msgspec.UNSET,
+        setbacks=setbacks_of(table) if with_parties else msgspec.UNSET,
     )
 
 

@@ -11,6 +11,7 @@ import msgspec
 from chainsim.results.changes.values import Cause
 from chainsim.results.money.extension import Extension
 from chainsim.results.money.summary.obligations import BREACHES, FAILURES, Obligations, Outcome
+from chainsim.results.money.summary.setback_values import Setback
 
 Column = Literal["due", "on_time", "late", "failed", "open"]
 COLUMNS: Final[tuple[Column, ...]] = get_args(Column)
@@ -219,6 +220,8 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The same for the run without faults; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
     """What the faults held up, the home currency first; empty if that is unknown."""
+    setbacks: tuple[Setback, ...] | msgspec.UnsetType = msgspec.UNSET
+    """What failed, was late or was delayed, by origin and reason; unset up to release 0.7.0."""
 
     def count(self, part: Part) -> int:
         """The number of rows of one part, in all assets."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
-from typing import Final, Literal, get_args
+from typing import Final, get_args
 
 from msgspec import UNSET
 
@@ -12,11 +12,10 @@ from chainsim.results.changes import wording as changes_wording
 from chainsim.results.changes.values import Cause, Changes
 from chainsim.results.money.extension import describe
 from chainsim.results.money.summary.obligations import Total
-from chainsim.results.money.summary.row_wording import FULL_DAY_US, hours, subject
+from chainsim.results.money.summary.row_wording import subject
 from chainsim.results.money.summary.values import (
     COLUMN_OF,
     COLUMNS,
-    IMPACT_FIGURES,
     Breach,
     Column,
     Impact,
@@ -97,16 +96,19 @@ def outcomes(
             yield column, f"{part.count:,} {HEADINGS[column]} ({worth})"
 
 
-def failed(summary: Settlements, *, in_detail: bool = False) -> str:
-    """A phrase on all that is unpaid, failed or unsold; empty if there is none. ``in_detail``
-    adds the largest business in securities among it."""
+def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
+    """A phrase on all that is unpaid, failed or unsold; empty if there is none. If the run
+    ``is_cut_short``, overdue rows could still have settled."""
+    if is_cut_short and summary.details.count("unpaid", "unsold"):
+        verb = "had failed or was overdue" if summary.details.count("failed") else "was overdue"
+        return _harm(summary, "failed", verb)
     unsold = summary.details.count("unsold")
     if unsold and unsold == summary.count("failed"):
         series = first_few(it.series for it in summary.details.totals if it.outcome == "unsold")
         words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)}"
         return _attributed(summary, f"{words} (face value) stayed unsold", "failed")
     verb = "failed to settle" + " or stayed unsold" * bool(unsold)
-    return _harm(summary, "failed", verb, in_detail)
+    return _harm(summary, "failed", verb)
 
 
 def queue_overflow(summary: Settlements) -> str:
@@ -116,15 +118,10 @@ def queue_overflow(summary: Settlements) -> str:
     return f"the ledger's queue was full and refused {plural(summary.queue_overflow, 'settlement')}"
 
 
-def late(summary: Settlements, *, in_detail: bool = False) -> str:
-    """A phrase on all that settled after it was due; empty if there is none. ``in_detail`` adds
-    the largest business in securities and, in real days, the longest delay."""
-    totals, delay = _subjects(summary, "late"), ""
-    minutes = max((total.late_minutes for total in totals), default=0)
-    if in_detail and minutes and summary.details.day_us == FULL_DAY_US:
-        delay = f"up to {hours(minutes)} "
-    verb = f"{'missed the close and ' * summary.missed_close}settled {delay}late"
-    return _harm(summary, "late", verb, in_detail)
+def late(summary: Settlements) -> str:
+    """A phrase on all that settled after it was due; empty if there is none."""
+    verb = "missed the close and settled late" if summary.missed_close else "settled late"
+    return _harm(summary, "late", verb)
 
 
 def _subjects(summary: Settlements, part: Breach) -> list[Total]:
@@ -140,28 +137,36 @@ def _described(total: Total) -> str:
     return subject(total)
 
 
-def _harm(summary: Settlements, part: Breach, verb: str, in_detail: bool) -> str:
+def _harm(summary: Settlements, part: Breach, verb: str) -> str:
     if not (count := summary.count(part)):
         return ""
     totals = _subjects(summary, part)
     what = f"{count:,} of {plural(summary.count('due'), 'settlement')}"
     if len(totals) == 1:
         what = _described(totals[0])
-    elif in_detail and (issues := [total for total in totals if total.series and total.amount]):
-        largest = max(issues, key=lambda total: total.amount or 0)
-        share = rounded(summary, largest.amount or 0, largest.currency)
-        what += f", including {share} for {_described(largest)}"
     return _attributed(summary, f"{values(summary, part, MAX_ASSETS)} {verb} ({what})", part)
 
 
-def _attributed(summary: Settlements, words: str, part: Literal[Breach, "delayed"]) -> str:
+def _attributed(summary: Settlements, words: str, part: Breach) -> str:
     """Complete a phrase on ``part`` with the faults' share in it, unless they caused all."""
     caused = {line.asset: line.caused(part) for line in summary.totals}
+    if part == "late" and _is_later_still(summary):
+        if any(caused.values()):
+            return f"{words}, {in_assets(summary, caused)} of it only with the faults"
+        return f"{words}, and later than without the faults"
     if not any(caused.values()):
         return f"{words}, but not because of the faults"
     if any(caused[line.asset] != line.part(part) for line in summary.totals):
         return f"{words}, only {in_assets(summary, caused)} of it because of the faults"
     return words
+
+
+def _is_later_still(summary: Settlements) -> bool:
+    """Whether the faults further delayed a row that is late without them too."""
+    if summary.setbacks is not UNSET:
+        return any(setback.result == "later" for setback in summary.setbacks)
+    twins = (row.baseline for row in summary.details.worst)
+    return any(twin and (twin.outcome, twin.effect) == ("late", "delayed") for twin in twins)
 
 
 def extension(summary: Settlements) -> str:
@@ -178,14 +183,32 @@ def still_open(summary: Settlements) -> str:
 
 
 def delayed(summary: Settlements) -> str:
-    """A phrase on all that settled in time, but later than planned; empty if there is none."""
+    """A phrase on all that settled in time, but later than planned or, if the runs were compared,
+    later than without the faults; empty if there is none."""
+    if summary.is_compared:
+        return _delayed_by_faults(summary)
     if not (count := summary.count("delayed")):
         return ""
     longest = long_duration(max(it.longest_delay_us for it in summary.totals))
     delay = f"up to {longest}" if count > 1 else longest
     sums = values(summary, "delayed", MAX_ASSETS)
-    words = f"{sums} settled on time, but {delay} later than planned"
-    return _attributed(summary, words, "delayed")
+    return f"{sums} settled on time, but {delay} later than planned"
+
+
+def _delayed_by_faults(summary: Settlements) -> str:
+    sums: dict[str, Sum] = {}
+    delay = ""
+    if summary.setbacks is UNSET:  # older summaries don't have the length that the faults added
+        sums = {line.asset: line.caused("delayed") for line in summary.totals}
+    longest_us = 0
+    for setback in summary.setbacks or ():
+        if (setback.result, setback.origin) == ("delayed", "faults"):
+            part = Sum(setback.count, setback.value, setback.unknown)
+            sums[setback.asset] = sums.get(setback.asset, Sum()) + part
+            longest_us = max(longest_us, setback.longest_us)
+            delay = f"up to {long_duration(longest_us)} "
+    worth = in_assets(summary, sums)
+    return worth and f"{worth} settled on time, but {delay}later than without the faults"
 
 
 def extra(summary: Settlements) -> str:
@@ -233,14 +256,15 @@ def impact_figure(summary: Settlements, it: Impact, name: str) -> str:
 def impact(summary: Settlements) -> Iterator[str]:
     """A phrase for each asset in which the faults made settlements fail, be late or stay open."""
     for it in (it for it in summary.impacts if it.count or it.at_least):
-        value, others, liquidity = (impact_figure(summary, it, name) for name in IMPACT_FIGURES)
+        value = impact_figure(summary, it, "value_failed_or_late")
+        liquidity = impact_figure(summary, it, "extra_liquidity")
         harm = f"{value} failed or late"
         if it.value_failed is not UNSET:
             parts = (
                 (impact_figure(summary, it, f"value_{part}"), part) for part in get_args(Breach)
             )
             harm = " and ".join(map(" ".join, parts))
-        words = [harm, f"{others} of it on others"]
+        words = [harm]
         words += [f"{money(summary, it.still_open, it.asset)} still open"] * bool(it.still_open)
         words += [f"{liquidity} of extra liquidity"] * bool(it.extra_liquidity)
         yield "; ".join(filter(None, (*words, conversion(it.per_usd_e4))))

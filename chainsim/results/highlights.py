@@ -1,0 +1,130 @@
+"""Collects the ``Highlights`` of a run from its chain, its history and its tables."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from typing import get_args
+
+from chainsim.results.highlight_values import Attack, Completion, Highlights, Reconfiguration, Tally
+from chainsim.results.history import History
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.obligations import BREACHES
+from chainsim.results.money.summary.setbacks import Portion, ground_of, portions
+from chainsim.results.money.table import SettlementTable
+from chainsim.results.request_log import RequestRow
+from chainsim.results.run_result import RunResult
+from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.spans import Spans
+from nodes.hostile_clients import ATTACKS
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import E_DEADLINE, OK
+from nodes.ledger.receipts import NETTING
+from scenarios.plan.probe import user_receipts
+
+
+def highlights_of(result: RunResult) -> Highlights:
+    """The highlights of a finished or interrupted run."""
+    history = result.measures.history
+    requests = result.measures.tables.requests
+    steps = requests.planned
+    attacks = tuple(_attacks(result, steps))
+    attackers = {attack.client for attack in attacks}
+    results = Counter(
+        (receipt.type, receipt.code)
+        for block in result.chain
+        for receipt in user_receipts(block)
+        if receipt.client not in attackers and not requests.is_copy(receipt)
+    )
+    system_receipts = (receipt for block in result.chain for receipt in block.system_receipts)
+    nettings = (receipt for receipt in system_receipts if receipt.type == NETTING)
+    return Highlights(
+        receipts=tuple(Tally(*key, count) for key, count in results.items()),
+        licences=_licences(steps),
+        nettings=sum(int(dict(receipt.data)["payments"]) > 1 for receipt in nettings),
+        attacks=attacks,
+        culprits=tuple(dict.fromkeys(culprit for culprit, _ in result.measures.evidence)),
+        reconfigurations=tuple(_reconfigurations(history)),
+        repairs={event: tuple(nodes) for event, nodes in history.repairs.items()},
+        tolerated=history.committee.max_byzantine,
+        completion=_completion(result),
+    )
+
+
+def _licences(steps: Sequence[RequestRow]) -> dict[str, tuple[str, ...]]:
+    firms: dict[str, list[str]] = {}
+    for step in steps:
+        if step.plan and step.succeeded and step.type == "LICENCE_SET":
+            change = tx.decode(step.plan.operation)
+            if change and isinstance(change.body, tx.LicenceSet):
+                firms.setdefault(change.body.state, []).append(change.body.party)
+    return {state: tuple(dict.fromkeys(ids)) for state, ids in firms.items()}
+
+
+def _attacks(result: RunResult, steps: Sequence[RequestRow]) -> Iterator[Attack]:
+    attackers = [node for fault in result.faults if fault.kind in ATTACKS for node in fault.nodes]
+    if not attackers:
+        return
+    planned = {step.position for step in steps}
+    counts = Counter[tuple[str, bool]]()
+    for block in result.chain:
+        for receipt in block.receipts:
+            if (receipt.height, receipt.index) not in planned:
+                counts[receipt.client, receipt.code == OK] += 1
+    for client in dict.fromkeys(attackers):
+        yield Attack(client, counts[client, True], counts[client, False])
+
+
+def _reconfigurations(history: History) -> Iterator[Reconfiguration]:
+    for old, new in pairwise(history.epochs.all()):
+        if new.epoch not in history.entered:  # it is decided, but not yet in force
+            continue
+        changed = (member.id for member in new.members if member not in old.members)
+        yield Reconfiguration(
+            at_us=history.entered[new.epoch],
+            joined=tuple(id_ for id_ in new.ids if id_ not in old),
+            left=tuple(id_ for id_ in old.ids if id_ not in new),
+            rekeyed=tuple(id_ for id_ in changed if id_ in old),
+            size=new.n,
+            quorum=new.quorum,
+        )
+
+
+def _completion(result: RunResult) -> Completion:
+    """Judge the rows that fell due between the start of an outage and the end of its last day."""
+    if not result.clock.is_real:
+        return "unknown"
+    table = result.measures.tables.settlements
+    stopped = result.service.spans(*OUTAGE_STATES)
+    # A row may be due at the very end of its day, and a span leaves out its end.
+    days = Spans.merged((start, table.clock.end_of_day_at(end - 1) + 1) for start, end in stopped)
+    verdicts: set[Completion] = {"complete"}
+    for row in table.rows:
+        if row.outcome not in (*BREACHES, "open") or _decided_us(row) not in days:
+            continue
+        if row.outcome == "open":
+            verdicts.add("unknown")
+            continue
+        for account in row.amounts:
+            verdicts.update(_judged(part, table, stopped) for part in portions(row, account, table))
+    return min(verdicts, key=get_args(Completion).index)
+
+
+def _decided_us(row: Movement) -> int:
+    """When a row fell due, or failed if that was earlier."""
+    return min(filter(None, (row.due.at_us, row.ended_us)), default=row.plan.at_us or 0)
+
+
+def _judged(part: Portion, table: SettlementTable, stopped: Spans) -> Completion:
+    """What a failed or late row shows about the network's recovery."""
+    is_due_in_outage = _decided_us(part.row) - 1 in stopped
+    if part.origin == "anyway":
+        return "apart"
+    if part.origin == "unknown":
+        ground, code = ground_of(part.row, table)
+        is_kept_out = is_due_in_outage and (ground == "not-received" or code == E_DEADLINE)
+        return "missed" if is_kept_out else "unknown"
+    # A party's absence is no failure of the network, unless that was out at the deadline too.
+    is_absence = part.cause and part.cause.kind == "absent" and not part.cause.outage
+    return "apart" if is_absence and not is_due_in_outage else "missed"

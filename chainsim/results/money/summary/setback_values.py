@@ -1,0 +1,72 @@
+"""Groups of settlements that went wrong in the same way and for the same reason."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+import msgspec
+
+from chainsim.results.changes.values import Cause
+from chainsim.results.money.ending import Failure
+from chainsim.results.money.summary.obligations import Kind, Limit
+
+Result = Literal["failed", "unsold", "unpaid", "late", "later", "delayed"]
+"""What became of the rows, worst first. ``unpaid`` rows are overdue, but can still settle.
+``later`` ones are late without the faults too, but less so. ``delayed`` ones met their deadline."""
+
+Origin = Literal["faults", "anyway", "unknown"]
+"""Whether only the run with faults has the setback; ``unknown`` if the runs were not compared."""
+
+Ground = Literal[Failure, "queued", "no-step", "planned-late", "not-received", "unknown"]
+"""What the run's own record shows: how the ledger ended the rows, or one of these.
+
+- queued: the payment waited in the ledger's queue.
+- no-step: the scenario has no step that pays it.
+- planned-late: the scenario pays it only after it is due.
+- not-received: the ledger had not executed the instruction by the deadline.
+"""
+
+
+class Business(msgspec.Struct, frozen=True):
+    """A number of deals of one kind. A sale, coupon or redemption counts once for all its rows."""
+
+    kind: Kind
+    series: str
+    count: int
+    value: int
+
+
+class Parties(msgspec.Struct, frozen=True):
+    """The ids of the parties with the largest amounts, and the number of all parties."""
+
+    largest: tuple[str, ...] = ()
+    count: int = 0
+
+
+class Setback(msgspec.Struct, frozen=True, kw_only=True):
+    """The rows in one asset that share a result, an origin and a reason."""
+
+    result: Result
+    origin: Origin
+    ground: Ground
+    code: str = ""
+    """The code of the ledger's refusal, as in ``Ending``."""
+    limit: Limit | None = None
+    cause: Cause | None = None
+    """How the faults brought it about; None for other origins, and if that is unknown."""
+    asset: str
+    count: int
+    value: int
+    unknown: int = 0
+    """The number of rows whose value is unknown."""
+    business: tuple[Business, ...] = ()
+    """What the rows were for, the largest value first."""
+    payers: Parties = Parties()
+    payees: Parties = Parties()
+    longest_us: int = 0
+    """The longest time past the deadline. For ``delayed`` rows, it is the delay that the faults
+    added or, for other origins, the delay against the plan."""
+    baseline_us: int = 0
+    """For ``later`` rows: the longest time past the deadline without the faults."""
+    day_value: int = 0
+    """The value of all rows in this asset on the day of these; 0 if they span several days."""

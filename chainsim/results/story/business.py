@@ -1,0 +1,183 @@
+"""Says what business a run did: what settled, what the authorities did, and what was refused."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from chainsim.results.highlight_values import Highlights
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.obligations import Kind, Total
+from chainsim.results.money.summary.row_wording import is_exchange
+from chainsim.results.money.summary.setbacks import COLLECTIVE
+from chainsim.results.money.summary.values import Settlements
+from chainsim.results.outcome import Outcome
+from chainsim.results.story.names import Names
+from chainsim.results.summary import RunSummary
+from chainsim.text.amounts import OUNCES
+from chainsim.text.prose import listed
+from chainsim.text.quantities import plural
+from chainsim.text.refusals import refusal
+from nodes.ledger.codes import E_DUP, E_NONCE, OK
+
+MAX_REASONS: Final = 5
+
+NOUNS: Final[dict[Kind, str]] = {
+    "allotment": "sale",
+    "auction": "auction",
+    "refund": "refund",
+    "trade": "trade",
+    "coupon": "coupon",
+    "claim": "coupon claim",
+    "redemption": "redemption",
+    "buy-back": "buy-back",
+    "seizure": "seizure",
+    "mint": "minting",
+    "burn": "withdrawal",
+    "payment": "queued payment",
+    "transfer": "transfer",
+}
+"""The noun for each kind of business, in the order in which a sentence lists them."""
+
+_ACTS: Final = {
+    "RULES_UPGRADE": "rule upgrade",
+    "HOLIDAYS_ADD": "holiday announcement",
+    "FREEZE": "freeze",
+    "UNFREEZE": "lifted freeze",
+    "PAUSE": "market pause",
+    "PARTY_BAR": "market ban",
+    "KEY_RECOVER": "key replacement",
+    "CLAIM_REVOKE": "revoked credential",
+    "EVIDENCE": "misbehaviour report",
+    "ASSET_REGISTER": "backing asset",
+    "BID_COMMIT": "sealed bid",
+    "BID_REVEAL": "revealed bid",
+    "RATE_FIX": "floating-rate fixing",
+    "VAULT_ATTEST": "vault attestation",
+    "MINTER_REVOKE": "revoked minting right",
+    "DVP_CANCEL": "cancelled trade",
+    "PAYMENT_CANCEL": "cancelled payment",
+}
+"""The transactions that are worth telling although they settle nothing."""
+_STEPS: Final = {
+    "TRANSFER": "transfer",
+    "PAYMENT_QUEUE": "payment",
+    "FREEZE": "freeze",
+    "BID": "bid",
+    "BID_REVEAL": "revealed bid",
+    "AUCTION_ALLOT": "allotment",
+    "AUCTION_SETTLE": "auction settlement",
+    "COMMODITY_MINT": "metal minting",
+    "COMMODITY_REDEEM": "metal withdrawal",
+    "DVP_PROPOSE": "trade",
+    "DVP_SETTLE": "trade settlement",
+}
+
+
+def counted(count: int, noun: str) -> str:
+    """``an auction`` or ``3 auctions``."""
+    if count != 1:
+        return plural(count, noun)
+    return f"{'an' if noun[0] in 'aeiou' else 'a'} {noun}"
+
+
+def settled(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
+    """Yield clauses on what settled on time or, without settlements, on the requests."""
+    money = summary.money
+    work = summary.transactions
+    if not money.totals and (offered := max(work.offered, work.submitted, work.final)):
+        yield f"{work.final:,} of {plural(offered, 'request')} got a final answer"
+    if not (count := money.count("on_time")):
+        return
+    totals = [total for total in money.details.totals if total.outcome == "on-time"]
+    what = _deals(summary, totals)
+    if rest := count - sum(total.count for total in totals):  # the summary keeps only so many
+        what.append(plural(rest, "other item" if what else "item"))
+    cash = {line.asset: line.on_time for line in money.totals if line.asset not in money.units}
+    worth = wording.in_assets(money, cash) or wording.values(money, "on_time", wording.MAX_ASSETS)
+    if any(cash.values()) and any(not total.currency for total in totals):
+        worth += " in cash"
+    elif count > 1:
+        worth += " in all"
+    doubt = "by a record that may not stand, " if "safety" in outcome.violated else ""
+    yield f"{doubt}{listed(what)} settled on time: {worth}"
+    yield _tax(money)
+    queues = summary.settlement.queues
+    if queues and summary.highlights and summary.highlights.nettings:
+        for currency, use in list(queues.liquidity.items())[:1]:
+            paid, used = (wording.rounded(money, n, currency) for n in (use.settled, use.used))
+            if 2 * use.used < use.settled:  # a smaller saving isn't worth a sentence
+                yield f"the queue offset payments, and settled {paid} with {used} of liquidity"
+
+
+def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
+    auctioned = {auction.series for auction in summary.settlement.auctions}
+    troubled = {
+        ("allotment" if total.kind == "auction" else total.kind, total.series, total.reference)
+        for total in summary.money.details.totals
+        if total.outcome != "on-time"
+    }
+    deals = Counter[str]()
+    rows = Counter[str]()
+    for total in sorted(totals, key=lambda total: list(NOUNS).index(total.kind)):
+        noun = NOUNS[total.kind]
+        is_whole = total.kind in COLLECTIVE
+        if is_whole and (total.kind, total.series, total.reference) in troubled:
+            noun = "allotment" if total.kind == "allotment" else f"{noun} payment"
+            is_whole = False
+        elif total.kind == "allotment" and total.series in auctioned:
+            noun = "auction"
+        elif is_exchange(total):
+            noun = "currency exchange"
+        elif total.unit == OUNCES:
+            noun = f"metal {noun}"
+        elif total.kind in ("transfer", "burn") and not total.currency:
+            noun = f"securities {noun}"
+        deals[noun] += 1 if is_whole else total.count
+        rows[noun] += total.count
+    words = []
+    for noun, count in deals.items():
+        is_wide = count == 1 and rows[noun] >= 10 and noun in ("sale", "coupon")
+        words.append(counted(count, noun) + (f" to {rows[noun]:,} accounts" if is_wide else ""))
+    return words
+
+
+def _tax(money: Settlements) -> str:
+    taxes = Counter[str]()
+    for total in money.details.totals:
+        if total.tax and total.outcome in ("on-time", "late"):
+            taxes[total.currency] += total.tax
+    if not taxes or money.details.totals_left_out:
+        return ""
+    amounts = [wording.rounded(money, tax, currency) for currency, tax in taxes.items()]
+    return f"{listed(amounts)} of tax was withheld"
+
+
+def rulings(summary: RunSummary, names: Names) -> Iterator[str]:
+    """Yield clauses on the acts that settle nothing, and on the steps that the ledger refused."""
+    highlights = summary.highlights or Highlights()
+    done = {tally.type: tally.count for tally in highlights.receipts if tally.code == OK}
+    if acts := [counted(done[type_], noun) for type_, noun in _ACTS.items() if type_ in done]:
+        yield f"the ledger recorded {listed(acts)}"
+    revoked = highlights.licences.get("REVOKED", ())
+    suspended = [id_ for id_ in highlights.licences.get("SUSPENDED", ()) if id_ not in revoked]
+    for verb, firms in (("suspended", suspended), ("revoked", revoked)):
+        if firms:
+            yield f"the regulator {verb} the licence of {names.of(firms)}"
+    yield from _refusals(summary.money, highlights)
+
+
+def _refusals(money: Settlements, highlights: Highlights) -> Iterator[str]:
+    # Workloads repeat steps to be safe, and a failed settlement has a sentence of its own.
+    told = {E_DUP, E_NONCE, *(setback.code for setback in money.setbacks or ())}
+    by_code: dict[str, Counter[str]] = {}
+    for tally in highlights.receipts:
+        if tally.code.startswith("E_") and tally.code not in told:
+            by_code.setdefault(tally.code, Counter())[_STEPS.get(tally.type, "step")] += tally.count
+    ranked = sorted(by_code.items(), key=lambda entry: -entry[1].total())
+    for number, (code, steps) in enumerate(ranked[:MAX_REASONS]):
+        what = counted(steps.total(), next(iter(steps)) if len(steps) == 1 else "step")
+        yield f"{'it' if number else 'the ledger'} refused {what} because {refusal(code)}"
+    if rest := sum(steps.total() for _, steps in ranked[MAX_REASONS:]):
+        yield f"it refused {plural(rest, 'more step')} on other grounds"

@@ -1,0 +1,320 @@
+"""Says what went wrong with the money. What the faults added is kept apart from all the rest."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.changes.values import Cause, joint
+from chainsim.results.changes.wording import brief_cause
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.obligations import Kind, business_minutes
+from chainsim.results.money.summary.row_wording import FULL_DAY_US, LIMITS, hours
+from chainsim.results.money.summary.setback_values import Ground, Origin, Parties, Setback
+from chainsim.results.money.summary.subjects import in_turns
+from chainsim.results.money.summary.values import Breach, Settlements, Sum
+from chainsim.results.story.business import NOUNS, counted
+from chainsim.results.story.facts import Story
+from chainsim.text.prose import MAX_NAMED, first_few, listed
+from chainsim.text.quantities import long_duration, percent, plural
+from chainsim.text.refusals import refusal
+from nodes.ledger.codes import E_CAP, E_FREE_BAL, E_FUNDS
+
+MIN_DELAY_US: Final = 60_000_000
+
+MAX_SETBACKS: Final = 4
+"""The number of setbacks that a paragraph describes; the rest are counted."""
+
+GROUNDS: Final[dict[Ground, str]] = {
+    "no-step": "the scenario has no step that pays this",
+    "planned-late": "the scenario plans this only after the deadline",
+    "not-received": "the ledger had not executed the instructions by the deadline",
+    "given-up": "the sender gave up the request",
+    "expired": "the deadline passed before settlement",
+    "expired-unagreed": "the deadline passed before both sides had agreed",
+    "overruled": "an order of an authority cancelled this",
+    "missed-offer": "the offer had closed",
+    "no-bid-accepted": "no bid was accepted",
+    "winners-missing": "winning bids were missing",
+}
+
+
+def own_setbacks(story: Story) -> Iterator[str]:
+    """Yield clauses on what is not known to come from the faults, each with its recorded reason."""
+    money = story.money
+    setbacks = _of_origin(money, "anyway", "unknown")
+    groups = _grouped(setbacks)
+    for group in groups[:MAX_SETBACKS]:
+        words = _what(story, group)
+        if group[0].origin == "anyway":
+            words = f"with or without the faults, {words}"
+        yield words
+        if "safety" not in story.outcome.violated:  # or else the record can't be relied on
+            yield ledger_reason(money, group[0])
+    yield _rest(groups)
+    if "open" in story.outcome.concerns or story.is_cut_short:
+        yield wording.still_open(money)
+    if not money.is_compared and not money.details.count("unsold"):
+        yield wording.missed_bids(money)
+
+
+def added_by_faults(story: Story) -> Iterator[str]:
+    """Yield clauses on the differences from the run without faults, or say that it is unknown."""
+    money = story.money
+    if not money.is_compared:
+        # No fault changes what the scenario plans.
+        grounds = {setback.ground for setback in _of_origin(money, "unknown")}
+        is_open = grounds - {"no-step", "planned-late"} and not story.outcome.violated
+        if story.faults and is_open:
+            yield "no amount is attributed to a fault, as that needs a fault-free run to compare"
+        yield from _balances(story)
+        return
+    held = list(_held_up(story))
+    yield from held
+    breaches = _of_origin(money, "faults")
+    if not held and not breaches:
+        yield story.delayed
+    groups = _grouped(breaches)
+    for group in groups[:MAX_SETBACKS]:
+        yield f"{_because(story, group)}, {_what(story, group)}"
+        if group[0].result == "later":
+            baseline = _lateness(money, max(setback.baseline_us for setback in group), group)
+            yield f"without the faults, it settles {baseline}"
+    yield _rest(groups)
+    if money.totals and story.faults and not breaches and not story.is_cut_short:
+        if money.count("open"):
+            yield "by the end of the run, the faults had made no settlement miss its deadline"
+        else:
+            yield "the faults made no settlement fail or miss its deadline"
+        if not story.changed:
+            yield "all final balances are the same as without them"
+    if not money.details.count("unsold"):
+        yield wording.missed_bids(money)
+    yield from _bearers(story)
+
+
+def _of_origin(money: Settlements, *origins: Origin) -> list[Setback]:
+    """The setbacks worth telling. A mere delay is one only in real days, and only if no
+    comparison shows what the faults held up."""
+
+    def matters(setback: Setback) -> bool:
+        if setback.result != "delayed":
+            return True
+        is_long = money.details.day_us == FULL_DAY_US and setback.longest_us >= MIN_DELAY_US
+        return setback.origin == "unknown" and is_long
+
+    return [each for each in money.setbacks or () if each.origin in origins and matters(each)]
+
+
+def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
+    """Group the setbacks that one sentence can tell: those with the same result and explanation."""
+    groups: dict[object, list[Setback]] = {}
+    for setback in setbacks:
+        why: object = setback.ground
+        if setback.code.startswith("E_"):
+            why = setback.code, setback.limit
+        if setback.origin == "faults":
+            cause = setback.cause
+            why = cause and (cause.kind, bool(cause.outage), cause.censor)
+        elif setback.ground in ("queued", "not-received") or setback.code in (E_FREE_BAL, E_FUNDS):
+            why = why, setback.asset  # the reason names the payers, who differ by asset
+        groups.setdefault((setback.result, why), []).append(setback)
+    return list(groups.values())
+
+
+def _rest(groups: Sequence[Sequence[Setback]]) -> str:
+    count = sum(setback.count for group in groups[MAX_SETBACKS:] for setback in group)
+    return f"{plural(count, 'further settlement')} did not go as planned" if count else ""
+
+
+def _what(story: Story, group: Sequence[Setback]) -> str:
+    """A clause such as "5.00 EUR failed to settle (2 transfers, 10 % of the day's value)"."""
+    money = story.money
+    first = group[0]
+    sums: dict[str, Sum] = {}
+    for setback in group:
+        part = Sum(setback.count, setback.value, setback.unknown)
+        sums[setback.asset] = sums.get(setback.asset, Sum()) + part
+    notes = [_business(money, group)]
+    if len(sums) == 1 and len({setback.day_value for setback in group}) == 1:
+        notes.append(_share(money, sums[first.asset].value, first.day_value, first.asset))
+    note = ", ".join(filter(None, notes))
+    return f"{wording.in_assets(money, sums)} {_result(story, group)} ({note})"
+
+
+def _result(story: Story, group: Sequence[Setback]) -> str:
+    first = group[0]
+    longest_us = max(setback.longest_us for setback in group)
+    match first.result:
+        case "failed":
+            return "failed to settle"
+        case "unsold":
+            return f"of face value {'was still' if story.is_cut_short else 'stayed'} unsold"
+        case "unpaid":
+            return "was overdue and unpaid when the run ended"
+        case "delayed":
+            delay = _up_to(group) + long_duration(longest_us)
+            return f"met its deadline, but settled {delay} later than planned"
+    verb = "missed the close and settled" if story.money.missed_close else "settled"
+    # The faults may have added to a lateness that an older summary records as shared.
+    if first.origin == "anyway" or not longest_us:
+        return f"{verb} late"
+    return f"{verb} {_lateness(story.money, longest_us, group)}"
+
+
+def _up_to(group: Sequence[Setback]) -> str:
+    return "up to " if sum(setback.count for setback in group) > 1 else ""
+
+
+def _lateness(money: Settlements, late_us: int, group: Sequence[Setback]) -> str:
+    day_us = money.details.day_us or FULL_DAY_US
+    words = f"{_up_to(group)}{hours(business_minutes(late_us, day_us))} late"
+    if day_us == FULL_DAY_US:
+        return words
+    return f"{words}, with {long_duration(day_us)} counting as a day"
+
+
+def _business(money: Settlements, group: Sequence[Setback]) -> str:
+    counts = Counter[Kind]()
+    values = Counter[Kind]()
+    series: dict[Kind, set[str]] = {}
+    for setback in group:
+        for business in setback.business:
+            counts[business.kind] += business.count
+            values[business.kind] += business.value
+            series.setdefault(business.kind, set()).add(business.series)
+    if not all(setback.business for setback in group):
+        return plural(sum(setback.count for setback in group), "settlement")
+    is_one_asset = len({setback.asset for setback in group}) == 1
+    is_mixed = is_one_asset and ("payment" in counts or "transfer" in counts)
+    words = []
+    for kind, count in counts.items():
+        name = series[kind].pop() if len(series[kind]) == 1 else ""
+        is_named = name and name != group[0].asset
+        phrase = counted(count, NOUNS[kind]) + (f" of {name}" if is_named else "")
+        # Business in securities must not get lost among plain payments.
+        if is_named and is_mixed and values[kind]:
+            phrase += f" for {wording.rounded(money, values[kind], group[0].asset)}"
+        words.append(phrase)
+    return listed(words)
+
+
+def _share(money: Settlements, value: int, day_value: int, asset: str) -> str:
+    """An amount as a share of its real day's value; empty below 1 %."""
+    if money.details.day_us != FULL_DAY_US or not 0 < value <= day_value <= 100 * value:
+        return ""
+    scope = f" in {asset}" if asset and len(money.totals) > 1 else ""
+    return f"{percent(value, day_value)} of the day's value{scope}"
+
+
+def ledger_reason(money: Settlements, setback: Setback) -> str:
+    """A clause with the reason that the run's own record gives; empty if it gives none."""
+    payers = _parties(setback.payers)
+    if setback.ground == "queued":
+        end = ", until it expired" if setback.result == "failed" else ""
+        return f"it waited in the ledger's queue for {payers} to have the cash{end}"
+    kinds = {business.kind for business in setback.business}
+    if setback.ground == "not-received" and payers and kinds <= {"payment", "transfer"}:
+        return f"the ledger had not executed the instructions of {payers} by the deadline"
+    if not setback.code.startswith("E_"):
+        return GROUNDS.get(setback.ground, "")
+    why = refusal(setback.code)
+    if setback.limit:
+        why = f"{LIMITS[setback.limit]} would have been exceeded"
+    elif setback.code == E_CAP and kinds == {"allotment"}:
+        why = "a cap on issuance would have been exceeded"
+    elif setback.code in (E_FREE_BAL, E_FUNDS) and payers and "trade" not in kinds:
+        why = f"{payers} lacked the {'holdings' if setback.asset in money.units else 'cash'}"
+    has_settled = setback.result in ("late", "later", "delayed")
+    return f"the ledger {'at first ' if has_settled else ''}refused it because {why}"
+
+
+def _parties(parties: Parties) -> str:
+    words = list(parties.largest)
+    if rest := parties.count - len(words):
+        words.append(plural(rest, "other"))
+    return listed(words)
+
+
+def _because(story: Story, group: Sequence[Setback]) -> str:
+    cause = joint(setback.cause for setback in group)
+    is_absence = cause and cause.kind == "absent" and not (cause.censor or cause.outage)
+    is_unsold = group[0].result == "unsold"
+    if cause and is_absence and is_unsold and set(cause.parties) <= set(story.late_bidders):
+        return f"because {listed(first_few(cause.parties))} missed the auction"
+    return _because_of(cause)
+
+
+def _because_of(cause: Cause | None) -> str:
+    if cause is None:
+        return "because of the faults"
+    if cause.kind == "fault":
+        return f"because of the transactions that a fault made {cause.party} send"
+    if cause.kind == "absent" and cause.outage:  # in either order
+        return f"because {brief_cause(replace(cause, outage=UNSET))} and the network was out"
+    return f"because {brief_cause(cause)}"
+
+
+def _held_up(story: Story) -> Iterator[str]:
+    money = story.money
+    opening = "at the worst moment, the faults"
+    for held in [each for each in money.hold_ups if each.value_held_up][: wording.MAX_ASSETS]:
+        words = f"{opening} held up {wording.rounded(money, held.value_held_up, held.asset)}"
+        if share := _share(money, held.value_held_up, held.day_value, ""):
+            words += f", {share}"
+        yield words
+        length = long_duration(held.duration_us)
+        opening = "in another asset, they"
+        if not held.never_settled:
+            yield f"it waited up to {length}"
+        elif held.never_settled == held.value_held_up:
+            yield "none of it had settled when the run ended"
+        else:
+            rest = wording.rounded(money, held.never_settled, held.asset)
+            yield f"of that, {rest} had not settled when the run ended"
+            yield f"the rest waited up to {length}"
+
+
+def _balances(story: Story) -> Iterator[str]:
+    money = story.money
+    is_told = money.is_compared and money.has_harm_by_faults
+    if story.changed and not is_told and not story.is_cut_short:
+        yield f"{_because_of(story.cause_of_change)}, {story.changed}"
+
+
+def _bearers(story: Story) -> Iterator[str]:
+    if unpaid := _payees(story, "failed"):
+        yield f"the shortfall fell on {unpaid}"
+    if waiting := _payees(story, "late"):
+        yield f"the late payments went to {waiting}"
+    yield from _balances(story)
+    if need := story.need:
+        extra = wording.rounded(story.money, need.extra, need.currency)
+        if any(impact.is_unsettled for impact in story.money.impacts):
+            extra = f"at least {extra}"
+        yield f"the need for liquidity rose most for {need.party}, by {extra}"
+
+
+def _payees(story: Story, part: Breach) -> str:
+    """List the parties with the largest failed or late receipts; a sole one needs no amount."""
+    rankings = []
+    for table in story.parties:
+        rows = (
+            (it.name, table.asset, it.late if part == "late" else it.failed) for it in table.rows
+        )
+        rankings.append(sorted((row for row in rows if row[2]), key=lambda row: -row[2].value))
+    shares: dict[str, dict[str, Sum]] = {}
+    for name, asset, share in in_turns(rankings):
+        shares.setdefault(name, {})[asset] = share
+    named = [name for name in shares if name]
+    if len(shares) == 1:
+        return listed(named)
+    shown = named if len(shares) <= MAX_NAMED else named[: MAX_NAMED - 1]
+    words = [f"{name} ({wording.in_assets(story.money, shares[name])})" for name in shown]
+    if rest := len(shares) - len(shown):
+        words.append("others" if "" in shares else f"{rest} others")
+    return listed(words)

@@ -1,0 +1,213 @@
+"""Says what each fault of a run did, and when."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.story.names import Names
+from chainsim.results.summary import FaultLine, RunSummary
+from chainsim.text.prose import MAX_NAMED, listed
+from chainsim.text.quantities import percent, plural, seconds
+from scenarios.faults.base import several
+from scenarios.faults.clock import Drift, Jump, Skew
+from scenarios.faults.network import Link, Mangle, Partition
+from scenarios.faults.process import Crash, Restart
+from scenarios.schema import Scenario, conduct
+from scenarios.units import PPM
+
+MAX_SENTENCES: Final = 7
+
+DEEDS: Final = {
+    "accomplice": "voted for both sides of a conflict",
+    "alter-messages": "sent altered messages",
+    "bad-block-time": "put false times on proposals",
+    "bogus-checkpoint": "signed false summaries of the ledger",
+    "bogus-new-view": "tried to take over as leader with an invalid message",
+    "bogus-state": "served forged pieces of the ledger",
+    "bogus-view-change": "sent false calls for a new leader",
+    "censor": "censored requests",
+    "collude": "colluded to sign conflicting proposals and votes",
+    "conflicting-votes": "signed conflicting votes",
+    "delay-proposals": "delayed proposals on purpose",
+    "equivocate": "sent conflicting proposals to different validators",
+    "false-proofs": "sent forged proofs to an observer",
+    "false-reply": "sent false results to users",
+    "future-flood": "flooded the others with messages for future decisions",
+    "mutate-round": "sent altered messages",
+    "random-mutation": "sent randomly altered messages",
+    "reorder-transactions": "reordered transactions on purpose",
+    "replay-proofs": "forged the proofs inside messages",
+    "silent": "stayed silent on purpose",
+    "stale-replay": "sent old messages again",
+    "stall-view": "stalled decisions on purpose",
+    "twins": "ran as two copies that voted with the same key",
+    "usurp-view": "tried to become the leader out of turn",
+    "withhold": "withheld messages from some validators",
+    "wrong-allotment": "forged the allotment of an auction",
+    "wrong-digest": "swapped the contents of proposals",
+    "wrong-field": "sent altered copies of messages",
+}
+"""What a Byzantine validator did, by the name of its behaviour."""
+
+_PROPOSALS: Final = {
+    "add-validator": "{who} {was} proposed as a validator",
+    "remove-validator": "the removal of {who} was proposed",
+    "rotate-key": "a new key for {who} was proposed",
+}
+"""These faults only ask for a change, which takes effect later or never."""
+_EVENTS: Final = (*_PROPOSALS, "restart", "bit-rot", "revoke-licence")
+"""The faults whose period says nothing, because they act at its start."""
+
+
+def moment(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
+    """A time for a sentence. It names the day only in a run of several real days, and only if
+    ``since_us``, the time that was last given, is on another one."""
+    clock = summary.clock
+    local = clock.moment(at_us)
+    is_one_day = clock.date(0) == clock.date(max(at_us, summary.virtual_time_us))
+    is_same_day = since_us is not None and clock.date(since_us) == clock.date(at_us)
+    if local is None or is_one_day or is_same_day:
+        return clock.time(at_us)
+    return f"{clock.time(at_us)} on {local:%A} {local.day} {local:%B}"
+
+
+def fault_clauses(summary: RunSummary, names: Names, scenario: Scenario | None) -> Iterator[str]:
+    """Yield a clause for each fault that had an effect. Repeated faults share one, and so do all
+    faults of a kind if there would be too many."""
+    by_deed: dict[str, list[FaultLine]] = {}
+    for line in _simultaneous(fault for fault in summary.effective_faults if fault.began):
+        by_deed.setdefault(_deed(line, names, scenario), []).append(line)
+    if len(by_deed) > MAX_SENTENCES:
+        by_deed = _by_kind(by_deed, names)
+    # If some must be left out, a validator that cheats matters more than one that fails.
+    ranked = sorted(by_deed, key=lambda deed: not by_deed[deed][0].hostile)
+    for deed, lines in by_deed.items():
+        if deed in ranked[:MAX_SENTENCES]:
+            yield f"{_when(summary, lines)}, {deed}"
+    if rest := sum(len(by_deed[deed]) for deed in ranked[MAX_SENTENCES:]):
+        yield f"the run had {plural(rest, 'further fault')}"
+
+
+def _simultaneous(lines: Iterable[FaultLine]) -> Iterator[FaultLine]:
+    """Merge the faults of one kind that begin and end together."""
+    groups: dict[object, list[FaultLine]] = {}
+    for line in lines:
+        key = (line.kind, line.behaviour, line.from_us, line.until_us, line.groups)
+        # Faults on messages differ in their settings, and not only in their nodes.
+        own = line.index if line.kind in ("mangle", "link") else None
+        groups.setdefault((key, own), []).append(line)
+    return map(_merged, groups.values())
+
+
+def _merged(lines: Sequence[FaultLine]) -> FaultLine:
+    nodes = tuple(node for line in lines for node in line.nodes)
+    targets = tuple(target for line in lines for target in line.targets)
+    is_one_fault = len({line.index for line in lines}) == 1
+    # The settings of one fault don't describe the others, so a merged line refers to none.
+    index = lines[0].index if is_one_fault else -1
+    return replace(lines[0], nodes=nodes, targets=targets, index=index)
+
+
+def _by_kind(by_deed: dict[str, list[FaultLine]], names: Names) -> dict[str, list[FaultLine]]:
+    kinds: dict[tuple[str, str], list[str]] = {}
+    for deed, lines in by_deed.items():
+        kinds.setdefault((lines[0].kind, lines[0].behaviour), []).append(deed)
+    fewer = {}
+    for deeds in kinds.values():
+        lines = [line for deed in deeds for line in by_deed[deed]]
+        if len(deeds) == 1:
+            fewer[deeds[0]] = lines
+        else:
+            merged = replace(_merged(lines), groups=(), leader="", censored=())
+            fewer[f"{_deed(merged, names, None)}, at different times"] = lines
+    return fewer
+
+
+def _when(summary: RunSummary, lines: Sequence[FaultLine]) -> str:
+    if len(lines) <= MAX_NAMED:
+        return listed([_period(summary, line) for line in lines])
+    first_us = min(line.from_us for line in lines)
+    last_us = max(line.until_us or summary.virtual_time_us for line in lines)
+    span = f"{moment(summary, first_us)} and {moment(summary, last_us, first_us)}"
+    return f"in {len(lines):,} periods between {span}"
+
+
+def _period(summary: RunSummary, line: FaultLine) -> str:
+    start = moment(summary, line.from_us)
+    at = summary.clock.at
+    is_instant = line.until_us is not None and at(line.until_us) == at(line.from_us)
+    if is_instant or line.kind in _EVENTS:
+        return f"at {start}"
+    if line.until_us is None:
+        return f"from {start} onwards" if line.from_us else "from the start"
+    # A day that both ends share is named once, after the second.
+    return (
+        f"from {moment(summary, line.from_us, line.until_us)} to {moment(summary, line.until_us)}"
+    )
+
+
+def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
+    """What a fault did; the ``scenario`` adds the settings that tell it from others of its kind."""
+    if line.censored:
+        count = plural(sum(entry.count for entry in line.censored), "request")
+        victims = names.of(entry.party for entry in line.censored)
+        return f"{names.fault(line, '{who}', with_leader=True)} censored {count} of {victims}"
+    template = _PROPOSALS.get(line.kind, "")
+    if line.behaviour in DEEDS:
+        template = "{who} " + DEEDS[line.behaviour]
+    if scenario is None or not 0 <= line.index < len(scenario.faults):
+        return names.fault(line, template, with_leader=True)
+    detail = ""
+    match fault := scenario.faults[line.index]:
+        case Mangle() | Link() if fate := _fate(fault):
+            return f"{_messages(fault, line, names)} were {fate}"
+        case Partition(asymmetric=True):
+            detail = ", in one direction only"
+        case Skew() | Jump():
+            detail = f" ({seconds(abs(fault.by))} {'ahead' if fault.by > 0 else 'behind'})"
+        case Drift():
+            detail = f" (running at {100 * fault.rate / PPM:g} % speed)"
+        case Crash(mode="amnesia"):
+            detail = " and lost all stored data"
+        case Restart() if not conduct(scenario).remembers_votes and names.are_validators(
+            line.nodes
+        ):
+            detail = " and, with these settings, forgot all votes"
+    return names.fault(line, template, with_leader=True) + detail
+
+
+def _messages(fault: Mangle | Link, line: FaultLine, names: Names) -> str:
+    words = ["some"]
+    if isinstance(fault, Mangle) and fault.type:
+        words.append(listed([type_.upper() for type_ in several(fault.type)]))
+    words.append("messages")
+    if isinstance(fault, Mangle) and fault.sequence is not None:
+        words.append(f"about decision {fault.sequence}")
+    for side, selectors in (("from", several(fault.from_)), ("to", several(fault.to))):
+        if selectors and set(selectors) <= set(line.nodes):
+            words.append(f"{side} {names.of(selectors)}")
+        elif selectors == ("primary",):
+            words.append(f"{side} the leader")
+    return " ".join(words)
+
+
+def _fate(fault: Mangle | Link) -> str:
+    fates: dict[str, object] = {"duplicated": fault.duplicate, "damaged": fault.corrupt}
+    if isinstance(fault, Link):
+        fates[f"lost ({percent(fault.loss, PPM)})"] = fault.loss
+        fates["delayed"] = fault.latency or fault.bandwidth or fault.reorder
+    else:
+        fates["lost"] = fault.drop
+        fates["delayed"] = fault.delay or fault.hold_until
+        fates["replayed"] = fault.replay
+    return " or ".join(fate for fate, is_set in fates.items() if is_set)
+
+
+def unreliable_links(scenario: Scenario | None) -> str:
+    """A clause on the messages that the network loses without any fault; empty if it loses none."""
+    if scenario is None or not scenario.network.loss:
+        return ""
+    return f"the links were set to lose {100 * scenario.network.loss / PPM:g} % of all messages"

@@ -1,0 +1,122 @@
+"""Says how the validators coped: proofs, repairs, changes of membership, and users' waits."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from chainsim.results.highlight_values import Highlights, Reconfiguration
+from chainsim.results.outcome import Outcome
+from chainsim.results.story.faults import moment
+from chainsim.results.story.names import Names
+from chainsim.results.summary import RunSummary
+from chainsim.text.prose import MAX_NAMED, listed
+from chainsim.text.quantities import plural
+from scenarios.units import PPM
+
+MAX_ATTACKS: Final = 4
+_NOTABLE_PPM: Final = 50_000
+
+_REPAIRS: Final = {
+    "disk-repaired": "on restarting, {who} found and discarded damaged data",
+    "state-piece-refused": "while catching up, {who} rejected wrong pieces of the ledger",
+    "state-transferred": "to catch up, {who} fetched the ledger's state from the others",
+}
+
+
+def defences(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
+    """Yield clauses on what came of the attacks, and on what was proved."""
+    highlights = summary.highlights or Highlights()
+    faults = [fault for fault in summary.effective_faults if fault.began]
+    proven = [*highlights.culprits, *(line.node for line in summary.misbehaviour)]
+    if proven:
+        yield f"there is signed proof that {names.of(proven)} cheated"
+    caught = [node for watcher in summary.watchers for node in watcher.liars]
+    if caught:
+        yield f"an observer rejected the invalid answers of {names.of(caught)}"
+    cheats = [node for fault in faults if fault.behaviour for node in fault.nodes]
+    if unproven := [node for node in cheats if node not in (*proven, *caught)]:
+        yield f"the run recorded no proof against {names.of(unproven)}"
+    faulty = {node for fault in faults if fault.hostile for node in fault.nodes}
+    if outcome.violated and highlights.tolerated is not None and len(faulty) > highlights.tolerated:
+        yield (
+            f"{plural(len(faulty), 'validator')} could not be relied on, and this network "
+            f"tolerates {highlights.tolerated or 'none'}"
+        )
+    for attack in highlights.attacks[:MAX_ATTACKS]:
+        who = names.of([attack.client])
+        if attack.accepted:
+            refused = f", and refused {attack.refused:,}" if attack.refused else ""
+            executed = plural(attack.accepted, "distinct request")
+            yield f"the ledger executed {executed} of {who}{refused}"
+        else:
+            yield f"no request of the attack by {who} took effect"
+
+
+def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
+    """Yield clauses on repairs, on changes of the validator set, and on the state at the end."""
+    highlights = summary.highlights or Highlights()
+    yield from _membership(summary, highlights.reconfigurations, names)
+    if "safety" in outcome.violated:  # nothing that follows could be relied on
+        return
+    for event, template in _REPAIRS.items():
+        if nodes := highlights.repairs.get(event):
+            yield template.format(who=names.of(nodes))
+    if summary.watchers:
+        receipts = plural(sum(watcher.receipts for watcher in summary.watchers), "receipt")
+        balances = plural(sum(watcher.balances for watcher in summary.watchers), "balance")
+        who = names.of(watcher.id for watcher in summary.watchers)
+        yield f"from proofs alone, {who} verified {receipts} and {balances}"
+    # In real days, the money says what users noticed, and seconds don't matter.
+    if not (summary.clock.is_real and summary.money.totals):
+        yield from _pace(summary)
+        yield _agreement(summary)
+
+
+def _membership(
+    summary: RunSummary, changes: tuple[Reconfiguration, ...], names: Names
+) -> Iterator[str]:
+    moves = [change for change in changes if change.joined or change.left]
+    for change in moves[:MAX_NAMED]:
+        sides = {"joined": change.joined, "left": change.left}
+        what = listed([f"{names.of(ids)} {verb}" for verb, ids in sides.items() if ids])
+        yield (
+            f"at {moment(summary, change.at_us)}, {what} the validators, so that decisions "
+            f"needed {change.quorum} of {change.size}"
+        )
+    if moves[MAX_NAMED:]:
+        yield f"{plural(len(moves) - MAX_NAMED, 'further change')} of the validators followed"
+    if rotations := [change for change in changes if change.rekeyed]:
+        who = names.of(id_ for change in rotations for id_ in change.rekeyed)
+        yield f"by {moment(summary, rotations[-1].at_us)}, {who} had changed keys"
+
+
+def _pace(summary: RunSummary) -> Iterator[str]:
+    """Compare waits and throughput with the run without faults, where they differ notably."""
+    if not (beside := summary.beside):
+        return
+    if summary.figures.get("beside_finality_p99_ppm", PPM) > PPM + _NOTABLE_PPM:
+        yield (
+            f"99 % of the answers came within {beside.disturbed.finality('p99')}, against "
+            f"{beside.undisturbed.finality('p99')} without the faults"
+        )
+    if summary.figures.get("beside_throughput_ppm", PPM) < PPM - _NOTABLE_PPM:
+        yield f"the faults cut throughput to {summary.throughput_ratio}"
+
+
+def _agreement(summary: RunSummary) -> str:
+    members = [node for node in summary.nodes if not node.removed]
+    is_checked = any(check.name == "agreement" and check.judged for check in summary.checks)
+    if len(members) < 2 or not is_checked or summary.ended == "interrupted":
+        return ""
+    # The checks don't compare the ledgers of validators that can't be relied on.
+    faulty = {node for fault in summary.faults if fault.hostile for node in fault.nodes}
+    sound = [node for node in members if node.id not in faulty]
+    running = [node for node in sound if node.up]
+    if len(running) < 2 or len({node.height for node in running}) > 1:
+        return ""
+    kind = "validators" if len(sound) == len(members) else "reliable validators"
+    if len(running) < len(sound):
+        return f"the {len(running)} {kind} that were still running ended with the same ledger"
+    who = "both" if len(running) == 2 else f"all {len(running)}"
+    return f"{who} {kind} ended with the same ledger"

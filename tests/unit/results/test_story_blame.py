@@ -1,0 +1,179 @@
+"""The story blames a fault only for what it added, and judges recovery on the outage's day."""
+
+import pytest
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.faults import DEEDS
+from chainsim.results.story.wording import sentences_of
+from chainsim.results.verdict import full_verdict
+from chainsim.runs.baseline import BESIDE
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from nodes.byzantine import BEHAVIOURS
+from scenarios.loader import load_text
+
+MARKET = """
+schema = 3
+name = "blame"
+duration = 2027-03-03T20:00:00
+calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00" }
+consensus.signatures = "fast"
+validators = [
+  { id = "v0", city = "north" }, { id = "v1", city = "north" },
+  { id = "v2", city = "south" }, { id = "v3", city = "west" },
+]
+network.latency = { kind = "constant", value = "5ms" }
+[genesis]
+include = "none"
+currencies = ["EUR"]
+parties = [
+  { id = "cb", role = "central-bank", city = "west" }, { id = "ash", role = "bank", city = "west" },
+  { id = "elm", role = "bank", city = "west" }, { id = "oak", role = "bank", city = "west" },
+]
+accounts = [
+  { id = "ash/cash", owner = "ash", balance = ["900.00 EUR"] },
+  { id = "elm/cash", owner = "elm" },
+  { id = "oak/cash", owner = "oak", balance = ["900.00 EUR"] },
+]
+[[workload]]
+kind = "days"
+[[workload]]
+kind = "script"
+"""
+NETWORK = "city:north"
+
+
+def pay(at, payer, payee, euros, tx="PAYMENT_QUEUE"):
+    body = f'source = "{payer}/cash", target = "{payee}/cash", amount = "{euros}.00 EUR"'
+    step = f'at = 2027-03-0{at}:00\nfrom = "{payer}"\ntx = "{tx}"\nbody = {{ {body} }}'
+    return f"[[workload.steps]]\n{step}\n"
+
+
+def crash(at, node, length):
+    return f'[[faults]]\nkind = "crash"\nnode = "{node}"\nat = 2027-03-0{at}:00\nfor = "{length}"\n'
+
+
+def run(*parts, base=MARKET, is_compared=True):
+    scenario = load_text(base + "".join(parts), overrides=[BESIDE] if is_compared else [])
+    return summarise(scenario, build(scenario, memoise=True).run(), 0)
+
+
+def told(summary):
+    return " ".join(sentences_of(story_of(summary)))
+
+
+def objectives(summary):
+    return [objective.is_met for objective in story_of(summary).recovery.objectives]
+
+
+def as_stored_by_an_older_release(summary):
+    money = replace(summary.money, setbacks=UNSET, hold_ups=())
+    return replace(summary, highlights=None, settlements=money)
+
+
+def test_a_delay_is_the_one_that_the_fault_added_and_not_a_wait_for_cash():
+    waiting = pay("1T09:30", "elm", "oak", 50) + pay("1T14:30", "ash", "elm", 50)
+    summary = run(waiting, pay("1T16:05", "oak", "ash", 25), crash("1T16:00", "oak", "10m"))
+    assert "held up 25.00 EUR, 20 % of the day's value. It waited up to 5 min." in told(summary)
+    assert "25.00 EUR settled on time, but up to 5 min later than without" in full_verdict(summary)
+    older = told(as_stored_by_an_older_release(summary))
+    assert "25.00 EUR settled on time, but later than without the faults" in older
+
+
+def test_without_a_baseline_a_failure_has_the_ledgers_reason_and_no_other():
+    unfunded = pay("1T10:00", "elm", "oak", 5, "TRANSFER")
+    summary = run(unfunded, crash("1T14:00", "ash", "10m"), is_compared=False)
+    assert "The ledger refused it because elm lacked the cash." in told(summary)
+    assert "No amount is attributed to a fault" in told(summary)
+    assert objectives(summary) == []
+    assert "the available balance was too low" in told(as_stored_by_an_older_release(summary))
+    (setback,) = summary.money.setbacks
+    assert (setback.payers.largest, setback.payees.largest) == (("elm",), ("oak",))
+
+
+@pytest.mark.parametrize(
+    ("at", "is_compared", "is_completed"),
+    [("1T11:00", False, True), ("2T11:00", False, None), ("2T11:00", True, True)],
+)
+def test_an_unrelated_failure_never_misses_the_objective_of_completion(
+    at, is_compared, is_completed
+):
+    steps = pay(at, "elm", "oak", 5, "TRANSFER") + pay("2T12:00", "ash", "oak", 1)
+    summary = run(steps, crash("2T10:00", NETWORK, "20m"), is_compared=is_compared)
+    assert objectives(summary) == [True, is_completed]
+
+
+@pytest.mark.parametrize("is_compared", [False, True])
+def test_an_outage_over_the_close_misses_the_objective_of_completion(is_compared):
+    outage = crash("1T16:00", NETWORK, "90m")
+    summary = run(pay("1T16:30", "ash", "oak", 100), outage, is_compared=is_compared)
+    assert objectives(summary) == [True, False]
+
+
+def test_the_needed_extension_leaves_out_what_is_as_late_without_the_fault():
+    late_anyway = pay("2T12:00", "elm", "oak", 5) + pay("3T10:00", "oak", "elm", 5)
+    summary = run(pay("1T16:30", "ash", "oak", 100), late_anyway, crash("1T16:00", NETWORK, "90m"))
+    assert "An extension of 31 min would have been needed." in told(summary)
+    assert "With or without the faults, 5.00 EUR missed the close" in told(summary)
+
+
+def test_a_fault_that_makes_a_late_payment_later_is_blamed_for_that():
+    steps = pay("1T12:00", "elm", "oak", 50) + pay("1T17:05", "ash", "elm", 50)
+    summary = run(steps, crash("1T16:00", "ash", "20h"))
+    assert "ash was absent, 50.00 EUR missed the close and settled 19 h late" in told(summary)
+    assert "Without the faults, it settles 5 min late." in told(summary)
+    for each in (summary, as_stored_by_an_older_release(summary)):
+        assert "not because of the faults" not in full_verdict(each) + told(each)
+
+
+def test_each_of_two_faults_has_its_time_and_its_own_part_of_the_lateness():
+    steps = pay("1T16:10", "ash", "elm", 10) + pay("1T16:20", "oak", "elm", 50)
+    story = told(run(steps, crash("1T15:45", NETWORK, "90m"), crash("1T16:00", "ash", "5h")))
+    assert "From 15:45 to 17:15 on Monday 1 March, North was down. From 16:00 to 21:00" in story
+    assert "the network was out, 50.00 EUR missed the close and settled 15 min late" in story
+    assert "Because ash was absent and the network was out, 10.00 EUR" in story
+
+
+@pytest.mark.parametrize("further", ["", crash("1T11:00", "ash", "3h")], ids=["alone", "with-ash"])
+def test_an_outage_of_two_hours_meets_the_objective_and_gives_the_time_of_recovery(further):
+    summary = run(pay("1T11:30", "ash", "oak", 10), crash("1T11:00", NETWORK, "2h"), further)
+    assert objectives(summary) == [True, True]
+    assert "Once the fault had ended, recovery took under a second." in told(summary)
+
+
+@pytest.mark.parametrize(("minutes", "words"), [(990, "remained open"), (1050, "was overdue")])
+def test_an_interrupted_run_calls_nothing_failed_that_can_still_settle(minutes, words):
+    scenario = load_text(MARKET + pay("1T16:10", "ash", "oak", 9) + crash("1T16:00", NETWORK, "3h"))
+    simulation = build(scenario)
+    simulation.world.run(minutes * 60_000_000)
+    summary = summarise(scenario, simulation.finish("interrupted"), 0)
+    assert f"9.00 EUR {words}" in told(summary)
+    assert objectives(summary) == [None, None]
+    text = told(summary) + full_verdict(summary)
+    assert [word for word in ("not completed", "failed") if word in text] == []
+
+
+def test_a_new_validator_joins_when_the_change_takes_effect_and_not_when_it_is_proposed():
+    text = """
+    schema = 3
+    name = "vote"
+    duration = "10m"
+    validators = 4
+    observers = [{ id = "joiner" }]
+    consensus.protocol = "besu"
+    consensus.signatures = "fast"
+    consensus.besu = { blockperiodseconds = 2, emptyblockperiodseconds = 300 }
+    workload = [{ kind = "requests", rate = "1/s", start = "1s", stop = "3s" }]
+    faults = [{ kind = "add-validator", node = "joiner", at = "30s" }]
+    """
+    summary = run(base=text, is_compared=False)
+    (change,) = summary.highlights.reconfigurations
+    assert change.at_us > 60_000_000
+    assert "At 30 s, joiner was proposed as a validator." in told(summary)
+    assert f"At {summary.clock.time(change.at_us)}, joiner joined" in told(summary)
+
+
+def test_every_byzantine_behaviour_has_a_phrase():
+    assert set(DEEDS) == {*BEHAVIOURS, "twins"}
