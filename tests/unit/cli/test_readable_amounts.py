@@ -144,5 +144,5 @@ def test_dashboard_gives_each_abbreviated_amount_its_unit() -> None:
     finish(app.run)
     wide = screen(app, 200, 60)
     assert re.search(r"✓ [\d,]+\.\d{3} fine ounces", wide)
-    assert re.search(r"✓ \d+\.\d\d (m|bn) PKR", wide)
+    assert re.search(r"✓ \d+\.\d\d (m|b)illion PKR", wide)
     assert raw_lines(re.sub(r"\b[0-9a-f]{8}\b", "HASH", wide + screen(app, 80, 24))) == []
