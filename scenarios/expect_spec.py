@@ -79,7 +79,7 @@ class ExpectMetric(Table, frozen=True, kw_only=True):
     op: Literal["==", "!=", "<", "<=", ">", ">="] = "=="
     """The comparison, with the measured value on the left."""
     value: int | str
-    """A number, or a quantity with its unit (``"2s"``)."""
+    """A number, or a quantity with its unit (``"2s"``, ``"100.00 EUR"``)."""
 
 
 class Expect(Table, frozen=True, kw_only=True):

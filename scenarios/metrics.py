@@ -16,19 +16,18 @@ from scenarios.units import (
     show_rate,
 )
 
-Unit = Literal["count", "duration", "rate", "share"]
-"""Values are integers: durations in microseconds, rates per hour, and shares in millionths."""
+Unit = Literal["count", "duration", "rate", "share", "money"]
+"""Values are integers: durations in microseconds, rates per hour, shares in millionths, and money
+in minor units."""
 
 NUMBER: Final = "a whole number"
 DURATION: Final = UNITS["duration"].wanted
 RATE: Final = UNITS["rate"].wanted
-
-COMPARISON: Final = "beside_"
-"""The prefix of metrics that compare the run with its fault-free baseline, in millionths."""
+AMOUNT: Final = UNITS["money"].wanted
 
 
 class Metric(NamedTuple):
-    """A figure's unit, definition and labels. An output shows only figures labelled for it."""
+    """A figure's unit, direction, definition and labels. Each label puts it into some outputs."""
 
     unit: Unit
     meaning: str
@@ -47,6 +46,15 @@ class Metric(NamedTuple):
     """Whether summaries show the figure when it is zero."""
     repeats: str = ""
     """The name of a similar figure; summaries omit this one if both show the same value."""
+    heading: str = ""
+    """The figure's column heading in a ranking; by default its name."""
+    lower_is_worse: bool = False
+    """The direction in which ``--rank`` and ``--worst`` look for the worst run."""
+    needs_baseline: bool = False
+    """Whether the figure compares the run with the same run without faults."""
+    per_asset: bool = False
+    """Whether this is a figure of money. It comes from the table of settlements alone, and assets
+    that no exchange rate connects each have their own value."""
 
     @property
     def plain_meaning(self) -> str:
@@ -56,7 +64,7 @@ class Metric(NamedTuple):
     @property
     def value(self) -> str:
         """Describes how a scenario writes a bound on this figure, for error messages."""
-        return {"duration": DURATION, "rate": RATE}.get(self.unit, NUMBER)
+        return {"duration": DURATION, "rate": RATE, "money": AMOUNT}.get(self.unit, NUMBER)
 
 
 METRICS: Final[dict[str, Metric]] = {
@@ -66,12 +74,14 @@ METRICS: Final[dict[str, Metric]] = {
         label="transactions offered",
         plain="transactions were requested by users",
         field="transactions.offered",
+        lower_is_worse=True,
     ),
     "transactions_submitted": Metric(
         "count",
         "transactions that clients sent",
         label="transactions submitted",
         field="transactions.submitted",
+        lower_is_worse=True,
     ),
     "transactions_final": Metric(
         "count",
@@ -79,6 +89,7 @@ METRICS: Final[dict[str, Metric]] = {
         label="transactions final",
         plain="transactions got a final answer",
         field="transactions.final",
+        lower_is_worse=True,
     ),
     "transactions_failed": Metric(
         "count",
@@ -163,6 +174,7 @@ METRICS: Final[dict[str, Metric]] = {
         row="users",
         short="longest wait",
         column="wait",
+        heading="longest wait",
         plain="was the longest that a user waited",
     ),
     "submit_to_final_p50": Metric(
@@ -187,6 +199,7 @@ METRICS: Final[dict[str, Metric]] = {
         short="offered",
         column="offered",
         field="load.offered_per_hour",
+        lower_is_worse=True,
     ),
     "sent_rate": Metric(
         "rate",
@@ -196,6 +209,7 @@ METRICS: Final[dict[str, Metric]] = {
         short="sent",
         column="sent",
         field="load.sent_per_hour",
+        lower_is_worse=True,
     ),
     "final_rate": Metric(
         "rate",
@@ -206,6 +220,7 @@ METRICS: Final[dict[str, Metric]] = {
         short="final",
         column="final",
         field="load.final_per_hour",
+        lower_is_worse=True,
     ),
     "main_offered_rate": Metric(
         "rate",
@@ -215,6 +230,7 @@ METRICS: Final[dict[str, Metric]] = {
         row="main load",
         short="offered",
         repeats="offered_rate",
+        lower_is_worse=True,
     ),
     "main_final_rate": Metric(
         "rate",
@@ -223,8 +239,11 @@ METRICS: Final[dict[str, Metric]] = {
         row="main load",
         short="final",
         repeats="final_rate",
+        lower_is_worse=True,
     ),
-    "throughput": Metric("rate", "`final_rate` without the transactions that faults send"),
+    "throughput": Metric(
+        "rate", "`final_rate` without the transactions that faults send", lower_is_worse=True
+    ),
     "uptime_ppm": Metric(
         "share",
         "share of the measured time in which the service was not down",
@@ -233,6 +252,7 @@ METRICS: Final[dict[str, Metric]] = {
         short="up",
         column="up",
         plain="of the whole run, idle time included, the network was in service",
+        lower_is_worse=True,
     ),
     "time_down": Metric(
         "duration",
@@ -241,6 +261,7 @@ METRICS: Final[dict[str, Metric]] = {
         row="service",
         short="down",
         column="down",
+        heading="network down",
         plain="was the total time without service",
     ),
     "time_slow": Metric(
@@ -264,6 +285,7 @@ METRICS: Final[dict[str, Metric]] = {
         "share of the measured time in which the service was neither down nor slow",
         label="neither down nor slow",
         field="settlement.market.availability_ppm",
+        lower_is_worse=True,
     ),
     "longest_recovery": Metric(
         "duration",
@@ -295,6 +317,7 @@ METRICS: Final[dict[str, Metric]] = {
         row="market",
         short="final by value date",
         field="settlement.market.final_by_value_date_ppm",
+        lower_is_worse=True,
     ),
     "late_coupon_days": Metric(
         "count",
@@ -320,7 +343,72 @@ METRICS: Final[dict[str, Metric]] = {
         "the longest time from an obligation's planned payment to its settlement",
         label="longest delay of an obligation",
     ),
-    "dvp_settled": Metric("count", "settled deliveries versus payment"),
+    "value_held_up": Metric(
+        "money",
+        "with `expect.beside`: the largest value, at any one moment, that had settled by then "
+        "without the faults, but not with them",
+        label="value held up",
+        heading="held up",
+        per_asset=True,
+        needs_baseline=True,
+    ),
+    "mean_delay": Metric(
+        "duration",
+        "the time from planned to settled, weighted by value, including waits for cash",
+        label="mean delay",
+        heading="mean delay",
+        per_asset=True,
+    ),
+    "value_unsettled": Metric(
+        "money",
+        "the value that failed, or was overdue and unpaid at the end, whatever the cause",
+        label="unsettled value",
+        heading="unsettled",
+        per_asset=True,
+    ),
+    "value_failed_or_late": Metric(
+        "money",
+        "with `expect.beside`: the value that failed or settled late, and would not have without "
+        "the faults",
+        label="failed and late value",
+        heading="failed or late",
+        per_asset=True,
+        needs_baseline=True,
+    ),
+    "value_failed": Metric(
+        "money",
+        "with `expect.beside`: the part of `value_failed_or_late` that never settled",
+        label="failed value",
+        heading="failed",
+        per_asset=True,
+        needs_baseline=True,
+    ),
+    "value_late": Metric(
+        "money",
+        "with `expect.beside`: the part of `value_failed_or_late` that settled late",
+        label="late value",
+        heading="late",
+        per_asset=True,
+        needs_baseline=True,
+    ),
+    "value_on_others": Metric(
+        "money",
+        "with `expect.beside`: the part of `value_failed_or_late` that no absent party had to send",
+        label="value on others",
+        heading="on others",
+        per_asset=True,
+        needs_baseline=True,
+    ),
+    "extra_liquidity": Metric(
+        "money",
+        "with `expect.beside`: the sum of the rises in the parties' largest net debits, on the "
+        "day when it is highest",
+        label="extra liquidity",
+        heading="extra liquidity",
+        per_asset=True,
+        needs_baseline=True,
+    ),
+    "dvp_settled": Metric("count", "settled deliveries versus payment", lower_is_worse=True),
     "reverted_blocks": Metric(
         "count",
         "final blocks that were replaced; must be 0",
@@ -341,7 +429,13 @@ METRICS: Final[dict[str, Metric]] = {
         "transactions accepted without the necessary authority; must be 0",
         field="settlement.market.unlicensed_acts",
     ),
-    "height": Metric("count", "blocks of the chain at the end", label="height", field="height"),
+    "height": Metric(
+        "count",
+        "blocks of the chain at the end",
+        label="height",
+        field="height",
+        lower_is_worse=True,
+    ),
     "virtual_time": Metric(
         "duration", "when the run ended", label="length of the run", field="virtual_time_us"
     ),
@@ -369,26 +463,37 @@ METRICS: Final[dict[str, Metric]] = {
     "messages_dropped": Metric(
         "count", "messages that were lost", label="messages dropped", field="messages.dropped"
     ),
-    "receipts_proven": Metric("count", "receipts proven to light observers"),
-    "balances_proven": Metric("count", "balances proven to light observers"),
-    "proven_height": Metric("count", "the height up to which every light observer has proof"),
+    "receipts_proven": Metric("count", "receipts proven to light observers", lower_is_worse=True),
+    "balances_proven": Metric("count", "balances proven to light observers", lower_is_worse=True),
+    "proven_height": Metric(
+        "count", "the height up to which every light observer has proof", lower_is_worse=True
+    ),
     "beside_throughput_ppm": Metric(
         "share",
         "with `expect.beside`: throughput divided by that without faults. With 24-hour days, it "
         "compares how many transactions were final on their planned day",
+        lower_is_worse=True,
+        needs_baseline=True,
     ),
     "beside_finality_p50_ppm": Metric(
-        "share", "with `expect.beside`: median finality divided by that without faults"
+        "share",
+        "with `expect.beside`: median finality divided by that without faults",
+        needs_baseline=True,
     ),
     "beside_finality_p99_ppm": Metric(
-        "share", "with `expect.beside`: p99 finality divided by that without faults"
+        "share",
+        "with `expect.beside`: p99 finality divided by that without faults",
+        needs_baseline=True,
     ),
 }
 """All figures by name, in the order in which outputs show them."""
+MONEY_FIGURES: Final = tuple(name for name, metric in METRICS.items() if metric.per_asset)
 
 
 def comparable(name: str, value: int | str) -> int | None:
-    """Convert an expected value to the metric's integer unit; None if its format is wrong."""
+    """Convert an expected value to the metric's integer unit; None if its format is wrong.
+    An amount also names its currency, so ``parse_amount`` reads it instead."""
+    assert METRICS[name].unit != "money"
     if METRICS[name].value == NUMBER:
         return value if isinstance(value, int) else None
     try:

@@ -143,7 +143,7 @@ class Run(Outcome):
 
     @cached_property
     def figures(self) -> Table:
-        """Every measured figure: its raw value (µs, per hour or millionths) and its text."""
+        """Every measured figure: its raw value (µs, per hour, millionths, minor units) and text."""
         return Table.of(
             ("name", "value", "unit", "at_least", "text", "definition"),
             (
@@ -272,7 +272,8 @@ def _medians(runs: Sequence[Row]) -> dict[str, object]:
 
 
 def _with_unit(column: str) -> str:
-    return f"{column}_us" if column in METRICS and METRICS[column].unit == "duration" else column
+    unit = METRICS[column].unit if column in METRICS else ""
+    return column + {"duration": "_us", "money": "_minor"}.get(unit, "")
 
 
 class Sweep(Outcome):

@@ -16,13 +16,12 @@ from chainsim.planning.ranking import BY_MONEY, BY_WAIT
 from chainsim.planning.screening.refusals import obstacle_in
 from chainsim.planning.untried import Gap, untried_starts
 from chainsim.planning.variation import Point, Row, grid, require_small_grid
-from chainsim.results.money.summary.values import IMPACT_FIGURES
 from chainsim.runs.baseline import BESIDE, is_comparison
 from chainsim.text.quantities import long_duration, plural
 from scenarios.errors import did_you_mean
 from scenarios.faults.base import Fault
 from scenarios.genesis import has_assets
-from scenarios.metrics import METRICS
+from scenarios.metrics import METRICS, MONEY_FIGURES
 from scenarios.moved_outages import with_moved_outages
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
@@ -125,7 +124,7 @@ class Variants:
             f"{plural(runs, 'full run')} of {count:,} transactions may take "
             f"{long_duration(minutes * MINUTE_US)} or more"
         )
-        if not may_screen or self.figure not in IMPACT_FIGURES or obstacle_in(first):
+        if not may_screen or self.figure not in MONEY_FIGURES or obstacle_in(first):
             return text
         return f"{text}; --screen (screen=True in Python) runs only the worst in full"
 
@@ -144,11 +143,11 @@ def market_settings(point: Point) -> Point:
 
 def require_figure(option: str, name: str, scenario: Scenario) -> None:
     """Raise ``Refused`` unless runs of the scenario can be ranked by the figure ``name``."""
-    if name not in (*METRICS, *IMPACT_FIGURES):
-        hint = did_you_mean(name, (*METRICS, *IMPACT_FIGURES))
+    if name not in METRICS:
+        hint = did_you_mean(name, METRICS)
         hint = hint or "; docs/reference/figures.md lists them"
         raise Refused(f'{option}: there is no metric "{name}"{hint}')
-    if name in IMPACT_FIGURES and not has_assets(scenario):
+    if name in MONEY_FIGURES and not has_assets(scenario):
         raise Refused(f"{option}: {scenario.name} has no assets; try {option} {BY_WAIT}")
 
 

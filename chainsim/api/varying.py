@@ -15,10 +15,10 @@ from chainsim.exit_codes import Refused
 from chainsim.planning.money import HARM
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row, measure, require_small_grid
-from chainsim.results.money.summary.values import COLUMNS, IMPACT_FIGURES
+from chainsim.results.money.summary.values import COLUMNS
 from chainsim.runs.baseline import SHARED
 from chainsim.stopping import POLL_S, Abandoned, checkpoint
-from scenarios.metrics import METRICS
+from scenarios.metrics import METRICS, MONEY_FIGURES
 from scenarios.schema import Scenario
 
 MAX_SEED: Final = 2**63 - 1
@@ -106,9 +106,9 @@ class Runs:
 def csv_lines(rows: Sequence[Row]) -> list[dict[str, object]]:
     """The CSV cells of each run by heading. All runs have columns for the assets of any run."""
     assets = dict.fromkeys(it.asset for row in rows for it in row.money.totals)
-    harmed = dict.fromkeys(it.asset for row in rows for it in row.money.impacts)
+    valued = dict.fromkeys(asset for row in rows for asset in row.money.assets)
     return [
-        dict((*cells(row), *_money_cells(row, assets), *_impact_cells(row, harmed))) for row in rows
+        dict((*cells(row), *_money_cells(row, assets), *_figure_cells(row, valued))) for row in rows
     ]
 
 
@@ -131,29 +131,34 @@ def rank_cells(
             cells_of_row[f"rank_{name}"] = row.money.amount(asset, name)
         if ranking.asks_screening:
             cells_of_row["screening"] = "screened" if row.is_screened else "confirmed"
-            estimate = (row.estimate or row.money).impact(asset)
-            cells_of_row["screened_value"] = estimate.figure(ranking.figure)
+            estimate = row.estimate or row.money
+            cells_of_row["screened_value"] = estimate.amount(asset, ranking.figure)
     return [it.row for it in places], further
 
 
-def _impact_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
+def _figure_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
+    """The figures of money in each asset, and the values that qualify them."""
+    money = row.money
     for asset in assets:
-        impact, is_known = row.money.impact(asset), bool(row.money.impacts)
-        for name in (*IMPACT_FIGURES, "still_open"):
-            yield _heading(name, asset), impact.figure(name) if is_known else None
+        for name in MONEY_FIGURES:
+            yield _heading(name, asset), money.amount(asset, name)
+        yield f"still_open_{asset}_minor", money.impact(asset).still_open if money.impacts else None
+        hold_up = money.settlements.hold_up(asset)
+        yield f"held_up_duration_{asset}_us", hold_up and hold_up.duration_us
+        yield f"held_up_never_settled_{asset}_minor", hold_up and hold_up.never_settled
 
 
 def _heading(figure: str, asset: str) -> str:
-    return f"{figure}_{asset}_minor"
+    return f"{figure}_{asset}_{'minor' if METRICS[figure].unit == 'money' else 'us'}"
 
 
 def _lower_bounds(row: Row) -> Iterator[str]:
     """The headings of the cells whose true value may be higher."""
-    yield from row.rising
-    for impact in row.money.impacts:
-        yield from (
-            _heading(it, impact.asset) for it in IMPACT_FIGURES if impact.is_lower_bound(it)
-        )
+    yield from row.rising.difference(MONEY_FIGURES)
+    for asset in row.money.assets:
+        for name in MONEY_FIGURES:
+            if (figure := row.figure(name, asset)) and figure.at_least:
+                yield _heading(name, asset)
 
 
 def _money_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
@@ -183,5 +188,5 @@ def cells(row: Row) -> Iterator[tuple[str, object]]:
     yield "bottleneck_settings", " ".join(row.bottleneck.settings)
     yield "bottleneck", row.bottleneck.description
     for name, metric in METRICS.items():
-        if metric.label and name not in FIGURES:
+        if metric.label and not metric.per_asset and name not in FIGURES:
             yield name, row.metrics.get(name)

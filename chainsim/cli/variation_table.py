@@ -7,7 +7,7 @@ further tables, which repeat the setting columns.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from itertools import accumulate, groupby
+from itertools import accumulate, chain, groupby
 from typing import Final, Literal, get_args
 
 from rich.table import Table
@@ -16,6 +16,7 @@ from rich.text import Text
 from chainsim.planning.capacity import Trial
 from chainsim.planning.medians import by_point, median, median_figure
 from chainsim.planning.money import Harm
+from chainsim.planning.ranking import DELAY, HELD_UP
 from chainsim.planning.setting_labels import headings, labels
 from chainsim.planning.variation import Row
 from chainsim.text.quantities import long_duration
@@ -56,7 +57,7 @@ COSTS: Final[dict[str, Callable[[Row], int | None]]] = {
 """The per-block cost columns, in tenths; docs/reference/commands.md describes them."""
 NOTE: Final = "msgs, kB, signed and checked are per block"
 BRIEF: Final = (
-    *("verdict", "result", *MONEY),
+    *("verdict", "result", *MONEY, METRICS[DELAY].heading, METRICS[HELD_UP].heading),
     *("p99", "p50", "final", "load", "down", "wait", "views", "MB"),
 )
 """The columns of the brief table; the last ones are left out first if it is too wide."""
@@ -103,6 +104,7 @@ def _columns(
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
     figures = [("verdict", *map(_verdict, groups)), *further, *_money(groups)]
+    figures += [*_hold_ups(groups), *_delays(groups)]
     for name, metric in METRICS.items():
         if metric.column:
             figures.append((metric.column, *(str(median_figure(name, it) or "-") for it in groups)))
@@ -177,6 +179,39 @@ def _money(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
         assets = (line.asset for it in harmed for line in it.totals if line.part(outcome))
         for asset in dict.fromkeys(assets):
             yield (outcome, *(_worst(runs, outcome, asset) for runs in groups))
+
+
+def _hold_ups(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
+    """The value held up with the worst seed, and for how long, in each asset that has any."""
+    for asset in _assets_with(HELD_UP, groups):
+        yield (METRICS[HELD_UP].heading, *(_hold_up(runs, asset) for runs in groups))
+
+
+def _hold_up(runs: Sequence[Row], asset: str) -> str:
+    money = max((row.money for row in runs), key=lambda own: own.amount(asset, HELD_UP) or 0)
+    if not (minor := money.amount(asset, HELD_UP)):
+        return "-" if minor is None else "0"
+    return f"{money.spoken(minor, asset)} ({money.settled_within(asset)})"
+
+
+def _delays(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
+    """The mean delay if payments queue. A queued payment is final at once, so no other column
+    shows its wait for cash."""
+    if not any(row.money.has_queue for runs in groups for row in runs):
+        return
+    assets = _assets_with(DELAY, groups)
+    for asset in assets:
+        suffix = f" ({asset})" if assets[1:] else ""
+        delays = (median_figure(DELAY, runs, asset) for runs in groups)
+        yield (METRICS[DELAY].heading, *(f"{delay}{suffix}" if delay else "-" for delay in delays))
+
+
+def _assets_with(name: str, groups: Collection[Sequence[Row]]) -> list[str]:
+    """The assets in which a figure of money is above zero in any run."""
+    assets: list[str] = []
+    for row in chain(*groups):
+        assets += (asset for asset in row.money.assets if row.money.amount(asset, name))
+    return list(dict.fromkeys(assets))
 
 
 def _worst(runs: Sequence[Row], outcome: Literal["failed", "late", "open"], asset: str) -> str:

@@ -24,12 +24,12 @@ def median(values: Iterable[int | None]) -> int | None:
     return percentile(known, 50) if known else None
 
 
-def median_figure(name: str, runs: Iterable[Row]) -> Measured | None:
+def median_figure(name: str, runs: Iterable[Row], asset: str = "") -> Measured | None:
     """The median of a figure over the runs that have it. It is marked as a lower bound if it
     depends on a run whose figure is only a lower bound."""
-    known = [figure for run in runs if (figure := run.figure(name))]
+    known = [figure for run in runs if (figure := run.figure(name, asset))]
     value = median(it.value for it in known)
     if value is None:
         return None
     risen = median(value + 1 if it.at_least else it.value for it in known)
-    return Measured(name, value, at_least=risen != value)
+    return known[0]._replace(value=value, at_least=risen != value, at_most=None)

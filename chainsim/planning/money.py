@@ -8,6 +8,9 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.results import verdict
+from chainsim.results.measured import Measured
+from chainsim.results.money.figures import money_figure, valued_assets
+from chainsim.results.money.rows.attempts import QUEUEING
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Obligations
 from chainsim.results.money.summary.values import (
@@ -20,9 +23,11 @@ from chainsim.results.money.summary.values import (
     TotalHarm,
 )
 from chainsim.results.outcome import Concern, outcome_of
+from chainsim.results.requests import Requests
 from chainsim.results.run_result import RunResult
 from chainsim.results.story.facts import Story, story_of
 from chainsim.runs.recorded import summarise
+from chainsim.text.quantities import long_duration
 from chainsim.text.scales import Scale, scale_of, spoken
 from scenarios.units import places_of
 
@@ -39,14 +44,6 @@ PHRASES: Final[dict[Harm, str]] = {
 
 HARM: Final = ("value_failed", "value_late")
 """The two parts of ``value_failed_or_late``."""
-AMOUNTS: Final = {
-    "value_failed": "failed",
-    "value_late": "late",
-    "still_open": "still open",
-    "value_on_others": "on others",
-    "extra_liquidity": "extra liquidity",
-}
-"""The amounts of an ``Impact`` that a stress test shows, with their headings."""
 
 _HARMS: Final[dict[Concern, Harm]] = {
     "unpaid": "failed",
@@ -82,6 +79,8 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """The same for the run without faults; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
     """What the faults held up, the home currency first; empty if that is unknown."""
+    has_queue: bool = False
+    """Whether the plan has payments or trades that wait in the queue if cash is short."""
 
     @property
     def settlements(self) -> Settlements:
@@ -100,9 +99,29 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
         """What the faults cost in one asset."""
         return self.settlements.impact(asset)
 
+    @property
+    def assets(self) -> list[str]:
+        """The assets that have figures of their own, the home currency first."""
+        return valued_assets(self.settlements)
+
+    def figure(self, name: str, asset: str = "") -> Measured | None:
+        """A figure of money, by default in the home currency; None if it is unknown."""
+        return money_figure(name, self.settlements, asset)
+
     def amount(self, asset: str, name: str) -> int | None:
-        """One amount of the impact in an asset; None without a run to compare with."""
-        return self.impact(asset).figure(name) if self.impacts else None
+        """The value of a figure of money; None if it is unknown."""
+        figure = self.figure(name, asset)
+        return None if figure is None else figure.value
+
+    def settled_within(self, asset: str) -> str:
+        """A table's cell on how long the value of ``value_held_up`` was held up."""
+        hold_up = self.settlements.hold_up(asset)
+        if hold_up is None or not hold_up.value_held_up:
+            return "-"
+        if not hold_up.duration_us:
+            return "never"
+        length = long_duration(hold_up.duration_us)
+        return f"{length}, part never" if hold_up.never_settled else length
 
     def scale(self, amounts: Iterable[int], asset: str) -> Scale:
         """The scale for a table of these amounts."""
@@ -125,6 +144,11 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
         return wording.value(self.settlements, self.part(column, asset), asset)
 
 
+def has_queue(requests: Requests) -> bool:
+    """Whether any planned step puts a payment or trade into the ledger's queue."""
+    return any(step.type in QUEUEING for step in requests.planned)
+
+
 def money_of(result: RunResult) -> Money:
     """The totals of a finished run."""
     found, concerns = result.money, outcome_of(result).concerns
@@ -143,4 +167,5 @@ def money_of(result: RunResult) -> Money:
         hold_ups=found.hold_ups,
         queue_overflow=found.queue_overflow,
         story=story,
+        has_queue=has_queue(result.measures.tables.requests),
     )

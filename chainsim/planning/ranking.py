@@ -2,21 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import copy
 from datetime import datetime
 from typing import Final, NamedTuple
 
 from chainsim.planning.untried import Gap
 from chainsim.planning.variation import Point, Row
-from chainsim.results.measured import lower_is_worse
-from chainsim.results.money.summary.values import IMPACT_FIGURES
 from chainsim.results.story.settings import Settings
 from chainsim.text.names import shown_node
+from scenarios.metrics import METRICS
 
 BY_MONEY: Final = "value_failed_or_late"
 BY_WAIT: Final = "longest_wait"
 """The default figures of a stress test, with assets and without."""
+HELD_UP: Final = "value_held_up"
+DELAY: Final = "mean_delay"
+MONEY_TIE_BREAKERS: Final = (
+    BY_MONEY,
+    "value_failed",
+    HELD_UP,
+    "value_on_others",
+    "extra_liquidity",
+)
 TIE_BREAKERS: Final = ("time_down", "longest_wait")
 
 
@@ -29,7 +37,7 @@ class Place(NamedTuple):
 
 
 class Ranking:
-    """The runs in the order of a metric, or of one of the ``IMPACT_FIGURES``.
+    """The runs in the order of a figure.
 
     Amounts that no rate connects can't be compared, so each such asset has an order of its own.
     """
@@ -60,8 +68,9 @@ class Ranking:
         """Whether exports say how each row ran, even if all had to run in full."""
         self.fixed_faults: Final = fixed_faults
         """The number of faults that all runs have besides the varied ones."""
-        self.is_money: Final = figure in IMPACT_FIGURES
-        known = dict.fromkeys(it.asset for row in rows for it in row.money.impacts)
+        self.metric: Final = METRICS[figure]
+        self.is_money: Final = self.metric.per_asset
+        known = dict.fromkeys(asset for row in rows for asset in row.money.assets)
         harmed = [it for it in known if self.is_money and any(self.value(r, it) for r in rows)]
         self.assets: Final = harmed or (list(known)[:1] if self.is_money and known else [""])
         """The assets in which the figure is above zero in any run, or else the first; for a
@@ -76,26 +85,30 @@ class Ranking:
 
     def value(self, row: Row, asset: str) -> int | None:
         """A run's figure; None if it is unknown."""
-        if not self.is_money:
-            return row.metrics.get(self.figure)
-        return row.money.amount(asset, self.figure)
+        figure = row.figure(self.figure, asset)
+        return None if figure is None else figure.value
 
     def is_lower_bound(self, row: Row, asset: str) -> bool:
         """Whether a run's cost may be higher than its ``value``."""
-        if not self.is_money:
-            return self.figure in row.rising
-        return row.money.impact(asset).is_lower_bound(self.figure)
+        figure = row.figure(self.figure, asset)
+        return figure is not None and figure.at_least
 
     def _order(self, rows: Sequence[Row], asset: str) -> list[Row]:
-        sign = -1 if not self.is_money and lower_is_worse(self.figure) else 1
+        return sorted(rows, key=lambda row: list(self._badness(row, asset)), reverse=True)
 
-        def badness(row: Row) -> tuple[int, ...]:
-            value, impact = self.value(row, asset), row.money.impact(asset)
-            money = map(impact.figure, ("still_open", BY_MONEY, "value_failed", *IMPACT_FIGURES))
-            waits = (row.metrics.get(name, 0) for name in TIE_BREAKERS)
-            return value is not None, sign * (value or 0), *money, *waits
-
-        return sorted(rows, key=badness, reverse=True)
+    def _badness(self, row: Row, asset: str) -> Iterator[int]:
+        """Yield the ranking's figure and then the tie-breakers, so that higher is worse."""
+        value = self.value(row, asset)
+        yield value is not None
+        yield -(value or 0) if self.metric.lower_is_worse else value or 0
+        if self.figure == HELD_UP and value:
+            # The figure ignores duration. A confirmed run keeps its estimate here: its latencies
+            # differ slightly, which could put it behind each equal run that is only screened.
+            yield (row.estimate or row.money).amount(asset, DELAY) or 0
+        if self.is_money:
+            yield row.money.impact(asset).still_open
+            yield from (row.money.amount(asset, name) or 0 for name in MONEY_TIE_BREAKERS)
+        yield from (row.metrics.get(name, 0) for name in TIE_BREAKERS)
 
     def worst_seeds(self, asset: str) -> list[Row]:
         """The worst run of each combination of settings, in the order of one asset."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from chainsim.planning.money import AMOUNTS, Money
-from chainsim.planning.ranking import Ranking
+from chainsim.planning.money import Money
+from chainsim.planning.ranking import BY_MONEY, Ranking
 from chainsim.planning.stress_labels import cases
 from chainsim.planning.stress_tables import MAX_ASSETS, MORE, NAMES_WIDTH
 from chainsim.planning.untried import Gap
@@ -14,7 +14,8 @@ from chainsim.planning.variation import Row
 from chainsim.results.money.summary import wording
 from chainsim.results.outcome import Tone
 from chainsim.text.names import fit_names
-from chainsim.text.quantities import plural
+from chainsim.text.quantities import plural, seconds
+from scenarios.metrics import METRICS, MONEY_FIGURES
 
 MAX_DIFFERENCES: Final = 5
 """The number of runs whose differences from their screened result are listed."""
@@ -72,7 +73,7 @@ def _gaps(ranking: Ranking) -> Iterator[str]:
         faults = plural(ranking.fixed_faults, "other fault")
         yield f"The figures include the harm of the scenario's {faults}."
     bounded = sum(
-        any(it.is_lower_bound(ranking.figure) for it in row.money.impacts) for row in rows
+        any(ranking.is_lower_bound(row, asset) for asset in row.money.assets) for row in rows
     )
     if bounded and ranking.is_money:
         yield (
@@ -126,16 +127,29 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
 def _is_misranked(ranking: Ranking, row: Row) -> bool:
     """Whether a full run corrected the figure by which the rows are ranked."""
     estimate = row.estimate or row.money
-    return any(
-        estimate.amount(asset, ranking.figure) != ranking.value(row, asset)
-        for asset in ranking.assets
-    )
+    return any(_error(ranking.figure, asset, estimate, row.money) for asset in ranking.assets)
+
+
+def _error(name: str, asset: str, estimate: Money, full: Money) -> int:
+    """By how much the estimate of a figure was too high."""
+    exact = full.amount(asset, name) or 0
+    error = (estimate.amount(asset, name) or 0) - exact
+    # Screening only estimates latencies, so a delay is right if it is within 1 % or a second.
+    if METRICS[name].unit == "duration" and abs(error) <= max(exact // 100, 1_000_000):
+        return 0
+    return error
 
 
 def _errors(estimate: Money, full: Money) -> Iterator[str]:
     """Yield each difference itself, since the two amounts may be rounded alike."""
-    for asset, money in {it.asset: own for own in (estimate, full) for it in own.impacts}.items():
-        for name, heading in AMOUNTS.items():
-            if error := (estimate.amount(asset, name) or 0) - (full.amount(asset, name) or 0):
-                side = "high" if error > 0 else "low"
-                yield f"{money.spoken(abs(error), asset)} too {side} ({heading})"
+    for asset, money in {asset: own for own in (estimate, full) for asset in own.assets}.items():
+        for name in MONEY_FIGURES:
+            # The two parts of failed and late value stand for their sum.
+            if name != BY_MONEY and (error := _error(name, asset, estimate, full)):
+                metric = METRICS[name]
+                size = (
+                    money.spoken(abs(error), asset)
+                    if metric.unit == "money"
+                    else seconds(abs(error))
+                )
+                yield f"{size} too {'high' if error > 0 else 'low'} ({metric.heading})"

@@ -5,26 +5,24 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from chainsim.planning.money import AMOUNTS, HARM
-from chainsim.planning.ranking import BY_MONEY, Ranking
+from chainsim.planning.money import HARM
+from chainsim.planning.ranking import BY_MONEY, DELAY, HELD_UP, Ranking
 from chainsim.planning.stress_labels import Axes, cases, labels, other_settings
 from chainsim.planning.variation import Row
-from chainsim.results.measured import lower_is_worse
 from chainsim.results.story.settings import noun
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural
+from scenarios.metrics import METRICS
 
 SHOWN: Final = 10
 """The number of runs, and of targets, that are shown for each asset."""
 MAX_ASSETS: Final = 4
 NAMES_WIDTH: Final = 160
 MORE: Final = " and {} more"
-OPTIONAL: Final = ("time_down", "extra_liquidity", "value_on_others")
-FIGURES: Final = {
-    "value_failed_or_late": "failed and late value",
-    "value_on_others": "the value on others",
-    "extra_liquidity": "extra liquidity",
-}
+OPTIONAL: Final = (HELD_UP, DELAY, "time_down", "extra_liquidity")
+"""The figures that a narrow table may leave out, the most important first."""
+STILL_OPEN: Final = "still_open"
+"""The column that explains why failed and late value is only a lower bound. It is no figure."""
 
 Column = tuple[str, ...]
 """A heading and its cells."""
@@ -51,22 +49,36 @@ class StressTables:
         self._asset: Final = asset
         self._rows: Final = ranking.worst_seeds(asset)
         self._labels: Final = labels(ranking)
-        amounts = (row.money.amount(asset, it) or 0 for row in self._rows for it in AMOUNTS)
+        names = [
+            name for name in self._names() if name in METRICS and METRICS[name].unit == "money"
+        ]
+        amounts = (row.money.amount(asset, name) or 0 for row in self._rows for name in names)
         self._scale: Final = self._rows[0].money.scale(amounts, asset)
         self._unit: Final = f", in {self._scale.label}" if ranking.is_money else ""
 
-    def worst(self, *, without: str = "") -> Grid:
-        """The worst runs. Among several assets, only those that do harm in this one. The figure
-        ``without`` is left out, unless it ranks the runs."""
+    def worst(self) -> Grid:
+        """The worst runs. Among several assets, only those that do harm in this one."""
         ranking = self._ranking
         rows = [it for it in self._rows if not ranking.assets[1:] or self._value(it)][:SHOWN]
-        names = [*AMOUNTS] if ranking.is_money else [ranking.figure, "longest_wait"]
-        names = [name for name in names if name != without or name == ranking.figure]
-        figures = self._figures(rows, [*names, "time_down"])
+        figures = self._figures(rows, self._names())
         minor = [it for it in OPTIONAL if it != ranking.figure]
-        optional = [it for it in self._figures(rows, minor) if it in figures]
+        optional = [column for column in reversed(self._figures(rows, minor)) if column in figures]
         figures += self._methods(rows)
         return Grid(self._title(), rows, self._settings(rows), figures, optional=optional)
+
+    def _names(self) -> list[str]:
+        """The figures in the table of the worst runs, beginning with the one that ranks them."""
+        ranking = self._ranking
+        names = [*HARM] if ranking.figure == BY_MONEY else [ranking.figure]
+        if not ranking.is_money:
+            names.append("longest_wait")
+        elif any(row.money.impacts for row in self._rows):
+            names += [*HARM, STILL_OPEN, HELD_UP, "extra_liquidity"]
+        else:
+            names.append("value_unsettled")
+        if ranking.figure == HELD_UP or any(row.money.has_queue for row in self._rows):
+            names.append(DELAY)
+        return [*names, "time_down"]
 
     def targets(self) -> Grid | None:
         """The worst start for each target, if the runs differ in both and any does harm."""
@@ -79,7 +91,9 @@ class StressTables:
         groups = [axes.targets[it] for it in harmful[:SHOWN]]
         others = {
             "Further targets with harm": harmful[SHOWN:],
-            "Zero for every outage of": [it for it in axes.targets if it not in harmful],
+            f"{self._ranking.metric.label.capitalize()} is zero for": [
+                it for it in axes.targets if it not in harmful
+            ],
         }
         return self._worst_of_each(
             "The worst start for each target",
@@ -115,7 +129,7 @@ class StressTables:
         ranking = self._ranking
         if not ranking.is_complete or not all(map(self._is_exact, ranking.rows)):
             return
-        sign = -1 if not ranking.is_money and lower_is_worse(ranking.figure) else 1
+        sign = -1 if ranking.metric.lower_is_worse else 1
 
         def answer(value: Callable[[Row], int | None]) -> str:
             worst = {name: max(sign * (value(it) or 0) for it in groups[name]) for name in groups}
@@ -129,10 +143,11 @@ class StressTables:
 
         if harmless := [name for name in groups if not any(map(self._may_harm, groups[name]))]:
             setting = " or ".join(harmless) if len(harmless) < len(groups) else "each setting"
-            yield f"With {setting}, {FIGURES[ranking.figure]} is zero in every outage tested."
+            yield f"With {setting}, {ranking.metric.label} is zero in every outage tested."
             return
         overall = answer(self._value)
-        yield f"By {FIGURES.get(ranking.figure, ranking.figure)}, the worst case is {overall}."
+        label = ranking.metric.label if ranking.is_money else ranking.figure
+        yield f"By {label}, the worst case is {overall}."
         if (
             ranking.figure == BY_MONEY
             and any(map(failed, self._rows))
@@ -145,9 +160,9 @@ class StressTables:
     ) -> Grid:
         ranking, rows = self._ranking, [runs[0] for runs in groups]
         shown = [*HARM] if ranking.figure == BY_MONEY else [ranking.figure]
-        figures = self._figures(rows, [*shown, *["still_open"] * ranking.is_money])
-        # The harm of a fixed fault would make every run look harmful.
-        if ranking.is_money and not ranking.fixed_faults:
+        figures = self._figures(rows, [*shown, *[STILL_OPEN] * ranking.is_money])
+        # The harm of a fixed fault, or of the market itself, would make every run look harmful.
+        if ranking.is_money and ranking.metric.needs_baseline and not ranking.fixed_faults:
             figures.append(("harmful runs", *map(self._harmful, groups)))
         return Grid(title + self._unit, rows, names, [*figures, *self._methods(rows)], notes)
 
@@ -159,11 +174,13 @@ class StressTables:
         ranking = self._ranking
         runs, figure = plural(len(ranking.rows), "run"), ranking.figure
         if not ranking.is_money:
-            return f"The {'lowest' if lower_is_worse(figure) else 'highest'} {figure} of {runs}"
+            return (
+                f"The {'lowest' if ranking.metric.lower_is_worse else 'highest'} {figure} of {runs}"
+            )
         if any(map(self._may_harm, ranking.rows)):
-            return f"The worst of {runs} by {FIGURES[figure]}{self._unit}"
+            return f"The worst of {runs} by {ranking.metric.label}{self._unit}"
         where = f"all {runs}" if ranking.rows[1:] else "the only run"
-        zero = f"{FIGURES[figure].capitalize()} is zero in {where}"
+        zero = f"{ranking.metric.label.capitalize()} is zero in {where}"
         return f"{zero}; the worst by the other figures{self._unit}"
 
     def _settings(self, rows: Sequence[Row]) -> list[Column]:
@@ -174,24 +191,35 @@ class StressTables:
         return list(zip(heads, *(self._labels[it.point] for it in rows), strict=True))
 
     def _figures(self, rows: Sequence[Row], names: Sequence[str]) -> list[Column]:
-        heads = {"time_down": "network down", "longest_wait": "longest wait", **AMOUNTS}
-        is_open = any(row.money.impact(self._asset).still_open for row in rows)
-        return [
-            (heads.get(name, name), *(self._cell(row, name) for row in rows))
-            for name in dict.fromkeys(names)
-            if is_open or name != "still_open"
-        ]
+        columns: list[Column] = []
+        for name in dict.fromkeys(names):
+            if name == STILL_OPEN:
+                amounts = [row.money.impact(self._asset).still_open for row in rows]
+                if any(amounts):
+                    columns.append(("still open", *map(self._number, amounts)))
+                continue
+            columns.append(
+                (METRICS[name].heading or name, *(self._cell(row, name) for row in rows))
+            )
+            if name == HELD_UP:
+                # The amount alone would make a hold-up of a minute look like one of a day.
+                lengths = (row.money.settled_within(self._asset) for row in rows)
+                columns.append(("settled within", *lengths))
+        return columns
 
     def _cell(self, row: Row, name: str) -> str:
-        if name not in AMOUNTS:
-            figure = row.figure(name)
-            return figure.shown(">=") if figure else "-"
-        if (minor := row.money.amount(self._asset, name)) is None:
+        figure = row.figure(name, self._asset)
+        if figure is None:
             return "-"
-        number = self._scale.number(minor) if minor else "0"
-        if name != "still_open" and row.money.impact(self._asset).is_lower_bound(name):
+        if figure.metric.unit != "money":
+            return figure.shown(">=")
+        number = self._number(figure.value)
+        if figure.at_least:
             return f">={number}" if number[0].isdecimal() else ">0"
         return number
+
+    def _number(self, minor: int) -> str:
+        return self._scale.number(minor) if minor else "0"
 
     def _methods(self, rows: Sequence[Row]) -> Iterator[Column]:
         if self._ranking.is_screened:

@@ -29,7 +29,7 @@ from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.summary import FaultLine
 from chainsim.runs.build import build
 from chainsim.stopping import abandonable, checkpoint
-from scenarios.metrics import METRICS, comparable, shown
+from scenarios.metrics import METRICS, MONEY_FIGURES, comparable, shown
 from scenarios.schema import Scenario
 
 Point = tuple[str, ...]
@@ -98,8 +98,11 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
         """Whether only the market ran, so that the row knows nothing of consensus and latencies."""
         return self.verdict == "screened"
 
-    def figure(self, name: str) -> Measured | None:
-        """The figure with this name; None if it is unknown."""
+    def figure(self, name: str, asset: str = "") -> Measured | None:
+        """The figure with this name; None if it is unknown. A figure of money is that in ``asset``,
+        by default the home currency."""
+        if name in MONEY_FIGURES:
+            return self.money.figure(name, asset)
         if name not in self.metrics:
             return None
         return Measured(name, self.metrics[name], name in self.rising, self.at_most.get(name))
@@ -150,6 +153,8 @@ def parse_limit(text: str) -> Limit:
     name, sign, value = found.groups()
     if name not in METRICS:
         raise ValueError(f'unknown metric "{name}"; docs/reference/figures.md lists all')
+    if METRICS[name].unit == "money":
+        raise ValueError(f"{name} is an amount, which grows with the load; try mean_delay")
     bound = comparable(name, int(value) if value.isdecimal() else value)
     if bound is None:
         raise ValueError(f'{name}: expected {METRICS[name].value}, got "{value}"')

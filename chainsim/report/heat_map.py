@@ -22,7 +22,7 @@ from chainsim.planning.stress_labels import DATED, Axes
 from chainsim.planning.stress_tables import MAX_ASSETS
 from chainsim.planning.variation import Row
 from chainsim.report.figure_files import literal, write
-from chainsim.results.measured import FORMATS, lower_is_worse
+from chainsim.results.measured import FORMATS
 from chainsim.text.quantities import plural
 from scenarios.metrics import METRICS
 
@@ -33,14 +33,6 @@ MAX_TICKS: Final = 15
 WIDTH_INCHES: Final = 10
 WIDE_RANGE: Final = 100
 """Colours are logarithmic if the largest value is more than this multiple of the smallest."""
-TITLES: Final = {
-    "value_failed": "Value that failed because of the fault",
-    "value_late": "Value that settled late because of the fault",
-    "value_failed_or_late": "Value that failed or was late because of the fault",
-    "value_on_others": "Value that others failed to settle on time because of the fault",
-    "extra_liquidity": "Extra liquidity that the fault made necessary",
-    "longest_wait": "The longest that a user waited",
-}
 
 
 def draw(ranking: Ranking, target: Path) -> None:
@@ -74,7 +66,7 @@ class HeatMap:
         self._asset: Final = asset
         self._name: Final = name
         self._axes: Final = Axes(ranking, asset)
-        self._is_inverse: Final = not ranking.is_money and lower_is_worse(name)
+        self._is_inverse: Final = METRICS[name].lower_is_worse
         targets = list(self._axes.targets.items())
         if ranking.is_money and targets[FEW_TARGETS:]:
             targets.sort(key=lambda it: -max(self._value(row) or 0 for row in it[1].values()))
@@ -82,7 +74,7 @@ class HeatMap:
                 it for it in targets if not all(map(self._is_zero, it[1].values()))
             ] or targets
         self.targets: Final = dict(targets[:MAX_TARGETS])
-        self.title: Final = TITLES.get(name, name) + f", in {asset}" * bool(ranking.assets[1:])
+        self.title: Final = _title(name) + f", in {asset}" * bool(ranking.assets[1:])
 
     def draw(self, panel: Any) -> None:
         starts = self._axes.starts
@@ -108,9 +100,8 @@ class HeatMap:
         panel.spines[:].set_visible(False)
 
     def _value(self, row: Row) -> int | None:
-        if self._ranking.is_money:
-            return row.money.amount(self._asset, self._name)
-        return self._ranking.value(row, self._asset)
+        figure = row.figure(self._name, self._asset)
+        return None if figure is None else figure.value
 
     def _is_zero(self, row: Row) -> bool:
         return self._value(row) == 0 and not self._ranking.is_lower_bound(row, self._asset)
@@ -146,7 +137,7 @@ class HeatMap:
         return colours.reversed() if self._is_inverse else colours
 
     def _text(self, value: int) -> str:
-        if not self._ranking.is_money:
+        if METRICS[self._name].unit != "money":
             return FORMATS[METRICS[self._name].unit](value)
         money = self._ranking.orders[self._asset][0].money
         return money.spoken(value, self._asset) if value else "0"
@@ -165,6 +156,12 @@ class HeatMap:
                 panel.add_patch(Rectangle((x, y), 1, 1, fill=False, linewidth=1.8, clip_on=False))
         screening = "framed: full run; unframed: screened estimate"
         return ["+: at least"] * bool(bounds) + [screening] * ranking.is_screened
+
+
+def _title(name: str) -> str:
+    metric = METRICS[name]
+    title = metric.label.capitalize() or name
+    return f"{title} because of the fault" if metric.per_asset and metric.needs_baseline else title
 
 
 def _label_starts(panel: Any, starts: Sequence[str]) -> None:

@@ -61,7 +61,7 @@ def stress_page(
         failures=list(_largest_failures(ranking)),
         alternatives=[grid for it in tables.values() if (grid := it.alternatives())],
         maps=[(it.title, b64encode(svg(figure_of([it])).encode()).decode()) for it in maps],
-        worst={name: it.worst(without="value_on_others") for name, it in tables.items()},
+        worst={name: it.worst() for name, it in tables.items()},
         targets=[grid for it in tables.values() if (grid := it.targets())],
         recoveries=_recoveries(ranking),
         has_own_systems=any(".desk" in setting for point in scenarios for setting in point),

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
-from typing import Final
 
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.stress_labels import Axes, cases, labels, other_settings
@@ -18,17 +17,10 @@ from chainsim.text.quantities import long_duration, plural
 from scenarios.schema import Scenario, seats
 from scenarios.workload.auction import Auction
 
-QUESTIONS: Final = {
-    "value_failed_or_late": "Which outage makes the most value fail or settle late?",
-    "value_on_others": "Which outage does the most harm to the settlements of others?",
-    "extra_liquidity": "Which outage needs the most extra liquidity?",
-    "longest_wait": "Which outage makes a user wait longest?",
-}
-
 
 def question(ranking: Ranking) -> str:
     """The question that the ranking answers."""
-    return QUESTIONS.get(ranking.figure, f"Which outage is the worst by {ranking.figure}?")
+    return f"Which outage is the worst by {ranking.metric.label or ranking.figure}?"
 
 
 def trial(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:

@@ -1,4 +1,4 @@
-"""The formula of each figure that ``scenarios.metrics`` declares.
+"""The formula of each figure that ``scenarios.metrics`` declares; see also ``money.figures``.
 
 A formula is a pure function of a run's ``Tables``. It returns None if the figure is unknown, and
 ``AtLeast`` if a wait was not over at the end. Arithmetic is exact, and only its result is rounded.
@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 
 from chainsim.checks.money.dvp import HALF, STRANDED
 from chainsim.results.measured import Measured
+from chainsim.results.money.figures import MONEY_FORMULAS, money_figure
 from chainsim.results.money.summary.subjects import late_coupon_days
 from chainsim.results.request_log import RequestRow
 from chainsim.results.service.periods import OUTAGE_STATES, Service, State
@@ -41,6 +42,8 @@ Formula = Callable[[Tables], Value]
 
 def measure(name: str, tables: Tables) -> Measured | None:
     """One figure of a run, rounded half up to a whole number; None if it is unknown."""
+    if name in MONEY_FORMULAS:
+        return money_figure(name, tables.settlements.valued)
     value = FORMULAS[name](tables)
     if isinstance(value, AtLeast):
         return Measured(name, value.value, True, value.at_most)
@@ -49,7 +52,9 @@ def measure(name: str, tables: Tables) -> Measured | None:
 
 def measure_all(tables: Tables) -> dict[str, Measured]:
     """The known figures of a run, by name."""
-    return {name: found for name in FORMULAS if (found := measure(name, tables))}
+    return {
+        name: figure for name in (*FORMULAS, *MONEY_FORMULAS) if (figure := measure(name, tables))
+    }
 
 
 def percentile(ordered: Sequence[int], percent: int) -> int:

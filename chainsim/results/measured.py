@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 from chainsim.text.quantities import per_second, ppm_percent, seconds
+from nodes.ledger.currencies import Units
 from scenarios.metrics import METRICS, Metric, Unit
 
 OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
@@ -23,21 +24,11 @@ FORMATS: Final[dict[Unit, Callable[[int], str]]] = {
     "rate": per_second,
     "share": ppm_percent,
 }
-MORE_IS_BETTER: Final = (
-    *("transactions_offered", "transactions_submitted", "transactions_final", "dvp_settled"),
-    *("height", "receipts_proven", "balances_proven", "proven_height"),
-)
-"""The counts of work done. Rates and shares are better when higher too, except those of waits."""
-
-
-def lower_is_worse(name: str) -> bool:
-    """Whether a lower value of a figure is worse, as for throughput."""
-    is_ratio = name in METRICS and METRICS[name].unit in ("rate", "share")
-    return (is_ratio and "finality" not in name) or name in MORE_IS_BETTER
+"""The format of each unit but money, which needs its asset."""
 
 
 class Measured(NamedTuple):
-    """A figure's value in its metric's unit: microseconds, per hour, or millionths."""
+    """A figure's value in its metric's unit: microseconds, per hour, millionths or minor units."""
 
     name: str
     value: int
@@ -45,6 +36,9 @@ class Measured(NamedTuple):
     """Whether the value is only a lower bound, because a wait was not over at the end."""
     at_most: int | None = None
     """An upper bound, if the value is a lower bound and the waits ended while the run settled."""
+    asset: str = ""
+    """For a figure of money: the asset that it covers."""
+    units: Units = Units()
 
     @property
     def metric(self) -> Metric:
@@ -55,7 +49,13 @@ class Measured(NamedTuple):
 
     def shown(self, bound_prefix: str) -> str:
         """The value with its unit, after ``bound_prefix`` if it is only a lower bound."""
-        return (bound_prefix if self.at_least else "") + FORMATS[self.metric.unit](self.value)
+        return (bound_prefix if self.at_least else "") + self.format(self.value)
+
+    def format(self, value: int) -> str:
+        """Format any value in this figure's unit."""
+        if self.metric.unit == "money":
+            return self.units.text(value, self.asset)
+        return FORMATS[self.metric.unit](value)
 
     def meets(self, sign: str, bound: int) -> bool:
         """Whether the figure certainly meets a bound, however long open requests still wait."""
@@ -76,10 +76,12 @@ class Measured(NamedTuple):
 
 
 def worth_showing(figures: Mapping[str, Measured]) -> list[Measured]:
-    """Drops the figures that are unremarkable zeros, or that only repeat another figure."""
-    return [
-        it
-        for it in figures.values()
-        if (it.value or it.metric.shows_zero)
-        and not (it.metric.repeats in figures and str(it) == str(figures[it.metric.repeats]))
-    ]
+    """Drops the figures that are unremarkable zeros, or that only repeat another figure. Money is
+    left to the sections on settlements, which cover every asset."""
+    shown = []
+    for figure in figures.values():
+        metric = figure.metric
+        is_repeat = metric.repeats in figures and str(figure) == str(figures[metric.repeats])
+        if (figure.value or metric.shows_zero) and not is_repeat and not metric.per_asset:
+            shown.append(figure)
+    return shown

@@ -216,6 +216,7 @@ class Measurement:
             settlements=tables.settlements.rows,
             value_date=tables.value_date,
             parties=self._parties,
+            money=tables.settlements.valued,
             interrupted=ended == "interrupted",
         )
         rows = evaluate(scenario, facts)

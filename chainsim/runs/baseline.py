@@ -7,10 +7,9 @@ from typing import Final, Literal
 
 from msgspec.structs import replace
 
-from chainsim.results.money.summary.values import IMPACT_FIGURES
 from chainsim.results.run_result import RunResult
 from scenarios.expect_spec import Expect
-from scenarios.metrics import COMPARISON
+from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
 
 BESIDE: Final = "expect.beside=undisturbed"
@@ -28,7 +27,7 @@ def undisturbed(scenario: Scenario) -> Scenario:
 
 def is_comparison(figure: str) -> bool:
     """Whether a figure needs the run without faults."""
-    return figure.startswith(COMPARISON) or figure in IMPACT_FIGURES
+    return figure in METRICS and METRICS[figure].needs_baseline
 
 
 def for_expectations(scenario: Scenario) -> BaselineUse:

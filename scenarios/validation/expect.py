@@ -8,6 +8,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import SYSTEM_TYPES
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import ScenarioError, did_you_mean, quoted, unknown
+from scenarios.exchange_rates import stated_rates
 from scenarios.expect_spec import (
     MILESTONES,
     SOMETIMES,
@@ -17,11 +18,11 @@ from scenarios.expect_spec import (
     ExpectReceipts,
 )
 from scenarios.faults import FAULTS
-from scenarios.metrics import COMPARISON, METRICS, comparable
+from scenarios.metrics import METRICS, comparable
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Scenario, declared, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
-from scenarios.units import parse_amount
+from scenarios.units import UnitError, parse_amount
 from scenarios.workload.bodies import CODES
 from scenarios.workload.script import Script, Step
 
@@ -33,7 +34,7 @@ def expect_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[Sce
     yield from _receipts(scenario.expect)
     if genesis is not None:
         yield from _balances(scenario, genesis)
-    yield from _metrics(scenario.expect)
+    yield from _metrics(scenario, genesis)
 
 
 def _names(scenario: Scenario) -> Iterator[ScenarioError]:
@@ -93,18 +94,49 @@ def _receipts(expect: Expect) -> Iterator[ScenarioError]:
             yield ScenarioError(path, "expected one of the fields `count`, `min` and `max`")
 
 
-def _metrics(expect: Expect) -> Iterator[ScenarioError]:
+def _metrics(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:
+    expect = scenario.expect
     for path, metric in entries("expect.metric", expect.metric, ExpectMetric):
         if not whole(metric):
             continue
         if metric.name not in METRICS:
             yield from unknown(f"{path}.name", "metric", metric.name, METRICS)
-        elif metric.name.startswith(COMPARISON) and expect.beside is None:
+        elif METRICS[metric.name].needs_baseline and expect.beside is None:
             message = 'this metric needs a baseline run; set expect.beside = "undisturbed"'
             yield ScenarioError(f"{path}.name", message)
+        elif METRICS[metric.name].unit == "money":
+            if genesis is not None:
+                yield from _amount(f"{path}.value", metric.value, scenario, genesis)
         elif comparable(metric.name, metric.value) is None:
             message = f"expected {METRICS[metric.name].value}, got {quoted(metric.value)}"
             yield ScenarioError(f"{path}.value", message)
+
+
+def _amount(
+    path: str, bound: int | str, scenario: Scenario, genesis: Genesis
+) -> Iterator[ScenarioError]:
+    """Report a bound on money that is no amount, or whose currency has no figures of its own.
+    The latter could never fail."""
+    home = genesis.currency
+    try:
+        currency = parse_amount(bound, dict(genesis.decimals)).asset
+    except UnitError as error:
+        yield ScenarioError(path, f"{error}, got {quoted(bound)}")
+        return
+    if currency == home:
+        return
+    if currency not in genesis.currencies:
+        yield from unknown(path, "currency", currency, genesis.currencies)
+    elif _is_converted(currency, scenario, genesis):
+        message = f"{currency} is converted to {home} at the stated rate; give the bound in {home}"
+        yield ScenarioError(path, message)
+
+
+def _is_converted(currency: str, scenario: Scenario, genesis: Genesis) -> bool:
+    try:
+        return whole(scenario.workload) and currency in stated_rates(scenario.workload, genesis)
+    except UnitError:  # the workload reports its wrong rate
+        return False
 
 
 def _balances(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:

@@ -153,6 +153,14 @@ BOUNDS: Final = {
     "obligations_late": ("== 0", "outage"),
     "obligations_delayed": ("== 0", "leader crash"),
     "obligation_delay_max": ("< 1s", "outage"),
+    "value_held_up": ("== 0.00 EUR", "leader crash"),
+    "mean_delay": ("< 1s", "outage"),
+    "value_unsettled": ("== 0.00 EUR", "overdraft"),
+    "value_failed_or_late": ("== 0.00 EUR", "outage"),
+    "value_failed": ("== 0.00 EUR", "buyer is away"),
+    "value_late": ("< 10.00 EUR", "late transfer"),
+    "value_on_others": ("== 0.00 EUR", "outage"),
+    "extra_liquidity": ("== 0.00 EUR", "seller pays before any income"),
     "dvp_settled": ("== 1", "buyer is away"),
     "reverted_blocks": ("== 0", "fork"),
     "half_settled_dvps": ("== 0", "broken ledger"),
@@ -225,6 +233,7 @@ MISHAPS: Final = {
     "leader crash": (down("v0", "839m"),),
     "payer stays down": (down("alder", "9h"),),
     "buyer is away": (down("birch", "9h", "13h"),),
+    "seller pays before any income": (down("birch", "9h", "13h"), "workload[2].steps[2].at=810m"),
     "auditor stays down": (down("auditor", "0s"),),
     "overdraft": ('workload[2].steps[2].body.amount="9000.00 EUR"',),
     "slow links": ('faults=[{kind="link", from=["v0", "v1", "v2"], latency="400ms", at="0s"}]',),
@@ -248,7 +257,7 @@ MISHAPS: Final = {
 
 
 def bound(name: str) -> str:
-    op, value = BOUNDS[name][0].split()
+    op, value = BOUNDS[name][0].split(maxsplit=1)
     written = value if value.isdigit() else f'"{value}"'
     return f'{{ name = "{name}", op = "{op}", value = {written} }}'
 

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import msgspec
 
-from chainsim.results.measured import lower_is_worse
-from chainsim.results.money.summary.values import IMPACT_FIGURES
-from chainsim.results.money.summary.wording import impact_figure
+from chainsim.results.money.figures import money_figure
 from chainsim.results.run_result import RunResult
+from scenarios.metrics import METRICS, MONEY_FIGURES
 
 
 class Effect(msgspec.Struct, frozen=True, kw_only=True):
@@ -39,12 +38,12 @@ class Goal(msgspec.Struct, frozen=True):
     @property
     def lowest(self) -> bool:
         """Whether a lower value of the metric is worse, as for throughput."""
-        return lower_is_worse(self.metric)
+        return METRICS[self.metric.partition(":")[0]].lower_is_worse
 
     @property
     def is_money(self) -> bool:
-        """Whether the metric is one of the ``IMPACT_FIGURES``."""
-        return self.metric.partition(":")[0] in IMPACT_FIGURES
+        """Whether the metric is a figure of money."""
+        return self.metric.partition(":")[0] in MONEY_FIGURES
 
     def badness(self, effect: Effect) -> int | None:
         """Score a run by its metric, so that higher is worse; None if the metric is unknown."""
@@ -63,16 +62,13 @@ def effect_of(result: RunResult, metric: str) -> Effect:
         leader=measures.history.leader_before(result.virtual_time_us // 2),
     )
     name, _, asset = metric.partition(":")
-    if name in IMPACT_FIGURES and (money := result.money).impacts:
-        impact = money.impact(asset) if asset else money.impacts[0]
-        return msgspec.structs.replace(
-            signs,
-            value=impact.figure(name),
-            at_least=impact.is_lower_bound(name),
-            text=impact_figure(money, impact, name),
-        )
-    if (it := measures.figures.get(metric)) is None:
+    figure = money_figure(name, result.money, asset) if asset else measures.figures.get(name)
+    if figure is None:
         return signs
     return msgspec.structs.replace(
-        signs, value=it.value, at_least=it.at_least, at_most=it.at_most, text=str(it)
+        signs,
+        value=figure.value,
+        at_least=figure.at_least,
+        at_most=figure.at_most,
+        text=str(figure),
     )

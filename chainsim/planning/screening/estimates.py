@@ -11,7 +11,7 @@ from typing import Final, Literal, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.planning.money import Money
+from chainsim.planning.money import Money, has_queue
 from chainsim.planning.screening.market import Market
 from chainsim.planning.screening.schedule import Pace, Schedule
 from chainsim.results.money.baseline import Join
@@ -97,6 +97,7 @@ class Undisturbed:
             decimals=totals.details.decimals,
             impacts=impacts(table, requests, scenario, self._valuation),
             total_harm=total_harm(table, self._valuation),
+            has_queue=has_queue(requests),
             baseline_harm=self._harm,
             hold_ups=hold_ups(table, self._days, self._valuation),
         )

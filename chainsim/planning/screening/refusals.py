@@ -8,7 +8,6 @@ from typing import Final
 from chainsim.exit_codes import Refused
 from chainsim.planning.screening.probe import Health
 from chainsim.planning.screening.schedule import Pace
-from chainsim.results.money.summary.values import IMPACT_FIGURES
 from chainsim.results.window import has_real_days
 from chainsim.runs.build import Simulation
 from chainsim.text.moments import clock_of
@@ -17,6 +16,7 @@ from scenarios.faults import Fault
 from scenarios.faults.network import Isolate, Partition
 from scenarios.faults.process import Crash, Pause
 from scenarios.genesis import has_assets
+from scenarios.metrics import MONEY_FIGURES
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US
 
@@ -34,8 +34,10 @@ def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> Non
     for scenario in scenarios:
         if obstacle := obstacle_in(scenario):
             raise _refusal(obstacle)
-    if figure not in IMPACT_FIGURES:
-        raise _refusal(f"it measures only {', '.join(IMPACT_FIGURES)}, and not {figure}")
+    if figure not in MONEY_FIGURES:
+        raise _refusal(
+            f"it measures only figures of money, such as value_held_up, and not {figure}"
+        )
 
 
 def light_pace(setup: Simulation, health: Health | None) -> Pace:

@@ -2,23 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final
 
-from chainsim.results.expectations.coverage import of_figure
+from chainsim.results.expectations.coverage import of_asset, of_figure
 from chainsim.results.expectations.facts import Facts, line
 from chainsim.results.measured import FORMATS, Measured
+from chainsim.results.money.figures import money_figure
 from chainsim.results.summary import ExpectationLine, Shown
 from scenarios.expect_spec import ExpectMetric
+from scenarios.genesis import decimals_of
 from scenarios.metrics import METRICS, NUMBER, Unit, comparable, shown
 from scenarios.schema import Scenario
-from scenarios.units import show_duration
+from scenarios.units import parse_amount, show_duration
 
 _MISSES: Final[dict[Unit, tuple[str, str]]] = {
     "count": ("few", "many"),
     "duration": ("short", "long"),
     "rate": ("low", "high"),
     "share": ("low", "high"),
+    "money": ("little", "much"),
 }
 """The words for a value below its bound, and for one above it."""
 
@@ -45,7 +48,7 @@ def finality_p99(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Bounds the 99th percentile of finality, with the waits that are still open."""
     if (bound := scenario.expect.finality_p99) is not None:
         ok, got, words = _compared(
-            facts, "finality_p99", "<=", bound, missing="nothing became final"
+            facts.figures.get("finality_p99"), "<=", bound, missing="nothing became final"
         )
         covered = of_figure("finality_p99", scenario, facts)
         wanted = f"at most {show_duration(bound)}"
@@ -55,12 +58,27 @@ def finality_p99(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """A line for each ``[[expect.metric]]``."""
     for metric in scenario.expect.metric:
-        bound = comparable(metric.name, metric.value)
-        assert bound is not None, "the loader has validated the bound"
-        ok, got, words = _compared(facts, metric.name, metric.op, bound)
+        figure, bound = _figure_and_bound(metric, scenario, facts)
+        ok, got, words = _compared(figure, metric.op, bound)
         readable = Shown(metric_wanted(metric), words)
-        wanted, covered = f"{metric.op} {metric.value}", of_figure(metric.name, scenario, facts)
-        yield line(f"metric {metric.name}", ok, wanted, got, covered, readable)
+        if figure and figure.asset:
+            covered = of_asset(figure.asset, facts)
+        else:
+            covered = of_figure(metric.name, scenario, facts)
+        yield line(
+            f"metric {metric.name}", ok, f"{metric.op} {metric.value}", got, covered, readable
+        )
+
+
+def _figure_and_bound(
+    metric: ExpectMetric, scenario: Scenario, facts: Facts
+) -> tuple[Measured | None, int]:
+    if METRICS[metric.name].unit == "money":
+        amount = parse_amount(metric.value, decimals_of(scenario))
+        return money_figure(metric.name, facts.money, amount.asset), amount.minor
+    bound = comparable(metric.name, metric.value)
+    assert bound is not None, "the loader has validated the bound"
+    return facts.figures.get(metric.name), bound
 
 
 def metric_wanted(metric: ExpectMetric) -> str:
@@ -69,15 +87,14 @@ def metric_wanted(metric: ExpectMetric) -> str:
 
 
 def _compared(
-    facts: Facts, name: str, sign: str, bound: int, missing: str = "nothing measured"
+    figure: Measured | None, sign: str, bound: int, missing: str = "nothing measured"
 ) -> tuple[bool, str, str]:
     """Whether a metric certainly satisfies a bound, and its value for programs and for people."""
-    figure = facts.figures.get(name)
     if figure is None:
         return False, missing, missing
-    got = _measured(name, figure.value, bound)
+    got = _measured(figure, figure.value, bound)
     if figure.at_most is not None and figure.meets(sign, bound):
-        got += f" to {_measured(name, figure.at_most, bound)}"
+        got += f" to {_measured(figure, figure.at_most, bound)}"
     elif figure.at_least:
         got = f"at least {got}"
     return figure.meets(sign, bound), got, _readable(figure, sign, bound)
@@ -86,7 +103,7 @@ def _compared(
 def _readable(figure: Measured, sign: str, bound: int) -> str:
     """A rounded figure, with the margin by which it misses a bound if that is known."""
     unit, excess = figure.metric.unit, figure.value - bound
-    rounded = FORMATS[unit]
+    rounded: Callable[[int], str] = figure.format
     if figure.metric.value == NUMBER:  # like its bound, a share is then in millionths
         rounded = FORMATS["count"]
     prefix, value = "at least " * figure.at_least, rounded(figure.value)
@@ -99,11 +116,11 @@ def _readable(figure: Measured, sign: str, bound: int) -> str:
     )
 
 
-def _measured(name: str, value: int, bound: int) -> str:
+def _measured(figure: Measured, value: int, bound: int) -> str:
     """Format a metric's value, unrounded if rounding would make it look equal to ``bound``."""
-    rounded = FORMATS[METRICS[name].unit]
-    if METRICS[name].value == NUMBER:
+    rounded = figure.format
+    if figure.metric.value == NUMBER:
         return str(value)
     if value != bound and rounded(value) == rounded(bound):
-        return shown(name, value)
+        return shown(figure.name, value)
     return rounded(value)

@@ -8,7 +8,10 @@ from functools import partial
 from typing import Final
 
 from chainsim.results.expectations.facts import Facts
+from chainsim.results.money.figures import valued_assets
+from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import BREACHES, FAILURES
+from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration, plural
 from scenarios.schema import Scenario, light_observers
 
@@ -20,6 +23,15 @@ _NEVER_DUE: Final = ("void", "unplanned")
 def of_figure(name: str, scenario: Scenario, facts: Facts) -> str:
     """What the figure ``name`` covered in this run."""
     return _COVERAGE.get(name, _whole_run)(scenario, facts)
+
+
+def of_asset(asset: str, facts: Facts) -> str:
+    """What a figure of money covered, and the assets that it leaves out for lack of a rate."""
+    harm = facts.money.harm(asset)
+    covered = f"{wording.rounded(facts.money, harm.value_due if harm else 0, asset)} that was due"
+    if others := [other for other in valued_assets(facts.money) if other != asset]:
+        covered += f", but not the settlements in {listed(first_few(others))}"
+    return covered
 
 
 def of_obligations(_scenario: Scenario, facts: Facts) -> str:

@@ -11,6 +11,7 @@ from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.measured import Measured
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import Obligations, ValueDate
+from chainsim.results.money.summary.values import Settlements
 from chainsim.results.outcome import SAFETY_KINDS
 from chainsim.results.requests import Requests
 from chainsim.results.summary import ExpectationLine, Shown
@@ -44,6 +45,8 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True):
     parties: Collection[str] = ()
     """The parties that the ledger has at the end."""
     interrupted: bool = False
+    money: Settlements = Settlements()
+    """The figures of money in every asset; ``figures`` has those in the home currency."""
 
     def results(self) -> Iterator[Receipt]:
         """The receipts, with only one for a request that was decided more than once."""

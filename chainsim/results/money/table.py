@@ -25,7 +25,7 @@ from chainsim.results.money.rows.requested import Requested
 from chainsim.results.money.rows.sales import Sales
 from chainsim.results.money.summary.obligations import Obligations
 from chainsim.results.money.summary.subjects import summarise
-from chainsim.results.money.summary.values import HoldUp, Impact, TotalHarm
+from chainsim.results.money.summary.values import HoldUp, Impact, Settlements, TotalHarm
 from chainsim.results.requests import Requests
 from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
@@ -86,6 +86,17 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def owed(self) -> Obligations:
         """The summary of the obligations."""
         return summarise(self.obligations, self.clock.day_us, self.decimals)
+
+    @property
+    def valued(self) -> Settlements:
+        """The part of the table's summary that has the figures of money."""
+        return Settlements(
+            units=dict(self.units),
+            details=Obligations(decimals=dict(self.decimals)),
+            impacts=self.impacts,
+            total_harm=self.total_harm,
+            hold_ups=self.hold_ups,
+        )
 
     def moved(self) -> dict[tuple[str, str], int]:
         """The net amounts that the settled rows moved, by (account, asset)."""

@@ -8,32 +8,20 @@ from typing import Final
 
 from chainsim.results.money.movement import Movement
 from chainsim.text.amounts import tokens_of
-from nodes.ledger.currencies import USD
 from nodes.ledger.genesis import Genesis
-from scenarios.genesis_spec import rates_per_usd
+from scenarios.exchange_rates import stated_rates
 from scenarios.schema import Scenario
-from scenarios.units import places_of, ten_thousandths
-from scenarios.workload.days import Days
-
-PAR_E4: Final = 10_000
+from scenarios.units import places_of
 
 
 class Valuation:
-    """One set of rates for a whole run, so that no fault can change what an amount is worth.
-
-    They are the first rates of the ``days`` workload or, for other currencies, the last in genesis.
-    """
+    """One set of rates for a whole run, so that no fault can change what an amount is worth."""
 
     def __init__(self, scenario: Scenario, genesis: Genesis) -> None:
         self.home: Final = genesis.currency
         self._currencies: Final = genesis.currencies
         self._decimals: Final = tokens_of(genesis)
-        fixings = sorted(genesis.fx_fixes, key=lambda fixing: fixing.date)
-        rates = {fixing.currency or self.home: fixing.rate_e4 for fixing in fixings}
-        for days in (load for load in scenario.workload if isinstance(load, Days)):
-            stated = rates_per_usd(days.pkr_per_usd, days.per_usd)
-            rates |= {code: ten_thousandths(rate) for code, rate in stated}
-        self.per_usd_e4: Final = rates | {USD: PAR_E4} if self.home in (*rates, USD) else {}
+        self.per_usd_e4: Final = stated_rates(scenario.workload, genesis)
         """The units of each convertible currency for a US dollar, in 10^-4."""
 
     def unit_of(self, asset: str) -> str:

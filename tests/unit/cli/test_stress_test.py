@@ -160,7 +160,7 @@ def test_money_that_is_held_up_at_the_end_is_never_called_zero(chainsim, tmp_pat
     short = ("--set", "duration=2027-03-11T15:50:00")
     shown = chainsim(*RUN, *short, *PARTIES, *STARTS, "--chart", "map.svg").stdout
     assert "is zero in all" not in shown
-    [harmless] = (it for it in shown.splitlines() if it.startswith("Zero for every outage of"))
+    [harmless] = (it for it in shown.splitlines() if "late value is zero for: " in it)
     assert "alder" not in harmless
     assert "+: at least" in (tmp_path / "map.svg").read_text()
     assert "open" in shown.partition("alder")[0]

@@ -17,10 +17,8 @@ from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.effect import Effect, Goal
 from chainsim.explore.sweep.search import LAG, Search
-from chainsim.results.measured import MORE_IS_BETTER
 from scenarios.faults.process import Crash
 from scenarios.loader import brief_toml, load, load_text
-from scenarios.metrics import METRICS
 from scenarios.rng import Stream
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import QUICK, a_job, quick_base
@@ -181,7 +179,6 @@ def test_validator_that_the_base_scenario_crashes_is_the_only_possible_attacker(
 
 
 def test_worst_means_lowest_for_throughput_figures_and_highest_for_waiting_times() -> None:
-    assert set(MORE_IS_BETTER) <= set(METRICS)
     assert all(Goal(name).lowest for name in ("throughput", "uptime_ppm", "transactions_final"))
     assert not any(Goal(name).lowest for name in ("time_down", "beside_finality_p50_ppm"))
     bounded = Effect(value=10, at_least=True, at_most=30)

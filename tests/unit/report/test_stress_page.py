@@ -73,7 +73,7 @@ def test_page_has_the_question_the_remedy_the_worst_outage_and_the_assumptions(r
 
 def test_the_page_shows_and_explains_the_value_on_others_if_it_ranks_the_runs(rows):
     text = text_of(Ranking("value_on_others", rows))
-    assert "late on others extra liquidity" in text
+    assert "on others failed late" in text
     assert "“On others” is" in text
 
 

@@ -7,6 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from chainsim.results.figures import FORMULAS, percentile
+from chainsim.results.money.figures import MONEY_FORMULAS
 from chainsim.results.spans import Spans
 from chainsim.results.summary import ClientLine, Finality, Wait
 from chainsim.trace.records import (
@@ -19,7 +20,7 @@ from chainsim.trace.records import (
     Signed,
     Submitted,
 )
-from scenarios.metrics import METRICS
+from scenarios.metrics import METRICS, MONEY_FIGURES
 from tests.unit.cli.test_chain_export import block
 from tests.unit.results.traces import UP, final, measured, sent, wanted
 
@@ -27,7 +28,8 @@ SECOND = 1_000_000
 
 
 def test_every_declared_figure_has_a_formula_and_complete_labels():
-    assert FORMULAS.keys() == METRICS.keys()
+    assert sorted((*FORMULAS, *MONEY_FORMULAS)) == sorted(METRICS)
+    assert set(MONEY_FORMULAS) == set(MONEY_FIGURES)
     for name, metric in METRICS.items():
         assert bool(metric.row) == bool(metric.short), name
         assert metric.label or not (metric.row or metric.column or metric.plain), name

@@ -1,0 +1,75 @@
+"""Every declared figure works in an expectation, a ranking, a chart and ``--worst``."""
+
+import io
+from functools import cache
+
+import pytest
+from rich.console import Console
+
+import chainsim
+from chainsim.cli.ranking_table import ranking_view
+from chainsim.cli.variation_table import brief_table
+from chainsim.explore.sweep.effect import Goal, effect_of
+from chainsim.planning.ranking import Ranking
+from chainsim.report.heat_map import HeatMap, figure_of
+from chainsim.runs.baseline import BESIDE
+from scenarios.metrics import METRICS
+from tests.unit.cli.stress_market import MARKET, RATE
+
+LOWEST = {"count": 0, "share": 0, "duration": "0s", "rate": "1/h", "money": "0.00 EUR"}
+HALT = "faults[0].node=city:north"
+
+
+@cache
+def bounded_run():
+    bounds = (
+        f'{{name="{name}", op="<=", value={LOWEST[metric.unit]!r}}}'
+        for name, metric in METRICS.items()
+    )
+    return chainsim.run(MARKET, [BESIDE, RATE, HALT, f"expect.metric=[{','.join(bounds)}]"])
+
+
+@cache
+def varied_runs():
+    return chainsim.vary(MARKET, {"faults[0].at": ["11h", "14h"]}, [BESIDE, RATE, HALT]).rows
+
+
+def printed(*parts):
+    console = Console(width=80, file=io.StringIO())
+    console.print(*parts)
+    return " ".join(console.file.getvalue().split())
+
+
+@pytest.mark.parametrize("name", METRICS)
+def test_a_figure_has_one_value_in_an_expectation_a_ranking_and_a_chart(name):
+    run, metric = bounded_run(), METRICS[name]
+    figure = run.summary.measured[name]
+    [line] = [line for line in run.summary.expectations if line.name == f"metric {name}"]
+    assert line.ok == (figure.value <= (1 if metric.unit == "rate" else 0))
+    assert effect_of(run.result, name).text == str(figure)
+    assert Goal(name).lowest == metric.lower_is_worse
+
+    ranking = Ranking(name, varied_runs())
+    [asset] = ranking.assets
+    values = [ranking.value(row, asset) for row in ranking.orders[asset]]
+    assert ranking.value(varied_runs()[1], asset) == figure.value
+    assert values == sorted(values, reverse=not metric.lower_is_worse)
+    text = printed(*ranking_view(ranking, lambda _row: "", 80))
+    assert all(word in text for word in (metric.heading or name).split())
+    assert ("others" in text) == (name == "value_on_others")
+
+    panel = figure_of([HeatMap(ranking, asset, name)]).axes[0]
+    if figure.value:
+        assert figure.value in panel.collections[1].get_array()
+
+
+def test_the_table_of_settings_shows_the_wait_for_cash_only_if_payments_queue():
+    def table(*settings):
+        starts = {"workload[1].steps[4].at": ["10h", "930m"]}
+        return printed(
+            brief_table(chainsim.vary(MARKET, starts, ["faults=[]", *settings]).rows, 80)
+        )
+
+    # Half of the value in EUR waits from 10:00 until 15:00.
+    assert "holds 2 h 30 min (EUR)" in table()
+    assert "mean delay" not in table("workload[1].steps[4].tx=TRANSFER")
