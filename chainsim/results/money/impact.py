@@ -1,9 +1,13 @@
-"""Sums up what the faults cost, from the table of settlements joined with that without faults."""
+"""Sums up what the faults cost, from the table of settlements joined with that without faults.
+
+The join has decided which part of each late or failed row is due to the faults; see ``harm``. Here
+those parts are valued and added up, together with the liquidity that parties needed in addition.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import date
 from fractions import Fraction
 from typing import Final
@@ -26,11 +30,31 @@ class _Tally:
     """The exact sums of one ``Impact``."""
 
     def __init__(self) -> None:
-        self.count = self.unknown = 0
+        self.count = 0
+        self.has_unknown = False
         self.is_unsettled = False
-        self.value = self.late = self.on_others = self.still_open = Fraction()
+        self.value = Fraction()
+        self.late = Fraction()
+        self.on_others = Fraction()
+        self.still_open = Fraction()
         self.liquidity: Final = defaultdict[date | None, Fraction](Fraction)
         self.assets: Final = set[str]()
+
+    def add(self, row: Movement, worth: Fraction, *, is_own: bool) -> None:
+        """Count the faults' part of one row."""
+        if row.outcome in ("open", "unpaid"):
+            # It can still settle, and its payer will need the liquidity then.
+            self.is_unsettled = True
+        if row.outcome == "open":
+            # It is not overdue yet, so it only makes the harm a lower bound.
+            self.still_open += worth
+            return
+        self.count += 1
+        self.value += worth
+        if row.outcome == "late":
+            self.late += worth
+        if not is_own:
+            self.on_others += worth
 
     def impact(self, unit: str, valuation: Valuation) -> Impact:
         converted = self.assets | {unit} if self.assets - {unit} else set()
@@ -41,9 +65,9 @@ class _Tally:
             value_on_others=round(self.on_others),
             extra_liquidity=round(max(self.liquidity.values(), default=0)),
             still_open=round(self.still_open),
-            at_least=bool(self.unknown or self.still_open),
+            at_least=self.has_unknown or bool(self.still_open),
             is_unsettled=self.is_unsettled,
-            per_usd_e4={it: valuation.per_usd_e4[it] for it in sorted(converted - {USD})},
+            per_usd_e4={code: valuation.per_usd_e4[code] for code in sorted(converted - {USD})},
             value_failed=round(self.value) - round(self.late),
             value_late=round(self.late),
         )
@@ -53,32 +77,50 @@ def impacts(
     table: SettlementTable, requests: Requests, scenario: Scenario, valuation: Valuation
 ) -> tuple[Impact, ...]:
     """The impact in the home currency, and in each other affected asset that has no rate to it."""
-    validators, away = owners(scenario), defaultdict[str, Spans](Spans)
+    away = _absences(requests, scenario)
+    # The home currency always has an impact, so that "no harm" differs from "not compared".
+    tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
+
+    for row in table.rows:
+        for account in row.comparisons:
+            harm = _harm(row, account)
+            if harm == 0:
+                continue
+            is_own = _is_own(table, row, account, requests.planned, away)
+            for asset, minor in valuation.amounts(row, account, harm):
+                tally = tallies[valuation.unit_of(asset)]
+                tally.assets.add(asset)
+                tally.add(row, valuation.worth(minor or 0, asset), is_own=is_own)
+                if minor is None:
+                    # Neither run fixed the amount, as with a coupon whose rate is missing.
+                    tally.has_unknown = True
+
+    # Liquidity is summed by day, because the same cash can serve again on the next one.
+    for need in usage(table):
+        if need.extra:
+            tally = tallies[valuation.unit_of(need.currency)]
+            tally.assets.add(need.currency)
+            tally.liquidity[need.date] += valuation.worth(need.extra, need.currency)
+
+    return tuple(tallies[unit].impact(unit, valuation) for unit in valuation.ordered(tallies))
+
+
+def _harm(row: Movement, account: str) -> int | None:
+    """The amount of a row that the faults made fail, be late or stay open; None if unknown."""
+    comparison = row.comparisons[account]
+    if row.outcome == "open" and comparison.effect == "lost":
+        return comparison.value
+    return comparison.harm
+
+
+def _absences(requests: Requests, scenario: Scenario) -> Mapping[str, Spans]:
+    """When each party was away: its client or one of its validators was down or cut off."""
+    validators = owners(scenario)
+    away = defaultdict[str, Spans](Spans)
     for client, party in client_parties(scenario).items():
         for node in requests.away.keys() & {client, party, *validators.get(party, ())}:
             away[party] |= requests.away[node]
-    tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
-    for row in table.rows:
-        for account in row.comparisons:
-            is_own = _is_own(table, row, account, requests.planned, away)
-            for asset, minor in _amounts(table, row, account, valuation):
-                tally, worth = tallies[valuation.unit_of(asset)], valuation.worth(minor or 0, asset)
-                tally.assets.add(asset)
-                tally.unknown += minor is None
-                tally.is_unsettled |= row.outcome in ("open", "unpaid")
-                if row.outcome == "open":
-                    tally.still_open += worth
-                else:
-                    tally.count += 1
-                    tally.value += worth
-                    tally.late += worth if row.outcome == "late" else 0
-                    tally.on_others += 0 if is_own else worth
-    for it in filter(lambda it: it.extra, usage(table)):
-        tally = tallies[valuation.unit_of(it.currency)]
-        tally.assets.add(it.currency)
-        tally.liquidity[it.date] += valuation.worth(it.extra, it.currency)
-    units = sorted(tallies, key=lambda it: (it != valuation.home, it in table.units, it))
-    return tuple(tallies[unit].impact(unit, valuation) for unit in units)
+    return away
 
 
 def _is_own(
@@ -98,19 +140,3 @@ def _is_own(
     from_us = row.plan.at_us or step.due_us
     until_us = max(from_us + 1, min(row.due.at_us or NEVER_US, row.ended_us or NEVER_US))
     return any(away[party].within(from_us, until_us) for party in senders)
-
-
-def _amounts(
-    table: SettlementTable, row: Movement, account: str, valuation: Valuation
-) -> Iterator[tuple[str, int | None]]:
-    """Yield (asset, amount) of what the faults made fail, be late or stay open in a row. An
-    exchange of two currencies counts in both only if no rate connects them."""
-    other = row.comparisons[account]
-    is_held_up = row.outcome == "open" and other.effect == "lost"
-    if (minor := other.value if is_held_up else other.harm) == 0:
-        return
-    yield row.asset, minor
-    if row.kind == "trade" and row.series in table.currencies:
-        leg = row.goods.legs[account]
-        if valuation.unit_of(leg.asset) != valuation.unit_of(row.asset):
-            yield leg.asset, leg.amount
