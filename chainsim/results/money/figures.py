@@ -13,7 +13,7 @@ from typing import Final
 from msgspec import UNSET
 
 from chainsim.results.measured import Measured
-from chainsim.results.money.summary.values import Settlements
+from chainsim.results.money.summary.values import HoldUp, Impact, Settlements, TotalHarm
 from nodes.ledger.currencies import Units
 
 _Value = tuple[int, bool] | None
@@ -31,7 +31,7 @@ def money_figure(name: str, money: Settlements, asset: str = "") -> Measured | N
 
 def valued_assets(money: Settlements) -> list[str]:
     """The assets that have figures of their own, the home currency first."""
-    totals = (*money.impacts, *money.hold_ups, *money.total_harm)
+    totals: list[Impact | HoldUp | TotalHarm] = [*money.impacts, *money.hold_ups, *money.total_harm]
     return list(dict.fromkeys(total.asset for total in totals))
 
 

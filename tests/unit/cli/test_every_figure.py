@@ -43,7 +43,8 @@ def printed(*parts):
 @pytest.mark.parametrize("name", METRICS)
 def test_a_figure_has_one_value_in_an_expectation_a_ranking_and_a_chart(name):
     run, metric = bounded_run(), METRICS[name]
-    figure = run.summary.measured[name]
+    figure = run.result.measures.figures[name]
+    assert (name, str(figure)) in zip(run.figures["name"], run.figures["text"], strict=True)
     [line] = [line for line in run.summary.expectations if line.name == f"metric {name}"]
     assert line.ok == (figure.value <= (1 if metric.unit == "rate" else 0))
     assert effect_of(run.result, name).text == str(figure)
