@@ -1,6 +1,7 @@
 """Compares screened stress tests of generated markets with the same rows run in full.
 
-``python -m tools.acceptance.screening FIRST END`` prints the comparison for other seeds.
+``python -m tools.acceptance.screening FIRST END [STEP]`` prints the comparison for other seeds. A
+step of 4 keeps to one network.
 """
 
 from __future__ import annotations
@@ -153,5 +154,5 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
 
 
 if __name__ == "__main__":
-    for number in range(int(sys.argv[1]), int(sys.argv[2])):
+    for number in range(*map(int, sys.argv[1:])):
         print(number, json.dumps(measure(number)), flush=True)
