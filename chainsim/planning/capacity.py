@@ -88,7 +88,7 @@ class CapacitySearch:
     def _load(self, point: Point) -> Scenario:
         scenario = self._load_as_written(point)
         # A search for the longest tolerable outage concerns the market, and so keeps its order.
-        return scenario if self._path.startswith("faults") else as_pure_load(scenario)
+        return scenario if self._path.startswith("faults[") else as_pure_load(scenario)
 
     def run(self, search: Search) -> Capacity:
         """Runs the whole search in this process."""
