@@ -8,6 +8,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from chainsim.planning import setting_labels
+from chainsim.planning.points import DAY_PATH, path_of
 from chainsim.planning.ranges import START_PATH, TARGET_PATH
 from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row
@@ -80,6 +81,10 @@ class Case(NamedTuple):
     """All other settings: ``the calendar extension set to 3 h``."""
     name: str
     """A short label of everything but the start: ``bank-b with extension 3 h``."""
+    remedy: str
+    """The other settings that don't choose the day: ``the calendar extension to 3 h``."""
+    day: str
+    """The values of those that do: ``monday.csv``."""
 
 
 def cases(ranking: Ranking) -> dict[Point, Case]:
@@ -87,6 +92,9 @@ def cases(ranking: Ranking) -> dict[Point, Case]:
     first, others = ranking.rows[0].point, other_settings(ranking)
     index = start_index(first)
     nouns = others if len(others) > 1 else {n: noun(first[n].partition("=")[0]) for n in others}
+
+    days = [place for place in others if DAY_PATH.fullmatch(path_of(first[place]))]
+    remedies = {place: name for place, name in others.items() if place not in days}
 
     def case(values: Sequence[str]) -> Case:
         target = " + ".join(value for n, value in enumerate(values) if n not in (index, *others))
@@ -98,6 +106,8 @@ def cases(ranking: Ranking) -> dict[Point, Case]:
                 f"the {name} set to {values[n]}" for n, name in others.items()
             ),
             name=" with ".join(filter(None, (target, brief))),
+            remedy=" and ".join(f"the {name} to {values[n]}" for n, name in remedies.items()),
+            day=", ".join(values[place] for place in days),
         )
 
     return {point: case(values) for point, values in labels(ranking).items()}

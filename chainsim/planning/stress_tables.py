@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.planning.money import HARM
+from chainsim.planning.points import roles_of
 from chainsim.planning.ranking import BY_MONEY, DELAY, HELD_UP, Ranking
+from chainsim.planning.remedies import compare_settings, losses_without_outage, verdict_on
 from chainsim.planning.stress_labels import Axes, cases, labels, other_settings
 from chainsim.planning.variation import Row
 from chainsim.results.story.settings import noun
@@ -122,38 +124,33 @@ class StressTables:
         if first.start:
             columns.append(("start", *(case.start if case else "-" for case in worst)))
         title = "The worst case with each setting"
-        return self._worst_of_each(title, list(groups.values()), columns, list(self._best(groups)))
+        notes = [*self._verdicts(), *self._mildest(groups)]
+        return self._worst_of_each(title, list(groups.values()), columns, notes)
 
-    def _best(self, groups: dict[str, list[Row]]) -> Iterator[str]:
-        """Yield sentences on the settings with the mildest worst case, unless that is uncertain."""
+    def _verdicts(self) -> Iterator[str]:
+        """Yield the verdicts on total harm. They cover all assets, so only the first has them."""
+        if self._asset != self._ranking.assets[0]:
+            return
+        settings = compare_settings(self._ranking)
+        money = self._rows[0].money
+        for setting in settings[1:]:
+            yield " ".join(verdict_on(setting, settings[0], money))
+        yield from losses_without_outage(settings, money)
+
+    def _mildest(self, groups: dict[str, list[Row]]) -> Iterator[str]:
+        """Without money, yield a sentence on the settings whose worst case is certainly mildest."""
         ranking = self._ranking
+        if ranking.is_money or roles_of(ranking.rows[0].point).day:
+            return
         if not ranking.is_complete or not all(map(self._is_exact, ranking.rows)):
             return
-        sign = -1 if ranking.metric.lower_is_worse else 1
-
-        def answer(value: Callable[[Row], int | None]) -> str:
-            worst = {name: max(sign * (value(it) or 0) for it in groups[name]) for name in groups}
-            best = [name for name in worst if worst[name] == min(worst.values())]
-            if len(best) == len(worst):
-                return "the same with each setting"
-            return f"mildest with {' or '.join(best)}"
-
-        def failed(row: Row) -> int | None:
-            return row.money.amount(self._asset, "value_failed")
-
-        if harmless := [name for name in groups if not any(map(self._may_harm, groups[name]))]:
-            setting = " or ".join(harmless) if len(harmless) < len(groups) else "each setting"
-            yield f"With {setting}, {ranking.metric.label} is zero in every outage tested."
-            return
-        overall = answer(self._value)
-        label = ranking.metric.label if ranking.is_money else ranking.figure
-        yield f"By {label}, the worst case is {overall}."
-        if (
-            ranking.figure == BY_MONEY
-            and any(map(failed, self._rows))
-            and answer(failed) != overall
-        ):
-            yield f"By the largest failed value alone, it is {answer(failed)}."
+        worst = {name: self._value(runs[0]) or 0 for name, runs in groups.items()}
+        mildest = max(worst.values()) if ranking.metric.lower_is_worse else min(worst.values())
+        best = [name for name in worst if worst[name] == mildest]
+        if len(best) == len(worst):
+            yield f"By {ranking.figure}, the worst case is the same with each setting."
+        else:
+            yield f"By {ranking.figure}, the worst case is mildest with {' or '.join(best)}."
 
     def _worst_of_each(
         self, title: str, groups: Sequence[list[Row]], names: list[Column], notes: list[str]

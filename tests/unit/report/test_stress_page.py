@@ -57,7 +57,7 @@ def test_page_has_the_question_the_remedy_the_worst_outage_and_the_assumptions(r
         "4 simulated runs on 2 targets, with the city of <b>v1's validator set to North or West",
         "the target was down for 3 h",
         "North North 0 13,700.00 2 of 2 West North 0 6,500.00 2 of 2",
-        "the worst case is mildest with the city of <b>v1's validator set to West",
+        "Setting the city of <b>v1's validator to West helped",
         "birch none 8,000.00",
         "Principle 17",
         "not on time, although everything settled in the end",
@@ -100,21 +100,9 @@ def test_failed_and_late_value_have_a_column_and_a_map_each_and_failure_ranks_fi
     assert late.collections[1].get_array().tolist() == [[None], [4e14]]
 
 
-def test_a_setting_is_called_mildest_only_if_all_runs_are_known(rows):
-    def verdict(second, **options):
-        ranking = ranked([costing(rows[0], late=9), second], **options)
-        return " ".join(StressTables(ranking, "EUR").alternatives().notes)
-
-    assert verdict(costing(rows[1], late=9)).endswith("the same with each setting.")
-    assert re.search("West.*failed value alone.*North", verdict(costing(rows[1], failed=5)))
-    assert not verdict(costing(rows[1], still_open=99, at_least=True))
-    assert not verdict(costing(rows[1]), is_complete=False)
-
-
 def test_a_setting_without_harm_has_no_worst_case(rows):
     grid = StressTables(ranked([costing(rows[0], late=9), costing(rows[1])]), "EUR").alternatives()
     assert grid.labels == [("city of <b>v1's validator", "North", "West"), ("target", "North", "-")]
-    assert grid.notes[0].endswith("West, failed and late value is zero in every outage tested.")
 
 
 def test_screened_rows_are_marked_and_an_error_below_the_rounding_is_shown(rows):

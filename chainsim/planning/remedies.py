@@ -1,0 +1,157 @@
+"""Compares the settings of a stress test by their total harm, averaged over the same outages.
+
+The first setting is the reference, and ``results.money.remedy`` judges each other one against it.
+Total harm includes what a setting loses without any outage. The harm that an outage adds would
+favour a market in which so much fails anyway that little is left to lose.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+import msgspec
+
+from chainsim.planning.money import Money
+from chainsim.planning.points import roles_of
+from chainsim.planning.ranking import Ranking
+from chainsim.planning.stress_labels import cases
+from chainsim.planning.variation import Point, Row
+from chainsim.results.money import remedy
+from chainsim.results.money.remedy import Harm, Judgement
+from chainsim.text.prose import first_few, listed, sentences
+
+HALT_US: Final = 60_000_000
+"""The shortest stop of the network that counts as a halt. Replacing a leader takes seconds."""
+
+
+class Setting(msgspec.Struct, frozen=True, kw_only=True):
+    """The harm under one value of the varied settings."""
+
+    overrides: Point
+    name: str
+    outages: int
+    """The number of outages over which ``mean`` is taken; it is the same for all settings."""
+    mean: Harm
+    without_outage: Harm
+    halted_by: tuple[str, ...]
+    """The targets whose outage halts the network."""
+    judgement: Judgement | None
+    """The verdict against the first setting, which has none itself."""
+
+
+class _Occasion(NamedTuple):
+    """All that identifies an outage, apart from its target."""
+
+    day: Point
+    seed: int
+    start: Point
+
+
+_Runs = dict[_Occasion, dict[Point, Row]]
+"""The runs of one setting, by occasion and target."""
+
+
+def compare_settings(ranking: Ranking) -> list[Setting]:
+    """The settings in the user's order; none if there is only one, or no money."""
+    runs: dict[Point, _Runs] = {}
+    for row in ranking.rows:
+        roles = roles_of(row.point)
+        occasion = _Occasion(roles.day, row.seed, roles.start)
+        runs.setdefault(roles.remedy, {}).setdefault(occasion, {})[roles.target] = row
+    if len(runs) < 2 or not any(row.money.totals for row in ranking.rows):
+        return []
+
+    # After an interruption, the outage that decides the verdict may be missing.
+    outages = list(_same_outages(list(runs.values()))) if ranking.is_complete else []
+    labels = cases(ranking)
+    settings: list[Setting] = []
+    for place, (overrides, own) in enumerate(runs.items()):
+        rows = [row for by_target in own.values() for row in by_target.values()]
+        baselines = {(roles_of(row.point).day, row.seed): row.money.baseline_harm for row in rows}
+        halting = (labels[row.point].target for row in rows if row.halt_us >= HALT_US)
+        mean = remedy.average([harms[place] for harms in outages])
+        setting = Setting(
+            overrides=overrides,
+            name=labels[rows[0].point].remedy,
+            outages=len(outages),
+            mean=mean,
+            without_outage=remedy.average(list(baselines.values())),
+            halted_by=tuple(dict.fromkeys(target or "the target" for target in halting)),
+            judgement=remedy.judge(settings[0].mean, mean) if settings else None,
+        )
+        settings.append(setting)
+    return settings
+
+
+def _same_outages(settings: Sequence[_Runs]) -> Iterator[list[Harm]]:
+    """Yield the harm of each outage under each setting, for the starts that all settings have."""
+    for occasion in settings[0]:
+        if not all(occasion in runs for runs in settings):
+            continue
+        sides = [runs[occasion] for runs in settings]
+        for target in dict.fromkeys(target for side in sides for target in side):
+            rows = [side[target] for side in sides if target in side]
+            # An estimate is compared with estimates, so that its error isn't taken for an effect.
+            is_estimate = any(row.is_screened for row in rows)
+            yield [_harm(side, target, is_estimate=is_estimate) for side in sides]
+
+
+def _harm(runs: dict[Point, Row], target: Point, *, is_estimate: bool) -> Harm:
+    row = runs.get(target) or next(iter(runs.values()))
+    money = row.estimate if is_estimate and row.estimate else row.money
+    if target not in runs:
+        # Only another setting uses this city or party, so its loss changes nothing here. Leaving
+        # the outage out instead would hide a halt that a remedy merely moves to a new city.
+        return money.baseline_harm
+    # The amounts of a ledger that has forked can't be trusted.
+    return () if row.verdict == "UNSAFE" else money.total_harm
+
+
+def verdict_on(setting: Setting, first: Setting, money: Money) -> tuple[str, str]:
+    """A sentence with the verdict on a setting, and those with its reasons. ``money`` is that of
+    any run, and formats the amounts."""
+    assert setting.judgement is not None
+    verdict, *shifts = remedy.clauses(setting.judgement, money.spoken, f"setting {setting.name}")
+    if not setting.outages:
+        return sentences([verdict]), "The settings have no complete set of outages in common."
+    if setting.judgement.verdict in ("helps", "worse", "trade-off") and setting.outages > 1:
+        shifts[0] = f"on average over the same {setting.outages:,} outages, {shifts[0]}"
+    reasons = [*shifts, *_halts(first, setting), *_other_business(first, setting, money)]
+    return sentences([verdict]), sentences(reasons)
+
+
+def _halts(before: Setting, after: Setting) -> Iterator[str]:
+    changes = {
+        "no longer": [name for name in before.halted_by if name not in after.halted_by],
+        "now": [name for name in after.halted_by if name not in before.halted_by],
+        "still": [name for name in after.halted_by if name in before.halted_by],
+    }
+    for adverb, names in changes.items():
+        if names:
+            yield f"an outage of {' or '.join(first_few(names))} {adverb} stops the ledger"
+
+
+def _other_business(before: Setting, after: Setting, money: Money) -> Iterator[str]:
+    """A setting may seem to help only because less is to be settled."""
+    due = {harm.asset: harm.value_due for harm in before.without_outage}
+    for harm in after.without_outage:
+        old = due.get(harm.asset, 0)
+        if abs(harm.value_due - old) > remedy.TOLERANCE * old:
+            amounts = [money.spoken(value, harm.asset) for value in (old, harm.value_due)]
+            yield f"the settings differ in the value that is due: {listed(amounts)}"
+
+
+def losses_without_outage(settings: Sequence[Setting], money: Money) -> Iterator[str]:
+    """Yield sentences on what the settings lose anyway, unless that is unknown."""
+    if not all(setting.without_outage for setting in settings):
+        return
+    losses = [
+        remedy.losses(setting.without_outage, money.spoken) or "nothing unsettled or late"
+        for setting in settings
+    ]
+    if len(set(losses)) == 1:
+        yield f"Without any outage, each setting leaves {losses[0]}."
+        return
+    for setting, loss in zip(settings, losses, strict=True):
+        yield f"Without any outage, setting {setting.name} leaves {loss}."

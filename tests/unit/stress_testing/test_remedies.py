@@ -1,0 +1,78 @@
+"""A stress test judges settings by their total harm, averaged over the same outages."""
+
+from msgspec.structs import replace
+
+import chainsim
+from chainsim.planning.money import Money
+from chainsim.planning.ranking import Ranking
+from chainsim.planning.remedies import compare_settings, losses_without_outage, verdict_on
+from chainsim.planning.variation import screened_row
+from chainsim.results.money.summary.values import Line, TotalHarm
+from tests.unit.cli.stress_market import MARKET, RATE
+
+HOUR_US = 3_600_000_000
+
+
+def outage(setting, city, *, late=0, delay_us=0, halt_us=0, start="10h"):
+    harm = TotalHarm(asset="EUR", value_settled_late=late, mean_delay_us=delay_us)
+    money = Money(
+        totals=(Line(asset="EUR"),),
+        total_harm=(harm,),
+        baseline_harm=(TotalHarm(asset="EUR", mean_delay_us=0),),
+    )
+    point = (f"faults[0].node=city:{city}", f"faults[0].at={start}", f"validators={setting}")
+    return screened_row(point, 1, money, halt_us)
+
+
+def judged(*rows, **options):
+    first, second = compare_settings(Ranking("mean_delay", rows, **options))
+    return second.judgement.verdict, verdict_on(second, first, rows[0].money)[1]
+
+
+def test_less_cash_is_worse_although_the_outages_then_add_less_harm():
+    cash = {"genesis.accounts[0].balance[0]": ["5000.00 EUR", "500.00 EUR"]}
+    varied = {"faults[0].node": ["alder.desk"], **cash}
+    rows = chainsim.vary(MARKET, varied, [RATE], rank="value_failed_or_late").rows
+    assert [row.money.amount("EUR", "value_failed_or_late") for row in rows] == [6500_00, 0]
+    settings = compare_settings(Ranking("value_failed_or_late", rows))
+    assert settings[1].judgement.verdict == "worse"
+    plenty, scarce = losses_without_outage(settings, rows[0].money)
+    assert "nothing unsettled" in plenty
+    assert "6,500.00 EUR unsettled" in scarce
+
+
+def test_a_halt_that_moves_to_a_new_city_is_no_improvement():
+    halt = {"late": 900, "halt_us": HOUR_US}
+    rows = outage(4, "north", **halt), outage(5, "north"), outage(5, "hill", **halt)
+    verdict, reasons = judged(*rows)
+    assert verdict == "no-difference"
+    assert "North no longer stops the ledger. An outage of Hill now stops" in reasons
+
+
+def test_a_start_that_only_one_setting_has_does_not_count():
+    rows = outage(4, "north", late=900), outage(5, "north", late=900)
+    assert judged(*rows, outage(5, "north", start="12h"))[0] == "no-difference"
+
+
+def test_less_late_value_with_a_longer_delay_is_a_trade_off():
+    rows = outage(4, "north", late=900), outage(5, "north", delay_us=HOUR_US)
+    assert judged(*rows)[0] == "trade-off"
+
+
+def test_the_error_of_an_estimate_is_not_taken_for_the_effect_of_a_setting():
+    estimate = outage(4, "north", late=900).money
+    confirmed = replace(outage(4, "north", late=990), verdict="holds", estimate=estimate)
+    assert judged(confirmed, outage(5, "north", late=900))[0] == "no-difference"
+
+
+def test_an_interrupted_test_or_a_fork_gives_no_verdict():
+    before, after = outage(4, "north", late=900), outage(5, "north")
+    assert judged(before, after)[0] == "helps"
+    assert judged(before, after, is_complete=False)[0] == "unknown"
+    assert judged(before, replace(after, verdict="UNSAFE"))[0] == "unknown"
+
+
+def test_the_logs_of_two_days_are_no_remedies():
+    row = outage(4, "north")
+    days = [replace(row, point=(f"workload[1].rows={day}.csv",)) for day in ("monday", "tuesday")]
+    assert compare_settings(Ranking("mean_delay", days)) == []
