@@ -46,9 +46,14 @@ def notes(ranking: Ranking) -> Iterator[Note]:
     yield from (Note("warning", it) for it in _gaps(ranking))
     if ranking.is_screened:
         yield from _screening(ranking)
-    if unmet := sum(row.verdict == "unmet" for row in rows):
-        runs = plural(unmet, "run")
-        yield Note("good", f"The order ignores the scenario's expectations, which {runs} missed.")
+    if unmet := [row for row in rows if row.verdict == "unmet"]:
+        runs = plural(len(unmet), "run")
+        example = f" ({unmet[0].failures[0]})" if unmet[0].failures else ""
+        yield Note(
+            "good",
+            f"The order ignores the scenario's expectations, which {runs} missed{example}. "
+            "They fail the test only with --strict.",
+        )
     if (seeds := len({row.seed for row in rows if row.point == ranking.rows[0].point})) > 1:
         yield Note("good", f"Each row is the worst of {seeds} seeds.")
     impacts = [it for row in rows for it in row.money.impacts if ranking.is_money]
