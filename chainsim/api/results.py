@@ -19,7 +19,6 @@ from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row
 from chainsim.results import run_folder
 from chainsim.results.complaints import complaints
-from chainsim.results.money.figures import money_figure
 from chainsim.results.money.summary import wording
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
@@ -28,7 +27,7 @@ from chainsim.results.verdict import counted, full_verdict
 from chainsim.terminal.layout import UNICODE
 from chainsim.text.foreign import harmless
 from scenarios.files.summary import FileSummary
-from scenarios.metrics import METRICS, MONEY_FIGURES
+from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
 
 
@@ -145,12 +144,11 @@ class Run(Outcome):
     @cached_property
     def figures(self) -> Table:
         """Every measured figure: its raw value (µs, per hour, millionths, minor units) and text."""
-        money = {name: money_figure(name, self.summary.money) for name in MONEY_FIGURES}
         return Table.of(
             ("name", "value", "unit", "at_least", "text", "definition"),
             (
                 (it.name, it.value, it.metric.unit, it.at_least, str(it), it.metric.meaning)
-                for it in filter(None, (self.summary.measured | money).values())
+                for it in self.summary.measured.values()
             ),
         )
 

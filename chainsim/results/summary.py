@@ -25,6 +25,7 @@ from chainsim.results.check_values import (
 )
 from chainsim.results.highlight_values import Highlights
 from chainsim.results.measured import Measured, worth_showing
+from chainsim.results.money.figures import money_figure
 from chainsim.results.money.summary.market_values import Settlement
 from chainsim.results.money.summary.obligations import Obligations, ValueDate
 from chainsim.results.money.summary.values import Settlements, of_obligations
@@ -215,6 +216,10 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         bounds |= {"longest_recovery"} if "unrecovered" in self.settlement.market else set()
         found = {}
         for name, metric in METRICS.items():
+            if metric.per_asset:
+                if self.settlements and (figure := money_figure(name, self.settlements)):
+                    found[name] = figure
+                continue
             value: Any = self
             for step in (metric.field or f"figures.{name}").split("."):
                 value = value.get(step) if isinstance(value, dict) else getattr(value, step)

@@ -130,3 +130,16 @@ def test_a_late_close_of_an_offer_is_reported(nodes):
     assert offer.extended_us // 60_000_000 == 120
     assert "the offer of BILL was extended by 2 h" in full_verdict(summary)
     assert not run(OFFER).settlement.extended_offers
+
+
+def test_a_sale_in_which_another_bid_wins_holds_up_only_the_lost_proceeds():
+    money = run(AUCTION, away(("alder", 9, 14))).money
+    lost = money.harm(without_faults=True).value_due - 1880_00
+    assert 0 < lost == money.hold_up().value_held_up == money.hold_up().never_settled
+
+
+def test_unsold_bonds_wait_from_the_planned_settlement_of_their_sale():
+    [planned_us] = set(chainsim.run(FOUR_BANKS + AUCTION).settlements["planned_us"]) - {None}
+    unsold = run(AUCTION, away(("alder birch", 9, 14)), "duration=44h").money.harm()
+    assert (unsold.value_unsettled, unsold.delay_at_least) == (2000_00, True)
+    assert unsold.mean_delay_us == 44 * 3_600_000_000 - planned_us

@@ -127,20 +127,12 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
     """The two parts of ``value_failed_or_late``; release 0.6.0 did not record them."""
 
     def figure(self, name: str) -> int:
-        """The value of an amount, such as one of the ``IMPACT_FIGURES``."""
+        """The amount in the field with this name."""
         return getattr(self, name) or 0
 
     def is_lower_bound(self, name: str) -> bool:
-        """Whether one of the ``IMPACT_FIGURES`` may be higher than its value."""
+        """Whether the amount with this name may be higher than its value."""
         return self.is_unsettled if name == "extra_liquidity" else self.at_least
-
-
-IMPACT_FIGURES: Final = {
-    "value_failed_or_late": "failed or late",
-    "value_on_others": "on others",
-    "extra_liquidity": "extra liquidity",
-}
-"""The fields of ``Impact`` by which runs can be ranked, with their headings."""
 
 
 class HoldUp(msgspec.Struct, frozen=True, kw_only=True):

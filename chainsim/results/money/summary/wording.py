@@ -249,7 +249,7 @@ def main_cause(causes: Sequence[Cause]) -> str:
 
 
 def impact_figure(summary: Settlements, it: Impact, name: str) -> str:
-    """Format one of the ``IMPACT_FIGURES``, marked if it is a lower bound."""
+    """Format one amount of an impact, marked if it is a lower bound."""
     return "at least " * it.is_lower_bound(name) + money(summary, it.figure(name), it.asset)
 
 
