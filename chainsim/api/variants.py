@@ -76,14 +76,15 @@ class Variants:
         self.points: Final = points
         """The combinations in the user's order, in which one may occur twice."""
         on_size(self)
-        loaded = {} if reloads else {market_settings(points[0]): first}
+        loaded = {} if reloads else {_loading_key(points[0]): first}
         for point in points[1:]:
             progress(len(self.scenarios), len(points))
-            like = loaded.get(settings := market_settings(point))
+            settings = market_settings(point)
+            like = loaded.get(_loading_key(point))
             moved = like and with_moved_outages(like, [it for it in point if it not in settings])
             self.scenarios[point] = moved or load((*point, *self._implied))
             if not reloads:
-                loaded.setdefault(settings, self.scenarios[point])
+                loaded.setdefault(_loading_key(point), self.scenarios[point])
 
     def _first(self, load: Callable[[Point], Scenario], point: Point) -> Scenario:
         try:
@@ -139,6 +140,12 @@ class Variants:
 def market_settings(point: Point) -> Point:
     """The overrides of a combination that also change the run without faults."""
     return tuple(setting for setting in point if not setting.startswith(("faults", "expect")))
+
+
+def _loading_key(point: Point) -> tuple[Point, bool]:
+    """Equal for the combinations that can share one loaded scenario. The first that selects a city
+    is loaded too, since only that gives the warnings about cities."""
+    return market_settings(point), any("city:" in setting for setting in point)
 
 
 def require_figure(option: str, name: str, scenario: Scenario) -> None:

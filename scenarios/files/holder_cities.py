@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from typing import Final
+
 from scenarios.errors import quoted
 from scenarios.files import names
 from scenarios.files.options import Reading
-from scenarios.files.records import Column, Entry, Table
+from scenarios.files.records import Column, Entry, Record, Table, is_placeholder
 from scenarios.files.sheets import FileError, Remedy, words
+from scenarios.files.summary import listed
 from scenarios.raw_genesis import Raw
 from scenarios.syntax.shorthands import city_key
+
+MAX_CITIES: Final = 50
+"""The maximum number of cities that the summary of a register lists."""
 
 
 def city_column(options: Reading) -> Column:
@@ -26,11 +33,15 @@ def place_holders(rows: list[Raw], table: Table, options: Reading) -> None:
     owners = {row["account"]: row["owner"] for row in rows if "owner" in row}
     stated: dict[str, str] = {}
     defaults: dict[str, str] = {}
+    first_lines: dict[str, int] = {}
     for row, record in zip(rows, table.records, strict=True):
-        cell = record.cells.get("city")
+        cell = _city_cell(record, options)
         account = row["account"]
         holder = str(owners.get(account) or directory.accounts[account].get("owner"))
-        if cell is None or holder not in directory.parties:
+        if holder not in directory.parties:
+            continue
+        first_lines.setdefault(holder, record.line)
+        if cell is None:
             continue
         name = names.renamed(cell, options)
         city = spelled.setdefault(city_key(name), name)
@@ -46,6 +57,34 @@ def place_holders(rows: list[Raw], table: Table, options: Reading) -> None:
         elif not directory.city_of(holder):
             defaults[holder] = city
     directory.place(defaults | stated)
+    if "city" in table.headers:
+        _note_cities(first_lines, options)
+
+
+def _city_cell(record: Record, options: Reading) -> Entry | None:
+    """A row's city. A placeholder counts as an empty cell, and so takes the default, if any."""
+    cell = record.cells.get("city")
+    if cell is None or cell.text in options.names or not is_placeholder(cell.text):
+        return cell
+    default = options.defaults.get("city")
+    return None if default is None else Entry(default, 0, 0)
+
+
+def _note_cities(first_lines: dict[str, int], options: Reading) -> None:
+    """Count the holders in each city, and give the first line of each holder that has none."""
+    counts = Counter[str]()
+    spelled: dict[str, str] = {}
+    unplaced = []
+    for holder, line in first_lines.items():
+        if city := options.directory.city_of(holder):
+            counts[spelled.setdefault(city_key(city), city)] += 1
+        else:
+            unplaced.append(f"{holder} (line {line})")
+    # Alphabetical order puts most misspellings next to the right name.
+    if cities := [f"{city} ({counts[city]:,})" for city in sorted(counts, key=city_key)]:
+        options.summary.note(f"holders by city: {listed(cities, MAX_CITIES)}")
+    if unplaced:
+        options.summary.note(f"holders without a city: {listed(unplaced)}")
 
 
 def _refusal(text: str, cell: Entry, table: Table) -> FileError:

@@ -42,6 +42,12 @@ ERRORS: Final = (
 """The error values of spreadsheet formulas, such as #N/A."""
 NIL: Final = ("-", "\u2013", "\u2014", "nil")
 """The cell texts that mean that there is no amount."""
+_PLACEHOLDER: Final = re.compile(r"[\W_0]*|nan|NaN|(?i:n[/.]?a\.?|nil|null|none|unknown|tb[acd])")
+
+
+def is_placeholder(text: str) -> bool:
+    """Whether a cell's text stands for a missing name, as "N/A" and "-" do. Nan is a city."""
+    return bool(_PLACEHOLDER.fullmatch(text))
 
 
 class Column(msgspec.Struct, frozen=True):

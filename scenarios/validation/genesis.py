@@ -55,10 +55,12 @@ def cheap_keys(scenario: Scenario) -> Keys:
     return Keys(scenario.seed, "fast")
 
 
-def checked_genesis(scenario: Scenario, keys: Keys) -> tuple[Genesis | None, list[ScenarioError]]:
-    """Build and validate the genesis; return it (None if invalid) and the errors."""
+def checked_genesis(
+    scenario: Scenario, keys: Keys, *, is_complete: bool = True
+) -> tuple[Genesis | None, list[ScenarioError]]:
+    """Build and validate the genesis; return it (None if invalid or incomplete) and the errors."""
     found = list(_own_problems(scenario.genesis))
-    if found or not whole(scenario.genesis):
+    if found or not is_complete or not whole(scenario.genesis):
         return None, found
     if found := list(_merged_problems(scenario)):
         return None, found

@@ -13,11 +13,12 @@ from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, ledger_nodes, seats
 from scenarios.syntax.conversion import whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
+from scenarios.validation.similar_names import similar_pairs
 
 _NODE_REMEDY = 'give each a city, like city = "NAME", or place all validators with cities = [...]'
 _PARTY_REMEDY = (
-    'give each a city, like city = "NAME", in genesis.parties or genesis.crowds, or read it from '
-    'the file of balances with meanings = { City = "city" }'
+    'give each a city, like city = "NAME", in genesis.parties or genesis.crowds, or fill in its '
+    'cell in the column "City" of the file of balances'
 )
 
 
@@ -42,7 +43,7 @@ def missing_cities(scenario: Scenario) -> Iterator[str]:
         yield f"these nodes have no city: {listed(nodes)}; {_NODE_REMEDY}"
     # A node's party will inherit the city that the node gets.
     if parties := [party for party in _unplaced_senders(scenario) if party not in nodes]:
-        yield f"these active parties have no city: {listed(parties)}; {_PARTY_REMEDY}"
+        yield f"these active parties have no city: {listed(parties)}; {_party_remedy(scenario)}"
 
 
 def placement_problems(scenario: Scenario) -> Iterator[ScenarioError]:
@@ -53,9 +54,28 @@ def placement_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def city_warnings(scenario: Scenario) -> Iterator[str]:
-    """Yield the assumptions on which the faults of cities rest before schema 4."""
-    if scenario.meanings.stated_cities or not _first_city_fault(scenario):
+    """Yield the doubts about who is in a city, if a fault selects one."""
+    if not _first_city_fault(scenario):
         return
+    yield from _similar_cities(scenario)
+    if not scenario.meanings.stated_cities:
+        yield from _assumptions(scenario)
+
+
+def _similar_cities(scenario: Scenario) -> Iterator[str]:
+    """Warn of cities whose names are so alike that one may be a misspelling of the other."""
+    # Other warnings cover the spellings that have the same key.
+    cities = {city_key(city): city for city in occupied_cities(scenario)}
+    pairs = [f"{quoted(one)} and {quoted(other)}" for one, other in similar_pairs(cities.values())]
+    if pairs:
+        yield (
+            "similar names count as different cities, so a fault of one spares the other: "
+            f"{listed(pairs)}; if they are one city, use one spelling"
+        )
+
+
+def _assumptions(scenario: Scenario) -> Iterator[str]:
+    """Yield the assumptions on which the faults of cities rest before schema 4."""
     nodes = unplaced_nodes(scenario)
     if nodes:
         yield _assumed(nodes, DEFAULT_NODE_CITY, _NODE_REMEDY)
@@ -65,7 +85,7 @@ def city_warnings(scenario: Scenario) -> Iterator[str]:
         if party not in nodes:
             by_city.setdefault(clients[party], []).append(party)
     for city, parties in by_city.items():
-        yield _assumed(parties, city, _PARTY_REMEDY)
+        yield _assumed(parties, city, _party_remedy(scenario))
     own = {party.id for party in scenario.genesis.parties if party.city}
     for party, city in node_cities(scenario).items():
         if party not in own and city_key(clients.get(party, city)) != city_key(city):
@@ -96,6 +116,13 @@ def _unplaced_senders(scenario: Scenario) -> list[str]:
         return []  # Planning a large market takes seconds.
     senders = {*sending_parties(scenario, plan_of(scenario)), *hostile_parties(scenario)}
     return [party for party in unplaced if party in senders]
+
+
+def _party_remedy(scenario: Scenario) -> str:
+    if any(party.city for party in scenario.genesis.parties):
+        return _PARTY_REMEDY
+    # No file has placed a party, so the register may have a column that is not read.
+    return f'{_PARTY_REMEDY}; if it is filled in, set meanings = {{ City = "city" }}'
 
 
 def _first_city_fault(scenario: Scenario) -> str:

@@ -79,7 +79,9 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
     """
     scenario = _with_stand_ins(scenario)
     keys = cheap_keys(scenario)
-    genesis, genesis_problems = checked_genesis(scenario, keys)
+    # If the register was refused, it is unknown which accounts, parties and cities exist.
+    is_complete = not any(f"{path}.".startswith("genesis.balances.") for path in invalid)
+    genesis, genesis_problems = checked_genesis(scenario, keys, is_complete=is_complete)
     matrix = _matrix(scenario)
     found = [
         *_validators(scenario),
@@ -92,7 +94,7 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
         *_times(scenario),
         *genesis_problems,
         *observer_problems(scenario, genesis),
-        *_fault_nodes(scenario),
+        *(_fault_nodes(scenario) if is_complete else ()),
         *fault_problems(scenario),
         *(_workloads(scenario, genesis, keys) if genesis is not None else ()),
         *expect_problems(scenario, genesis),

@@ -5,10 +5,12 @@ import pickle
 import pytest
 
 import chainsim
+from chainsim.api.variants import Variants
 from scenarios.cities import client_cities, stated_cities
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.moved_outages import with_moved_outages
 from scenarios.validation.rules import selectable_cities
+from scenarios.validation.similar_names import similar_pairs
 
 KENYA = """
 schema = 4
@@ -148,3 +150,80 @@ def test_register_that_loaded_without_its_cities_keeps_its_meaning(setting):
 def test_register_with_a_conflicting_unknown_or_blank_city_is_refused(setting, error):
     with pytest.raises(ScenarioErrors, match=error):
         load(REGISTER, setting)
+
+
+@pytest.mark.parametrize("cell", ["", "N/A", "n.a.", "-", "\u2014", "?", "NULL", "0"])
+def test_placeholder_for_a_city_is_an_empty_cell(cell):
+    register = REGISTER.replace("NAIROBI", cell)
+    with pytest.raises(ScenarioErrors, match=r"no city: west;.*fill in its cell") as refusal:
+        load(register)
+    assert "meanings" not in str(refusal.value)
+    assert client_cities(load(register, "genesis.balances.defaults.city=Nan"))["west"] == "Nan"
+
+
+def test_advice_says_how_to_read_a_column_that_placed_no_party():
+    with pytest.raises(ScenarioErrors, match="set meanings"):
+        load(REGISTER, 'genesis.balances.where={City="Nairobi"}')
+
+
+def test_summary_of_a_register_counts_the_holders_in_each_city():
+    read = []
+    register = REGISTER.replace("800", "800\\nwest,-,1\\nnorth,Nan,20\\nsouth,N/A,5")
+    load_text(KENYA, overrides=[register], report=read.append)
+    assert "holders by city: nairobi (2), Nan (1)" in read[0].notes
+    assert "holders without a city: south (line 6)" in read[0].notes
+
+
+@pytest.mark.parametrize("schema", ["schema=3", "schema=4"])
+def test_similar_cities_get_a_warning_if_a_fault_selects_a_city(schema):
+    register = REGISTER.replace("NAIROBI", "Nairbi")
+    assert '"nairobi" and "Nairbi"' in warnings(register, schema)
+    assert warnings(register, schema, "faults[0].node=v0") == ""
+
+
+@pytest.mark.parametrize("typo", ["Acra", "Accrra", "Akcra", "Accar", "Accrá", "Ac cra."])
+def test_names_with_one_mistake_are_similar(typo):
+    assert list(similar_pairs(["Accra", "Kumasi", typo])) == [("Accra", typo)]
+
+
+def test_numbered_and_labelled_sites_are_not_similar():
+    names = [
+        "site-1",
+        "site-2",
+        "site-12",
+        "site-a",
+        "site-b",
+        "dc-east",
+        "dc-west",
+        "東京",
+        "北京",
+    ]
+    assert list(similar_pairs(names)) == []
+
+
+@pytest.mark.parametrize("node", ["city:Eldoret", "west"])
+@pytest.mark.parametrize(
+    "mistake",
+    [
+        REGISTER.replace("City", "Town"),
+        REGISTER.replace("west,NAIROBI", "east,Eldoret"),
+        "genesis.balances=absent.csv",
+        "genesis.balances.shet=1",
+    ],
+)
+def test_refused_register_causes_no_errors_about_its_contents(mistake, node):
+    with pytest.raises(ScenarioErrors) as refusal:
+        load(mistake, f"faults[0].node={node}")
+    (error,) = refusal.value.errors
+    assert error.path.startswith("genesis.balances")
+
+
+def test_screened_stress_test_warns_of_similar_cities_after_other_targets():
+    read = []
+    register = REGISTER.replace("NAIROBI", "Nairbi")
+    Variants(
+        lambda point: load_text(KENYA, overrides=(register, *point), report=read.append),
+        [("faults[0].node", ["every:party", "every:city"])],
+        reloads=False,
+    )
+    assert any('"nairobi" and "Nairbi"' in str(item) for item in read)
