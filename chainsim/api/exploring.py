@@ -14,7 +14,6 @@ from chainsim import __version__
 from chainsim.api.findings import Observer, Saver, keep_regression
 from chainsim.api.loading import load
 from chainsim.api.sweep_plan import Plan, job_for
-from chainsim.api.workers import require_importable, workers
 from chainsim.api.worst_attacks import worst_of
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.generate.budget import explorable
@@ -25,6 +24,7 @@ from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.strategies import scenario_of
+from chainsim.explore.sweep.workers import require_importable, workers
 from chainsim.runs.baseline import SHARED
 from chainsim.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
 from scenarios.schema import Scenario

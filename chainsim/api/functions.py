@@ -32,20 +32,20 @@ from chainsim.api.arguments import (
 from chainsim.api.findings import Observer
 from chainsim.api.loading import Source
 from chainsim.api.results import Run, Sweep, Variation, VariationInterrupted
-from chainsim.api.screening import ScreenedRuns
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
 from chainsim.api.values import Settings, as_text, overrides
-from chainsim.api.variants import Variants
-from chainsim.api.varying import MAX_SEED, Runs
-from chainsim.api.workers import require_importable
 from chainsim.exit_codes import Refused
+from chainsim.explore.sweep.workers import require_importable
 from chainsim.external import commands
-from chainsim.planning.ranges import is_range
-from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.runs.recorded import RunFailed, record
+from chainsim.stress_testing.confirmation import ScreenedRuns
+from chainsim.stress_testing.outages.ranges import is_range
+from chainsim.stress_testing.outages.variants import Variants
+from chainsim.stress_testing.ranking import Ranking
+from chainsim.stress_testing.runs import MAX_SEED, Runs
 from chainsim.trace.recorder import Level
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary

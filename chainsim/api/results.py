@@ -15,7 +15,6 @@ from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
 from chainsim.planning.medians import by_point, median_figure
 from chainsim.planning.money import PHRASES
-from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row
 from chainsim.results import run_folder
 from chainsim.results.complaints import complaints
@@ -24,6 +23,7 @@ from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, full_verdict
+from chainsim.stress_testing.ranking import Ranking
 from chainsim.terminal.layout import UNICODE
 from chainsim.text.foreign import harmless
 from scenarios.files.summary import FileSummary

@@ -7,7 +7,6 @@ from typing import Final
 
 import msgspec
 
-from chainsim.api.variants import require_figure
 from chainsim.exit_codes import Refused
 from chainsim.explore.generate.attacks import NO_ATTACKS, Attacks
 from chainsim.explore.generate.budget import CantDraw
@@ -25,6 +24,7 @@ from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORS
 from chainsim.external.commands import require_internal
 from chainsim.results.money.valuation import Valuation
 from chainsim.runs.baseline import is_comparison
+from chainsim.stress_testing.outages.variants import require_figure
 from scenarios.errors import did_you_mean
 from scenarios.genesis import has_assets, make_genesis
 from scenarios.schema import Scenario, declared

@@ -9,11 +9,11 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from chainsim.cli.variation_table import Column, fitting, shortened, table_of, width_of
-from chainsim.planning.ranking import Ranking
-from chainsim.planning.stress_labels import DATED
-from chainsim.planning.stress_notes import notes
-from chainsim.planning.stress_tables import MAX_ASSETS, Grid, StressTables
 from chainsim.planning.variation import Row
+from chainsim.stress_testing.findings.labels import DATED
+from chainsim.stress_testing.findings.notes import notes
+from chainsim.stress_testing.findings.tables import MAX_ASSETS, Grid, StressTables
+from chainsim.stress_testing.ranking import Ranking
 
 STYLES: Final = {"good": "dim", "warning": "yellow", "bad": "red"}
 

@@ -16,9 +16,9 @@ from rich.text import Text
 from chainsim.planning.capacity import Trial
 from chainsim.planning.medians import by_point, median, median_figure
 from chainsim.planning.money import Harm
-from chainsim.planning.ranking import DELAY, HELD_UP
 from chainsim.planning.setting_labels import headings, labels
 from chainsim.planning.variation import Row
+from chainsim.stress_testing.ranking import DELAY, HELD_UP
 from chainsim.text.quantities import long_duration
 from scenarios.metrics import METRICS
 

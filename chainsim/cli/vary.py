@@ -13,12 +13,10 @@ from typing import Final
 import msgspec
 from rich.text import Text
 
-from chainsim.api import junit
+from chainsim.api import junit, variation_export
 from chainsim.api.capacity import Capacity, SearchInterrupted, search
-from chainsim.api.screening import ScreenedRuns
-from chainsim.api.variants import Variants, Varied
-from chainsim.api.varying import Runs, rank_cells
-from chainsim.cli import options, output, variation_export
+from chainsim.api.varying import rank_cells
+from chainsim.cli import options, output
 from chainsim.cli.progress import interruptible, until_stopped
 from chainsim.cli.ranking_table import ranking_view
 from chainsim.cli.report import needs_extra
@@ -37,10 +35,13 @@ from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.output_files import write_or_refuse
 from chainsim.planning.medians import by_point
 from chainsim.planning.money import PHRASES
-from chainsim.planning.ranges import START_PATH, is_range
-from chainsim.planning.ranking import Ranking
 from chainsim.planning.variation import Point, Row
 from chainsim.results.story.settings import Settings
+from chainsim.stress_testing.confirmation import ScreenedRuns
+from chainsim.stress_testing.outages.ranges import START_PATH, is_range
+from chainsim.stress_testing.outages.variants import Variants, Varied
+from chainsim.stress_testing.ranking import Ranking
+from chainsim.stress_testing.runs import Runs
 from chainsim.terminal import layout
 from scenarios.notation import written
 from scenarios.schema import Scenario
@@ -201,13 +202,13 @@ def _print_ranked(
             console.print(part, soft_wrap=isinstance(part, Text) and bool(part.no_wrap))
     if request.chart is not None:
         if request.chart.suffix.lower() == PAGE:
-            from chainsim.report.stress_page import stress_page
+            from chainsim.stress_testing.page.sheets import stress_page
 
             with output.drawing():
                 page = stress_page(ranking, variants.scenarios, repeat)
             write_or_refuse(request.chart, page)
         else:
-            from chainsim.report.heat_map import draw
+            from chainsim.stress_testing.page.heat_map import draw
 
             with output.drawing():
                 draw(ranking, request.chart)

@@ -5,7 +5,7 @@ import pickle
 import pytest
 
 import chainsim
-from chainsim.api.variants import Variants
+from chainsim.stress_testing.outages.variants import Variants
 from scenarios.cities import client_cities, stated_cities
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.moved_outages import with_moved_outages

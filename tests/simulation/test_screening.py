@@ -12,16 +12,16 @@ from msgspec.structs import replace
 
 from chainsim import vary
 from chainsim.api.loading import load
-from chainsim.api.variants import Variants
 from chainsim.cli import main
 from chainsim.exit_codes import Refused
-from chainsim.planning.screening import estimates
-from chainsim.planning.screening.estimates import Undisturbed
-from chainsim.planning.screening.forks import Forks
-from chainsim.planning.screening.market import Market
-from chainsim.planning.screening.probe import Probe
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
+from chainsim.stress_testing.outages.variants import Variants
+from chainsim.stress_testing.screening import estimates
+from chainsim.stress_testing.screening.estimates import Undisturbed
+from chainsim.stress_testing.screening.forks import Forks
+from chainsim.stress_testing.screening.market import Market
+from chainsim.stress_testing.screening.probe import Probe
 from scenarios.moved_outages import with_moved_outages
 
 MINUTE_US = 60_000_000
@@ -302,7 +302,7 @@ def test_a_killed_worker_or_a_signal_keeps_the_finished_rows(
         os.kill(victim(), number)
         signal.pause()
 
-    monkeypatch.setattr("chainsim.api.screening.measure", full_run_in_a_child)
+    monkeypatch.setattr("chainsim.stress_testing.confirmation.measure", full_run_in_a_child)
     before = signal.signal(signal.SIGHUP, signal.SIG_DFL)  # the suite may run under nohup
     code, rows, notes = run_screened(tmp_path, capsys)
     signal.signal(signal.SIGHUP, before)

@@ -15,7 +15,7 @@ import pytest
 from tests.unit.test_source_rules import ROOT
 
 SOURCE = ROOT / "chainsim"
-PACKAGES = ("results", "report", "checks", "planning", "dashboard")
+PACKAGES = ("results", "report", "checks", "planning", "stress_testing", "dashboard")
 
 PARSERS = {
     "checks/conformance/specification.py:_rule": "the rule that heads the specification's answer",
@@ -28,7 +28,7 @@ PARSERS = {
     "dashboard/panels/events.py:_matching": "a filter that the user typed",
     "dashboard/wording.py:with_names": "the node ids in a text of the trace, such as a cause",
     "planning/cost_figures.py:is_between_cities": "a key of lines in the JSON of costs",
-    "report/heat_map.py:_label_starts": "a time in the notation of scenarios",
+    "stress_testing/page/heat_map.py:_label_starts": "a time in the notation of scenarios",
     "results/money/ending.py:stored_failure": "the reason of a failed settlement in a summary",
     "results/service/reasons.py:recorded_reason": "the cause of a period in a stored run",
     "results/summary.py:_with_subject": "the name of an expectation in a stored run",

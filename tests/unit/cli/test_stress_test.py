@@ -9,11 +9,11 @@ import signal
 import pytest
 
 import chainsim as api
-from chainsim.api import varying
-from chainsim.api.variants import Variants
 from chainsim.exit_codes import Refused
-from chainsim.planning.ranges import expanded
 from chainsim.runs.build import Simulation
+from chainsim.stress_testing import runs
+from chainsim.stress_testing.outages.ranges import expanded
+from chainsim.stress_testing.outages.variants import Variants
 from scenarios.loader import load, load_text
 from tests.simulation import test_settlements
 from tests.unit.cli.stress_market import MARKET, RATE
@@ -229,7 +229,7 @@ def test_a_narrow_table_drops_the_year_before_it_cuts_a_date(chainsim, monkeypat
 
 @pytest.fixture
 def interrupted_in_third_run(monkeypatch):
-    measure, calls = varying.measure, []
+    measure, calls = runs.measure, []
 
     def counting(*arguments, **options):
         calls.append(arguments)
@@ -237,7 +237,7 @@ def interrupted_in_third_run(monkeypatch):
             os.kill(os.getpid(), signal.SIGINT)
         return measure(*arguments, **options)
 
-    monkeypatch.setattr(varying, "measure", counting)
+    monkeypatch.setattr(runs, "measure", counting)
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     yield
     signal.signal(signal.SIGINT, before)

@@ -8,14 +8,14 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 import chainsim as api
-from chainsim.planning.ranking import BY_MONEY, Ranking
-from chainsim.planning.stress_notes import notes
-from chainsim.planning.stress_tables import StressTables
-from chainsim.report import stress_question
-from chainsim.report.heat_map import figure_of, maps_of
-from chainsim.report.stress_page import stress_page
 from chainsim.results.money.summary.values import Impact
 from chainsim.results.story.settings import Settings
+from chainsim.stress_testing.findings.notes import notes
+from chainsim.stress_testing.findings.tables import StressTables
+from chainsim.stress_testing.page import method
+from chainsim.stress_testing.page.heat_map import figure_of, maps_of
+from chainsim.stress_testing.page.sheets import stress_page
+from chainsim.stress_testing.ranking import BY_MONEY, Ranking
 from scenarios.loader import load_text
 from tests.unit.cli.stress_market import MARKET, RATE
 from tests.unit.results.test_story import AUCTION
@@ -79,7 +79,7 @@ def test_the_page_shows_and_explains_the_value_on_others_if_it_ranks_the_runs(ro
 
 def test_the_assumptions_give_the_timetable_of_an_auction(rows):
     scenarios = {row.point: load_text(AUCTION) for row in rows}
-    text = " ".join(stress_question.assumptions(ranked(rows), scenarios))
+    text = " ".join(method.assumptions(ranked(rows), scenarios))
     assert "FR takes bids from 2027-05-03 10:00 to 11:00, and settles at 2027-05-04 10:00." in text
 
 

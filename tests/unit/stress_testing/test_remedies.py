@@ -4,10 +4,14 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.planning.money import Money
-from chainsim.planning.ranking import Ranking
-from chainsim.planning.remedies import compare_settings, losses_without_outage, verdict_on
 from chainsim.planning.variation import screened_row
 from chainsim.results.money.summary.values import Line, TotalHarm
+from chainsim.stress_testing.findings.remedies import (
+    compare_settings,
+    losses_without_outage,
+    verdict_on,
+)
+from chainsim.stress_testing.ranking import Ranking
 from tests.unit.cli.stress_market import MARKET, RATE
 
 HOUR_US = 3_600_000_000

@@ -12,8 +12,6 @@ from typing import Final, Literal, NamedTuple
 from msgspec.structs import replace
 
 from chainsim.planning.money import Money, has_queue
-from chainsim.planning.screening.market import Market
-from chainsim.planning.screening.schedule import Pace, Schedule
 from chainsim.results.money.baseline import Join
 from chainsim.results.money.held_up import DayValues, hold_ups
 from chainsim.results.money.impact import impacts
@@ -25,6 +23,8 @@ from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import NEVER_US
 from chainsim.runs.build import Simulation
 from chainsim.stopping import checkpoint
+from chainsim.stress_testing.screening.market import Market
+from chainsim.stress_testing.screening.schedule import Pace, Schedule
 from nodes.ledger import kinds
 
 LANDMARKS: Final = 100

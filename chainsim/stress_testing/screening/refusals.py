@@ -6,10 +6,10 @@ from collections.abc import Iterable
 from typing import Final
 
 from chainsim.exit_codes import Refused
-from chainsim.planning.screening.probe import Health
-from chainsim.planning.screening.schedule import Pace
 from chainsim.results.window import has_real_days
 from chainsim.runs.build import Simulation
+from chainsim.stress_testing.screening.probe import Health
+from chainsim.stress_testing.screening.schedule import Pace
 from chainsim.text.moments import clock_of
 from consensus.external import command_of
 from scenarios.faults import Fault

@@ -11,12 +11,12 @@ from typing import Final
 
 from chainsim.exit_codes import Refused
 from chainsim.external.commands import flag
-from chainsim.planning.ranges import expanded, is_range
-from chainsim.planning.ranking import BY_MONEY, BY_WAIT
-from chainsim.planning.screening.refusals import obstacle_in
-from chainsim.planning.untried import Gap, untried_starts
 from chainsim.planning.variation import Point, Row, grid, require_small_grid
 from chainsim.runs.baseline import BESIDE, is_comparison
+from chainsim.stress_testing.outages.ranges import expanded, is_range
+from chainsim.stress_testing.outages.untried import Gap, untried_starts
+from chainsim.stress_testing.ranking import BY_MONEY, BY_WAIT
+from chainsim.stress_testing.screening.refusals import obstacle_in
 from chainsim.text.quantities import long_duration, plural
 from scenarios.errors import did_you_mean
 from scenarios.faults.base import Fault

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from chainsim.planning.ranges import START_PATH, TARGET_PATH
 from chainsim.planning.variation import Point
+from chainsim.stress_testing.outages.ranges import START_PATH, TARGET_PATH
 
 DAY_PATH: Final = re.compile(r"seed|duration|calendar\.start|workload\[[0-9]+\]\.rows(\.file)?")
 """The settings that choose another sample of the market's business. They are no remedies."""

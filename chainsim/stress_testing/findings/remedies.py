@@ -13,12 +13,12 @@ from typing import Final, NamedTuple
 import msgspec
 
 from chainsim.planning.money import Money
-from chainsim.planning.points import roles_of
-from chainsim.planning.ranking import Ranking
-from chainsim.planning.stress_labels import cases
 from chainsim.planning.variation import Point, Row
 from chainsim.results.money import remedy
 from chainsim.results.money.remedy import Harm, Judgement
+from chainsim.stress_testing.findings.labels import cases
+from chainsim.stress_testing.outages.points import roles_of
+from chainsim.stress_testing.ranking import Ranking
 from chainsim.text.prose import first_few, listed, sentences
 
 HALT_US: Final = 60_000_000

@@ -17,12 +17,12 @@ from matplotlib.patches import Rectangle
 from matplotlib.ticker import FuncFormatter, NullFormatter
 
 from chainsim.planning.money import HARM
-from chainsim.planning.ranking import BY_MONEY, Ranking
-from chainsim.planning.stress_labels import DATED, Axes
-from chainsim.planning.stress_tables import MAX_ASSETS
 from chainsim.planning.variation import Row
 from chainsim.report.figure_files import literal, write
 from chainsim.results.measured import FORMATS
+from chainsim.stress_testing.findings.labels import DATED, Axes
+from chainsim.stress_testing.findings.tables import MAX_ASSETS
+from chainsim.stress_testing.ranking import BY_MONEY, Ranking
 from chainsim.text.quantities import plural
 from scenarios.metrics import METRICS
 

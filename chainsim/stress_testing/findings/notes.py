@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from chainsim.planning.money import Money
-from chainsim.planning.ranking import BY_MONEY, Ranking
-from chainsim.planning.stress_labels import cases
-from chainsim.planning.stress_tables import MAX_ASSETS, MORE, NAMES_WIDTH
-from chainsim.planning.untried import Gap
 from chainsim.planning.variation import Row
 from chainsim.results.money.summary import wording
 from chainsim.results.outcome import Tone
+from chainsim.stress_testing.findings.labels import cases
+from chainsim.stress_testing.findings.tables import MAX_ASSETS, MORE, NAMES_WIDTH
+from chainsim.stress_testing.outages.untried import Gap
+from chainsim.stress_testing.ranking import BY_MONEY, Ranking
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural, seconds
 from scenarios.metrics import METRICS, MONEY_FIGURES

@@ -7,9 +7,9 @@ from copy import copy
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from chainsim.planning.untried import Gap
 from chainsim.planning.variation import Point, Row
 from chainsim.results.story.settings import Settings
+from chainsim.stress_testing.outages.untried import Gap
 from chainsim.text.names import shown_node
 from scenarios.metrics import METRICS
 

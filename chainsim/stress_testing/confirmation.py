@@ -8,20 +8,20 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.api.variants import MINUTE_US, Variants, market_settings
-from chainsim.api.varying import Runs
-from chainsim.planning.ranking import Ranking
-from chainsim.planning.screening.estimates import Undisturbed
-from chainsim.planning.screening.forks import Forks
-from chainsim.planning.screening.market import Market
-from chainsim.planning.screening.probe import Probe
-from chainsim.planning.screening.refusals import light_pace, require_screenable
-from chainsim.planning.screening.schedule import Schedule
 from chainsim.planning.variation import Row, measure, screened_row
 from chainsim.runs.baseline import SHARED, undisturbed
 from chainsim.runs.build import build, run_undisturbed
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.stopping import checkpoint
+from chainsim.stress_testing.outages.variants import MINUTE_US, Variants, market_settings
+from chainsim.stress_testing.ranking import Ranking
+from chainsim.stress_testing.runs import Runs
+from chainsim.stress_testing.screening.estimates import Undisturbed
+from chainsim.stress_testing.screening.forks import Forks
+from chainsim.stress_testing.screening.market import Market
+from chainsim.stress_testing.screening.probe import Probe
+from chainsim.stress_testing.screening.refusals import light_pace, require_screenable
+from chainsim.stress_testing.screening.schedule import Schedule
 
 CONFIRMED: Final = 3
 """The number of worst rows that must be full runs."""

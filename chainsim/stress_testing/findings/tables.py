@@ -6,12 +6,16 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.planning.money import HARM
-from chainsim.planning.points import roles_of
-from chainsim.planning.ranking import BY_MONEY, DELAY, HELD_UP, Ranking
-from chainsim.planning.remedies import compare_settings, losses_without_outage, verdict_on
-from chainsim.planning.stress_labels import Axes, cases, labels, other_settings
 from chainsim.planning.variation import Row
 from chainsim.results.story.settings import noun
+from chainsim.stress_testing.findings.labels import Axes, cases, labels, other_settings
+from chainsim.stress_testing.findings.remedies import (
+    compare_settings,
+    losses_without_outage,
+    verdict_on,
+)
+from chainsim.stress_testing.outages.points import roles_of
+from chainsim.stress_testing.ranking import BY_MONEY, DELAY, HELD_UP, Ranking
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural
 from scenarios.metrics import METRICS

@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 
-from chainsim.planning.ranking import Ranking
-from chainsim.planning.stress_labels import Axes, cases, labels, other_settings
 from chainsim.planning.variation import Point
 from chainsim.report.narrative import ASSUMED
 from chainsim.results.story.names import city_name
+from chainsim.stress_testing.findings.labels import Axes, cases, labels, other_settings
+from chainsim.stress_testing.ranking import Ranking
 from chainsim.text.moments import clock_of
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import long_duration, plural

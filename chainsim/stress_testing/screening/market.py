@@ -13,7 +13,6 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckSuite
 from chainsim.checks.money.bookkeeper import Bookkeeper
-from chainsim.planning.screening.schedule import Pace, Schedule
 from chainsim.results.history import History
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.table import SettlementLog, SettlementTable
@@ -24,6 +23,7 @@ from chainsim.results.spans import NEVER_US
 from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, Submit
+from chainsim.stress_testing.screening.schedule import Pace, Schedule
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from consensus.messages import Batch, Request

@@ -17,7 +17,6 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.planning.screening.schedule import Pace, Schedule
 from chainsim.results.request_log import RequestRow
 from chainsim.results.requests import Requests
 from chainsim.results.service.periods import OUTAGE_STATES
@@ -26,6 +25,7 @@ from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import conditions_of
 from chainsim.simulation.dispatch.interface import Conditions
 from chainsim.stopping import checkpoint
+from chainsim.stress_testing.screening.schedule import Pace, Schedule
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record
 from consensus.types import NodeId

@@ -11,17 +11,17 @@ from markupsafe import Markup
 from msgspec.structs import replace
 
 from chainsim import __version__
-from chainsim.planning.ranking import Ranking
-from chainsim.planning.stress_labels import cases
-from chainsim.planning.stress_notes import notes
-from chainsim.planning.stress_tables import MAX_ASSETS, StressTables
 from chainsim.planning.variation import Point, Row
 from chainsim.report.figure_files import svg
-from chainsim.report.heat_map import figure_of, maps_of
 from chainsim.report.page import TEMPLATES, TONES, asset
-from chainsim.report.stress_question import assumptions, network, question, trial
 from chainsim.results.story.facts import Story
 from chainsim.results.story.wording import sentences_of
+from chainsim.stress_testing.findings.labels import cases
+from chainsim.stress_testing.findings.notes import notes
+from chainsim.stress_testing.findings.tables import MAX_ASSETS, StressTables
+from chainsim.stress_testing.page.heat_map import figure_of, maps_of
+from chainsim.stress_testing.page.method import assumptions, network, question, trial
+from chainsim.stress_testing.ranking import Ranking
 from scenarios.schema import Scenario
 
 

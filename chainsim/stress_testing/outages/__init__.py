@@ -1,0 +1,1 @@
+"""Chooses the targets and starts of a stress test, and builds the scenario of each run."""
