@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from chainsim.checks import RANKS
-from chainsim.results.money.summary.wording import queue_overflow
+from chainsim.results.money.summary.wording import SOURCES, queue_overflow
 from chainsim.results.outcome import Outcome, idle_faults
 from chainsim.results.summary import CheckLine, RunSummary, Subject
 from chainsim.results.verdict import concerns, recorded_losses
@@ -83,6 +83,8 @@ def alarms(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
 def caveats(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
     """Yield a clause for each concern that neither the settlements nor the outages show."""
     if summary.money.source == "obligations":  # its totals leave these out
+        if summary.money.totals:
+            yield SOURCES["obligations"]
         yield from recorded_losses(summary)
         yield from _auctions(summary)
     if overflow := queue_overflow(summary.money):

@@ -69,7 +69,7 @@ def added_by_faults(story: Story) -> Iterator[str]:
         # No fault changes what the scenario plans.
         grounds = {setback.ground for setback in _of_origin(money, "unknown")}
         is_open = grounds - {"no-step", "planned-late"} and not story.outcome.violated
-        if story.faults and is_open:
+        if story.faults and is_open and not story.changed:
             yield "no amount is attributed to a fault, as that needs a fault-free run to compare"
         yield from _balances(story)
         return

@@ -75,8 +75,11 @@ def story_of(
     the ``scenario`` or the names of its ``parties``, only validators have names."""
     names = Names(summary, party_names(summary, scenario) if scenario else parties)
     outcome, money = outcome_of(summary), summary.money
-    setbacks = tuple(named_setbacks(money, names))
+    setbacks = tuple(named_setbacks(summary, names))
     late_bids = (bid for sale in summary.settlement.auctions for bid in sale.late_bids or ())
+    if money.setbacks is msgspec.UNSET and money.count("late_anyway"):
+        # Older releases counted these rows towards the extension that the faults needed.
+        money = replace(money, extension=msgspec.UNSET)
     breaches = tuple(total for total in money.details.totals if total.outcome in BREACHES)
     details = replace(money.details, totals=breaches, worst=(), longest_delays=())
     needs = (replace(need, party=names.party(need.party)) for need in money.liquidity if need.extra)
@@ -110,6 +113,8 @@ def story_of(
 
 
 def _cause_of_change(summary: RunSummary, names: Names) -> Cause | None:
+    if not summary.money.is_compared:  # up to release 0.5.0, an absence could pass for a race
+        return None
     balances = summary.changes.balances if summary.changes else ()
     recorded = [cause for balance in balances for cause in balance.causes]
     causes = [plain_cause(cause) for cause in recorded or summary.money.causes]

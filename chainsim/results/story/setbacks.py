@@ -14,15 +14,17 @@ from chainsim.results.money.summary.setback_values import Business, Ground, Orig
 from chainsim.results.money.summary.setbacks import COLLECTIVE, plain_cause
 from chainsim.results.money.summary.values import COLUMN_OF, Breach, Line, Settlements
 from chainsim.results.story.names import Names
+from chainsim.results.summary import RunSummary
 
 
-def named_setbacks(money: Settlements, names: Names) -> Iterator[Setback]:
+def named_setbacks(summary: RunSummary, names: Names) -> Iterator[Setback]:
     """Yield the setbacks of a fresh or stored run, with names in place of the parties' ids."""
 
     def named(parties: Parties) -> Parties:
         return replace(parties, largest=tuple(map(names.party, parties.largest)))
 
-    for setback in _recorded(money) if money.setbacks is UNSET else money.setbacks:
+    stored = summary.money.setbacks
+    for setback in _recorded(summary) if stored is UNSET else stored:
         yield replace(
             setback,
             payers=named(setback.payers),
@@ -31,10 +33,14 @@ def named_setbacks(money: Settlements, names: Names) -> Iterator[Setback]:
         )
 
 
-def _recorded(money: Settlements) -> Iterator[Setback]:
+def _recorded(summary: RunSummary) -> Iterator[Setback]:
     """The failed and late totals of a summary up to release 0.7.0, with what is certain of them."""
+    money = summary.money
     causes = [plain_cause(cause) for cause in money.causes]
     is_one_kind = len({cause and (cause.kind, bool(cause.outage)) for cause in causes}) == 1
+    # With several faults, the cause of a missed deadline need not explain the whole delay.
+    is_clear = is_one_kind and len(summary.effective_faults) == 1
+    yield from _later_still(money)
     for part in get_args(Breach):
         for line in money.totals:
             caused = line.caused(part)
@@ -46,7 +52,7 @@ def _recorded(money: Settlements) -> Iterator[Setback]:
                         result=part,
                         origin=origin,
                         ground="unknown",
-                        cause=joint(causes) if is_one_kind and origin == "faults" else None,
+                        cause=joint(causes) if is_clear and origin == "faults" else None,
                         asset=line.asset,
                         count=share.count,
                         value=share.value,
@@ -55,6 +61,23 @@ def _recorded(money: Settlements) -> Iterator[Setback]:
                     # The details don't say which of their rows the faults caused.
                     yield setback if caused and anyway else _detailed(setback, money, line, part)
                 origin = "anyway"
+
+
+def _later_still(money: Settlements) -> Iterator[Setback]:
+    """The listed rows that are late in both runs, but later with the faults."""
+    for row in money.details.worst:
+        twin = row.baseline
+        if twin and (twin.outcome, twin.effect) == ("late", "delayed"):
+            yield Setback(
+                result="later",
+                origin="faults",
+                ground="unknown",
+                asset=row.currency or row.series,
+                count=1,
+                value=row.amount or row.quantity,
+                longest_us=row.late_us,
+                baseline_us=max(0, (twin.settled_us or 0) - (row.due_us or 0)),
+            )
 
 
 def _detailed(setback: Setback, money: Settlements, line: Line, part: Breach) -> Setback:

@@ -123,8 +123,8 @@ def test_a_fault_that_makes_a_late_payment_later_is_blamed_for_that():
     steps = pay("1T12:00", "elm", "oak", 50) + pay("1T17:05", "ash", "elm", 50)
     summary = run(steps, crash("1T16:00", "ash", "20h"))
     assert "ash was absent, 50.00 EUR missed the close and settled 19 h late" in told(summary)
-    assert "Without the faults, it settles 5 min late." in told(summary)
     for each in (summary, as_stored_by_an_older_release(summary)):
+        assert "Without the faults, it settles 5 min late." in told(each)
         assert "not because of the faults" not in full_verdict(each) + told(each)
 
 
