@@ -69,7 +69,7 @@ def money_table(summary: RunSummary, names: Names) -> MoneyTable:
         ]
 
     return MoneyTable(
-        headings={it: wording.HEADINGS[it].capitalize() for it in columns},
+        headings={it: wording.heading(it, summary.is_cut_short).capitalize() for it in columns},
         rounded=list(map(rounded, found.totals)),
         totals=[Row(f"Total in {it.asset}", cells(it)) for it in found.totals],
         payers=parties(found.payers),

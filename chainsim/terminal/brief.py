@@ -172,7 +172,12 @@ def _money(summary: RunSummary, gap: str) -> Iterator[str]:
     is_told = money.count("on_time") == money.count("due") and len(money.totals) == 1
     yield from _capped(
         [
-            gap.join(it for _, it in settlements.outcomes(money, line, is_exact=False))
+            gap.join(
+                it
+                for _, it in settlements.outcomes(
+                    money, line, is_exact=False, is_cut_short=summary.is_cut_short
+                )
+            )
             for line in money.totals
             if not is_told
         ]

@@ -19,16 +19,20 @@ MAX_SHOWN: Final = 8
 """The number of parties that each list shows."""
 
 
-def settlements_view(found: Settlements, clock: Clock, dot: str) -> RenderableType:
+def settlements_view(
+    found: Settlements, clock: Clock, dot: str, is_cut_short: bool = False
+) -> RenderableType:
     """Renders the summary's section on settlements."""
-    return Group(*_parts(found, clock, dot))
+    return Group(*_parts(found, clock, dot, is_cut_short))
 
 
-def _parts(found: Settlements, clock: Clock, dot: str) -> Iterator[RenderableType]:
+def _parts(
+    found: Settlements, clock: Clock, dot: str, is_cut_short: bool
+) -> Iterator[RenderableType]:
     totals = grid("", ">", ">", header=False)
     for line in found.totals:
         for column in (it for it in COLUMNS if line.part(it)):
-            part, label = line.part(column), wording.HEADINGS[column]
+            part, label = line.part(column), wording.heading(column, is_cut_short)
             cells = f"{part.count:,}", Text(wording.value(found, part, line.asset))
             totals.add_row(
                 label if column == "due" else f"  {label}", *cells, style=STYLES.get(column)
@@ -39,13 +43,17 @@ def _parts(found: Settlements, clock: Clock, dot: str) -> Iterator[RenderableTyp
         yield Text(limit, "dim")
     yield Group("", obligations_view(found.details, clock))
     if payers := [it for it in found.payers if it.late or it.failed]:
-        yield Group("", _payers(found, payers, dot))
+        yield Group("", _payers(found, payers, dot, is_cut_short))
 
 
-def _payers(found: Settlements, lines: Sequence[Line], dot: str) -> Table:
+def _payers(found: Settlements, lines: Sequence[Line], dot: str, is_cut_short: bool) -> Table:
     table = grid("payer", "late or failed")
     for line in lines[:MAX_SHOWN]:
-        words = (it for column, it in wording.outcomes(found, line) if column in STYLES)
+        words = (
+            it
+            for column, it in wording.outcomes(found, line, is_cut_short=is_cut_short)
+            if column in STYLES
+        )
         table.add_row(Text(line.party or "others"), Text(f" {dot} ".join(words)))
     if lines[MAX_SHOWN:]:
         table.add_row("", "and others; chainsim export --format csv lists all", style="dim")

@@ -92,7 +92,9 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
         yield section("Light observers", _watchers(summary.watchers, marks))
     yield from auction_sections(summary.settlement.auctions, marks.good, marks.bad)
     if (money := summary.money).totals:
-        yield section("Settlements", settlements_view(money, summary.clock, marks.dot))
+        yield section(
+            "Settlements", settlements_view(money, summary.clock, marks.dot, summary.is_cut_short)
+        )
     if money.liquidity:
         yield section("Largest needs of liquidity", liquidity_table(money))
     if log := summary.settlement.log:

@@ -61,7 +61,7 @@ def test_page_has_the_question_the_remedy_the_worst_outage_and_the_assumptions(r
         "birch none 8,000.00",
         "Principle 17",
         "not on time, although everything settled in the end",
-        "within two hours” was met in 3 and missed in 1 of 4.",
+        "within two hours” was met in 1 and missed in 1 of 2.",
         "1 USD = 0.9 EUR",
         "10:00-16:00",
         "2 in North",

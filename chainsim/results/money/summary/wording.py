@@ -86,14 +86,19 @@ def in_assets(summary: Settlements, sums: Mapping[str, Sum], limit: int | None =
     return listed(words)
 
 
+def heading(column: Column, is_cut_short: bool = False) -> str:
+    """The heading of a column. In a run that is cut short, what is overdue has not failed yet."""
+    return "overdue or failed" if is_cut_short and column == "failed" else HEADINGS[column]
+
+
 def outcomes(
-    summary: Settlements, line: Line, *, is_exact: bool = True
+    summary: Settlements, line: Line, *, is_exact: bool = True, is_cut_short: bool = False
 ) -> Iterator[tuple[Column, str]]:
     """Yield a phrase for each outcome of a line that has rows: ``2 late (5.00 EUR)``."""
     for column in COLUMNS[1:]:
         if part := line.part(column):
             worth = value(summary, part, line.asset, is_exact=is_exact)
-            yield column, f"{part.count:,} {HEADINGS[column]} ({worth})"
+            yield column, f"{part.count:,} {heading(column, is_cut_short)} ({worth})"
 
 
 def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
