@@ -26,6 +26,7 @@ from chainsim.external.commands import flag
 from chainsim.report import charts, differences, ledger, load_charts, spacetime, tables
 from chainsim.report.backdrop import lanes_of
 from chainsim.report.cause import cause, money_cause
+from chainsim.report.curve import curve_figure
 from chainsim.report.differences import Comparison
 from chainsim.report.money import money_table
 from chainsim.report.narrative import narrative
@@ -126,6 +127,7 @@ def page(observed: Observed) -> str:
         cause=cause(observed),
         money_cause=money_cause(observed),
         money=summary.money,
+        curve_figure=curve_figure,
         money_table=money_table(summary, observed.names),
         amount=partial(money_wording.money, summary.money),
         meanings=tables.key_figures(summary),

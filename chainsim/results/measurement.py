@@ -24,6 +24,7 @@ from chainsim.results.log_table import log_delays, log_lines
 from chainsim.results.measures import Measures, pace
 from chainsim.results.money.baseline import Join
 from chainsim.results.money.clock import planned_openings
+from chainsim.results.money.curve import curves
 from chainsim.results.money.held_up import DayValues, hold_ups
 from chainsim.results.money.impact import impacts
 from chainsim.results.money.summary.value_date import value_date
@@ -41,6 +42,7 @@ from chainsim.results.tables import Tables
 from chainsim.results.window import hours_by_day, window_end_us
 from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World
+from chainsim.text.moments import clock_of
 from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
@@ -265,12 +267,14 @@ class Measurement:
         if baseline is None:
             return table
         undisturbed = baseline.measures.tables.settlements
-        return replace(
+        table = replace(
             table,
             impacts=impacts(table, tables.requests, self._scenario, valuation),
             baseline_harm=undisturbed.total_harm,
             hold_ups=hold_ups(table, DayValues(undisturbed, valuation), valuation),
         )
+        clock = clock_of(self._scenario)
+        return replace(table, curves=tuple(curves(table, undisturbed, valuation, clock)))
 
     def _checks(
         self, end: RunEnd, instead: Sequence[CheckResult], *, is_interrupted: bool

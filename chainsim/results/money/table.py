@@ -25,7 +25,7 @@ from chainsim.results.money.rows.requested import Requested
 from chainsim.results.money.rows.sales import Sales
 from chainsim.results.money.summary.obligations import Obligations
 from chainsim.results.money.summary.subjects import summarise
-from chainsim.results.money.summary.values import HoldUp, Impact, Settlements, TotalHarm
+from chainsim.results.money.summary.values import Curve, HoldUp, Impact, Settlements, TotalHarm
 from chainsim.results.requests import Requests
 from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
@@ -66,6 +66,8 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The same for the run without faults; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
     """What the faults held up, the home currency first; empty if that is unknown."""
+    curves: tuple[Curve, ...] = ()
+    """The value settled during one day, in the assets of ``hold_ups``; only for real days."""
 
     def owner(self, account: str) -> str:
         """The party that owns an account; the account itself if the ledger doesn't have it."""

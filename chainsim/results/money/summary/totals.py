@@ -79,6 +79,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         total_harm=table.total_harm,
         baseline_harm=table.baseline_harm,
         hold_ups=table.hold_ups,
+        curves=table.curves or msgspec.UNSET,
         extension=extension_of(table) or msgspec.UNSET,
         queue_overflow=overflow or msgspec.UNSET,
         setbacks=setbacks_of(table) if with_parties else msgspec.UNSET,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Sequence
-from typing import Final, Literal, cast, get_args
+from typing import Final, Literal, NamedTuple, cast, get_args
 
 import msgspec
 
@@ -152,6 +152,26 @@ class HoldUp(msgspec.Struct, frozen=True, kw_only=True):
     an earlier day can exceed it."""
 
 
+class CurvePoint(NamedTuple):
+    """The value that had settled on a day by some time, with the faults and without them."""
+
+    at_us: int
+    settled: int
+    baseline: int
+
+
+class Curve(msgspec.Struct, frozen=True, kw_only=True):
+    """The value settled during the day of a hold-up's peak, or else during the busiest day."""
+
+    asset: str
+    points: tuple[CurvePoint, ...]
+    """At least two exact points, in order of time; straight lines approximate the rest."""
+    close_us: int | None = None
+    """The regular close; None if the day has no opening hours."""
+    has_backlog: bool = False
+    """Whether less had settled before this day than without the faults."""
+
+
 class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
     """A run's harm from any cause, in the home currency or in an asset that has no rate to it."""
 
@@ -214,6 +234,8 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """What the faults held up, the home currency first; empty if that is unknown."""
     setbacks: tuple[Setback, ...] | msgspec.UnsetType = msgspec.UNSET
     """What failed, was late or was delayed, by origin and reason; unset up to release 0.7.0."""
+    curves: tuple[Curve, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The curves of ``hold_ups``; set if days are real and anything settles without faults."""
 
     def count(self, part: Part) -> int:
         """The number of rows of one part, in all assets."""
@@ -229,6 +251,10 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
             if asset in ("", hold_up.asset):
                 return hold_up
         return HoldUp(asset=asset) if self.hold_ups else None
+
+    def curve(self, asset: str = "") -> Curve | None:
+        """The curve of one asset, by default the first; None if none was recorded."""
+        return next((curve for curve in self.curves or () if asset in ("", curve.asset)), None)
 
     def harm(self, asset: str = "", *, without_faults: bool = False) -> TotalHarm | None:
         """The total harm in one asset, by default the home currency; None if it is unknown."""

@@ -1,0 +1,66 @@
+"""The curve of the value settled during the day, and its chart."""
+
+from itertools import pairwise
+
+import msgspec
+
+import chainsim
+from chainsim.report.curve import curve_figure
+from chainsim.results.money.summary.values import Settlements
+from chainsim.runs.baseline import BESIDE
+from tests.unit.cli.stress_market import MARKET, RATE
+
+MINUTE_US = 60_000_000
+HALT = "faults[0].node=city:north"
+
+
+def summary_of(*settings):
+    return chainsim.run(MARKET, [BESIDE, *settings]).summary
+
+
+def test_the_gap_at_the_peak_is_the_value_held_up_in_each_unit():
+    for settings, assets in [((HALT,), ["EUR", "USD"]), ((HALT, RATE), ["EUR"])]:
+        money = summary_of(*settings).money
+        assert [curve.asset for curve in money.curves] == assets
+        for curve, hold_up in zip(money.curves, money.hold_ups, strict=True):
+            gaps = {point.at_us: point.baseline - point.settled for point in curve.points}
+            assert gaps[hold_up.peak_us] == max(gaps.values()) == hold_up.value_held_up
+            assert curve.points[-1].baseline == hold_up.day_value
+        stored = msgspec.json.decode(msgspec.json.encode(money), type=Settlements)
+        assert stored.curves == money.curves
+
+
+def test_a_late_settlement_is_a_sharp_jump_after_the_close():
+    curve = summary_of("faults[0].for=150m").money.curve()
+    assert (curve.close_us, 500_00, 7000_00) in curve.points
+    assert curve.points[-1] == (17 * 60 * MINUTE_US, 7000_00, 7000_00)
+    for before, after in pairwise(curve.points):
+        assert before[1:] == after[1:] or after.at_us - before.at_us < MINUTE_US
+
+
+def test_what_never_settles_is_only_in_the_baseline():
+    curve = summary_of("faults[0].for=30h").money.curve()
+    assert curve.points[-1] == (curve.close_us, 500_00, 7000_00)
+
+
+def test_the_curve_of_a_run_that_ends_early_does_not_reach_the_close():
+    summary = summary_of("duration=945m")
+    assert summary.money.curve().points[-1].at_us < 950 * MINUTE_US
+    assert ">close<" not in curve_figure(summary.money, "EUR", summary.clock, "down")
+
+
+def test_the_number_of_points_is_bounded(monkeypatch):
+    monkeypatch.setattr("chainsim.results.money.curve.MAX_POINTS", 6)
+    assert len(summary_of().money.curve().points) == 6
+
+
+def test_the_chart_escapes_its_label_and_is_empty_without_a_curve():
+    summary = summary_of()
+    chart = curve_figure(summary.money, "EUR", summary.clock, '"A" <b>')
+    assert "<h2>Value settled during the day, in EUR</h2>" in chart
+    assert "6,500.00 EUR held up" in chart
+    assert ">close<" in chart
+    assert "<b>" not in chart
+    assert '"A"' not in chart
+    assert curve_figure(summary.money, "GBP", summary.clock, "") == ""
+    assert curve_figure(Settlements(), "EUR", summary.clock, "") == ""
