@@ -15,9 +15,10 @@ from nodes.ledger.closed_days import ClosedDays
 from scenarios.files.bank_holidays import whole_days
 from scenarios.files.countries import YEARS_AHEAD
 from scenarios.files.references import is_country_or_market
-from scenarios.files.summary import FileSummary, listed
+from scenarios.files.summary import FileSummary
 from scenarios.genesis import closed_days, first_business_day, merged
 from scenarios.schema import Scenario
+from scenarios.short_lists import listed
 from scenarios.weekdays import show_days
 
 _EXCHANGES: Final = {

@@ -19,6 +19,7 @@ import msgspec
 
 from nodes.ledger.versions import RULES_V1
 from scenarios.calendar_gaps import warn_of_calendar_gaps
+from scenarios.city_names import unify_cities
 from scenarios.data_files import shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, printable
 from scenarios.faults import FAULTS, Fault
@@ -50,7 +51,6 @@ from scenarios.schema import Calendar, Network, Scenario, declared, is_long
 from scenarios.sources import Source, check_depth, read_text
 from scenarios.syntax import overrides as setting
 from scenarios.syntax import shorthands
-from scenarios.syntax.city_names import unify_cities
 from scenarios.syntax.conversion import Converter, Families, struct_type
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.field_remedies import Homes, homes_of

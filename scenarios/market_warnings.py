@@ -17,7 +17,6 @@ from nodes.ledger.instruments.pricing import UNIT_E4, locked_value_cents
 from nodes.ledger.issuance.allotment import non_competitive_ceiling
 from nodes.ledger.versions import RULES_V5
 from scenarios.cash_accounts import paying_accounts, usual_cash_accounts
-from scenarios.files.summary import listed
 from scenarios.genesis import (
     NOTHING,
     has_new_defaults,
@@ -29,6 +28,7 @@ from scenarios.genesis import (
 from scenarios.implied import uncounted_series
 from scenarios.plan.submissions import context_of, workload_name
 from scenarios.schema import Scenario
+from scenarios.short_lists import listed
 from scenarios.unequal_coupons import unequal_coupon_warnings
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.planned_issues import issues, outline

@@ -13,9 +13,9 @@ import msgspec
 from nodes.ledger.instruments.periods import periods
 from nodes.ledger.instruments.presets import PRESETS, conventions
 from nodes.ledger.records import Series
-from scenarios.files.summary import listed
 from scenarios.genesis import merged
 from scenarios.schema import Scenario
+from scenarios.short_lists import listed
 from scenarios.workload.base import Context
 
 ACTUAL_DAYS: Final = ("ACT/365", "ACT/360")

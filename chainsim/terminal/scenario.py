@@ -20,10 +20,10 @@ from chainsim.text.amounts import scenario_units
 from chainsim.text.foreign import harmless
 from chainsim.text.parties import labelled
 from consensus.external import command_of
-from scenarios.files.summary import listed
 from scenarios.genesis import has_assets, merged
 from scenarios.party_names import obscured_names
 from scenarios.schema import Scenario, Validator, declared
+from scenarios.short_lists import listed
 from scenarios.table import ROLES
 from scenarios.units import parse_amount, show_duration
 

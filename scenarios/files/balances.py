@@ -20,9 +20,9 @@ from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
-from scenarios.files.summary import listed
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.raw_genesis import Raw
+from scenarios.short_lists import listed
 from scenarios.units import CURRENCIES, UnitError, parse_amount, places_of
 
 COLUMNS: Final = (

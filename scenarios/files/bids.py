@@ -20,9 +20,9 @@ from scenarios.files.quotes import BASES, PERCENT, factor_of, unknown_word
 from scenarios.files.records import SECTION, Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
-from scenarios.files.summary import listed
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.raw_genesis import Raw
+from scenarios.short_lists import listed
 from scenarios.units import Amount, UnitError, parse_amount, places_of, show_amount
 
 _PER_YEAR: Final = PERCENT | {"annum", "p", "a", "pa", "bp", "bps"}

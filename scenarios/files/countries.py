@@ -23,9 +23,10 @@ from scenarios.files.bank_holidays import (
 )
 from scenarios.files.holidays import extent
 from scenarios.files.sheets import FileError
-from scenarios.files.summary import FileSummary, listed
+from scenarios.files.summary import FileSummary
 from scenarios.files.weekends import Weekends, weekly_closures
 from scenarios.meanings import Meanings
+from scenarios.short_lists import listed
 
 YEARS_AHEAD: Final = 30
 """The years after the first business day that a calendar covers: the life of a long bond."""

@@ -14,7 +14,6 @@ from scenarios.files.options import Reading
 from scenarios.files.records import Record, Table
 from scenarios.files.remedies import abridged
 from scenarios.files.sheets import words
-from scenarios.files.summary import listed
 from scenarios.files.sums import (
     Sums,
     agrees,
@@ -24,6 +23,7 @@ from scenarios.files.sums import (
     mismatch,
 )
 from scenarios.files.totals import ANSWERS, STATISTIC
+from scenarios.short_lists import listed
 from scenarios.syntax.toml_writer import inline
 
 _PARTIES: Final = ("owner", "account", "dealer", "from")

@@ -23,8 +23,8 @@ from scenarios.files.holidays import Days, closed_weeks, extent, span
 from scenarios.files.options import FileTable, OptionNeeded, Reading
 from scenarios.files.recurrence import LAST_YEAR, Timing, Zones, listed
 from scenarios.files.sheets import FileError, Remedy
-from scenarios.files.summary import listed as first_few
 from scenarios.files.unused import question
+from scenarios.short_lists import listed as first_few
 from scenarios.syntax.toml_writer import inline
 
 __all__ = ["ICALENDAR", "LAST_YEAR", "from_icalendar"]

@@ -24,8 +24,8 @@ from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.statements import check_signs
-from scenarios.files.summary import listed
 from scenarios.files.unused import account_for, refuse_contradictions
+from scenarios.short_lists import listed
 from scenarios.units import parse_amount
 
 

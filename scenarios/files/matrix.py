@@ -28,10 +28,10 @@ from scenarios.files.options import OF_TABLES, OptionNeeded, Reading, SkippedLin
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted, skipping
 from scenarios.files.sheets import MAX_COLUMNS, Cell, FileError, Remedy, Row, Sheet, words
-from scenarios.files.summary import listed
 from scenarios.files.title_units import doubt_titles
 from scenarios.files.unused import account_for
 from scenarios.raw_genesis import Raw
+from scenarios.short_lists import listed
 
 MAX_KEPT: Final = 50
 """If a file has more cities than this, only those that the scenario names are kept."""

@@ -11,7 +11,7 @@ from scenarios.errors import quoted
 from scenarios.files.headerless import counts_rows, kind_of
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded
 from scenarios.files.records import Column
-from scenarios.files.summary import listed
+from scenarios.short_lists import listed
 
 Samples = Mapping[str, Sequence[str]]
 """Maps the headers of columns to their cells."""

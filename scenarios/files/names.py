@@ -15,7 +15,7 @@ from scenarios.files.money_words import is_unit, unit_of
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import ERRORS, Entry, Table
 from scenarios.files.sheets import FileError, Remedy
-from scenarios.files.summary import MAX_LISTED, listed
+from scenarios.short_lists import MAX_LISTED, listed
 from scenarios.syntax.toml_writer import inline
 from scenarios.units import CURRENCIES
 

@@ -12,7 +12,8 @@ from scenarios.errors import option_advice
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import Record, Table
 from scenarios.files.sheets import FileError, Remedy
-from scenarios.files.summary import assignments, listed
+from scenarios.files.summary import assignments
+from scenarios.short_lists import listed
 
 T = TypeVar("T")
 

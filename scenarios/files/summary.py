@@ -5,16 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from datetime import date
 from decimal import Decimal
-from typing import Any, Final
+from typing import Any
 
 import msgspec
 
 from nodes.ledger.currencies import amount
 from scenarios.errors import printable
+from scenarios.short_lists import listed
 from scenarios.syntax.toml_writer import inline
-
-MAX_LISTED: Final = 8
-"""The maximum number of names in one list of a summary."""
 
 
 class FileSummary(msgspec.Struct, kw_only=True):
@@ -93,10 +91,3 @@ Report = Callable[[FileSummary | str], None]
 def assignments(options: dict[str, Any]) -> str:
     """Options as they are written inside a TOML table on one line."""
     return inline(options)[2:-2]
-
-
-def listed(names: Iterable[object], limit: int = MAX_LISTED) -> str:
-    """Join the first ``limit`` names with commas, and count the rest."""
-    texts = list(map(str, names))
-    rest = f" and {len(texts) - limit:,} more" if len(texts) > limit else ""
-    return ", ".join(texts[:limit]) + rest

@@ -32,8 +32,8 @@ from scenarios.files.sheets import (
     too_large,
     words,
 )
-from scenarios.files.summary import listed
 from scenarios.files.totals import question_sum, without_totals
+from scenarios.short_lists import listed
 
 MAX_REMARK: Final = 5_000
 """The maximum length of a title or note."""

@@ -10,7 +10,7 @@ from scenarios.files.money_words import MONEY, is_unit, suggested_scale, titles
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import Table
 from scenarios.files.sheets import FileError, Remedy, Row, words
-from scenarios.files.summary import listed
+from scenarios.short_lists import listed
 
 _OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}
 

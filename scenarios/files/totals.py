@@ -17,7 +17,6 @@ from scenarios.files.header import Column
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, SECTION, Record, Table
 from scenarios.files.sheets import folded, words
-from scenarios.files.summary import listed
 from scenarios.files.sums import (
     LABEL,
     SUM,
@@ -30,6 +29,7 @@ from scenarios.files.sums import (
     rounding_error,
     unlike_records,
 )
+from scenarios.short_lists import listed
 
 _OF: Final = r"( (of|all|bids?|amounts?|balances?|offered|price|yield|rate))*"
 _TOTAL: Final = re.compile(f"({SUM}){_OF}")

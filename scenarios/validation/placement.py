@@ -6,11 +6,11 @@ from collections.abc import Iterator
 
 from scenarios.cities import client_cities, investor_cities, node_cities, party_cities
 from scenarios.errors import ScenarioError, quoted
-from scenarios.files.summary import listed
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.clients import fault_selectors, sending_parties
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, ledger_nodes, seats
+from scenarios.short_lists import listed
 from scenarios.syntax.conversion import whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
 from scenarios.validation.similar_names import similar_pairs
