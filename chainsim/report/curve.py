@@ -14,6 +14,7 @@ from markupsafe import Markup
 
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.values import Curve, Settlements
+from chainsim.text.foreign import harmless
 from chainsim.text.moments import Clock
 
 _TEMPLATES: Final = jinja2.Environment(
@@ -56,7 +57,7 @@ def curve_figure(
     page = _TEMPLATES.get_template("curve.html").render(
         scale=scale,
         date=clock.date(first.at_us),
-        label=label,
+        label=harmless(label),
         cause=cause,
         held_up=_held_up(money, curve),
         last=last,

@@ -12,6 +12,11 @@ from tests.unit.cli.stress_market import MARKET, RATE
 
 MINUTE_US = 60_000_000
 HALT = "faults[0].node=city:north"
+TWO_DAYS = (
+    "duration=2027-03-12T20:00:00",
+    "workload[1].steps[4].at=2027-03-12T15:30:00",
+    "workload[1].steps[4].body.amount=3600.00 EUR",
+)
 
 
 def summary_of(*settings):
@@ -64,3 +69,22 @@ def test_the_chart_escapes_its_label_and_is_empty_without_a_curve():
     assert '"A"' not in chart
     assert curve_figure(summary.money, "GBP", summary.clock, "") == ""
     assert curve_figure(Settlements(), "EUR", summary.clock, "") == ""
+
+
+def test_without_a_hold_up_the_curve_shows_the_busiest_day():
+    summary = summary_of(*TWO_DAYS, "faults[0].node=v3")
+    last = summary.money.curve().points[-1]
+    assert (summary.clock.at(last.at_us), last.settled) == ("2027-03-12 16:00", 3600_00)
+
+
+def test_the_chart_says_when_the_hold_up_began_on_an_earlier_day():
+    summary = summary_of(*TWO_DAYS, "faults[0].for=40h")
+    assert summary.money.curve().points[-1][1:] == (0, 3600_00)
+    chart = curve_figure(summary.money, "EUR", summary.clock, "down")
+    assert "6,600.00 EUR held up at the peak, counting earlier days" in chart
+
+
+def test_without_opening_hours_the_curve_spans_the_hours_in_which_value_settles():
+    curve = summary_of('calendar={start=2027-03-11, day="24h"}').money.curve()
+    hours = [curve.points[end].at_us / (60 * MINUTE_US) for end in (0, -1)]
+    assert (hours, curve.close_us) == ([10, 17], None)

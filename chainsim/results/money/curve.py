@@ -65,6 +65,8 @@ def _curve(
 ) -> Curve | None:
     day = _chosen_day(hold_up, baseline, clock)
     times_us = [at_us for at_us in (*actual.times_us, *baseline.times_us) if at_us in day]
+    if not times_us:  # the peak, or all business, comes before the first day opens
+        return None
     # The curve spans the opening hours, and the whole hours outside them in which value settles.
     from_us = min(times_us) - (min(times_us) - day.start) % _HOUR_US
     to_us = max(times_us) - (max(times_us) - day.start) % _HOUR_US + _HOUR_US
