@@ -50,7 +50,7 @@ from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.block import Block
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.receipts import CYCLE_TYPES, DVP_EXPIRE, SYSTEM_INDEX, Receipt
+from nodes.ledger.receipts import CYCLE_TYPES, DVP_EXPIRE, DVP_SETTLE, SYSTEM_INDEX, Receipt
 from nodes.ledger.transactions import Evidence, Transaction
 from scenarios.units import Amount
 
@@ -73,14 +73,23 @@ RULES: Final = {
 """For each transaction type: the property that judges its postings, and its rule."""
 
 MAX_NUMBER: Final = 2**62
+_QUEUE_REQUESTS: Final = ("PAYMENT_QUEUE", "PAYMENT_CANCEL")
 
 
 class Audit:
     """Recomputes the ledger from each block, and reports discrepancies to the money ``checks``."""
 
     def __init__(
-        self, context: CheckContext, genesis: Genesis, checks: Iterable[MoneyProperty]
+        self,
+        context: CheckContext,
+        genesis: Genesis,
+        checks: Iterable[MoneyProperty],
+        *,
+        trusts_queue: bool = False,
     ) -> None:
+        """A run that needs only the books ``trusts_queue``: queued payments are then booked from
+        their receipts, and not netted again. The other rules still derive what is owed."""
+        self._trusts_queue: Final = trusts_queue
         self._books: Final = Books(genesis, context.opening)
         if genesis.predecessor:
             inherit(self._books, context.inherited)
@@ -88,6 +97,7 @@ class Audit:
         self._verifier: Final = context.verifier
         self._honest: Final = context.honest
         self._checks: Final = {check.name: check for check in checks}
+        assert not (trusts_queue and self._checks), "checks take nothing on trust"
         self._invariants: Final = [
             check
             for check in self._checks.values()
@@ -119,12 +129,16 @@ class Audit:
         books = self._books
         books.now_us = block.header.time_us
         books.income.clear()
-        if books.trades or block.system_receipts:
+        # Without open trades nothing expires, but the checks must see a receipt that claims so.
+        if books.trades or (block.system_receipts and not self._trusts_queue):
             self._expire(record, block)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            self._judge_request(record, request, receipt)
+            if not (self._trusts_queue and receipt.type in _QUEUE_REQUESTS):
+                self._judge_request(record, request, receipt)
             self._forward(record, receipt, request)
-        if books.payments or books.matched or block.system_receipts:
+        if self._trusts_queue:
+            self._follow_cycle(record, block)
+        elif books.payments or books.matched or block.system_receipts:
             self._judge_cycle(record, block)
         for what in authority.committee_problems(books, block):
             self._report(record, f"block {record.sequence}", Objection(AUTHORITY, "{}", what))
@@ -147,13 +161,25 @@ class Audit:
         cycle = queues.Cycle(self._books)
         for receipt in block.system_receipts:
             if receipt.type in CYCLE_TYPES:
-                step = Step(self._books, replace(receipt, client="the ledger"), None)
-                for objection in cycle.judge(step):
-                    self._report(record, label(step.receipt), objection)
-                self._book(record, step, step.judged_by)
-                self._forward(record, step.receipt)
+                self._judge_settlement(record, cycle, receipt)
         for objection in cycle.omissions():
             self._report(record, f"block {record.sequence}", objection)
+
+    def _follow_cycle(self, record: Executed, block: Block) -> None:
+        """Book the end of a block, and take what it does to queued payments on trust."""
+        for receipt in block.system_receipts:
+            if receipt.type == DVP_SETTLE:
+                self._judge_settlement(record, queues.Cycle(self._books), receipt)
+            elif receipt.type in CYCLE_TYPES:
+                self._books.post(receipt)
+                self._forward(record, receipt)
+
+    def _judge_settlement(self, record: Executed, cycle: queues.Cycle, receipt: Receipt) -> None:
+        step = Step(self._books, replace(receipt, client="the ledger"), None)
+        for objection in cycle.judge(step):
+            self._report(record, label(step.receipt), objection)
+        self._book(record, step, step.judged_by)
+        self._forward(record, step.receipt)
 
     def _judge_request(self, record: Executed, request: Request, receipt: Receipt) -> None:
         books = self._books

@@ -1,9 +1,9 @@
-"""Connects the dispatcher to a world, simulated or real: feeds it events, performs its effects."""
+"""Connects the dispatcher to a simulated, real or screened run, and performs its effects."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final
+from typing import Final, Protocol
 
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
@@ -13,6 +13,7 @@ from chainsim.simulation.dispatch.interface import (
     Conditions,
     Due,
     Event,
+    Note,
     Submit,
     Withheld,
 )
@@ -30,8 +31,34 @@ def conditions_of(at_us: int, availability: Availability) -> Conditions:
     return Conditions(at_us, can_serve, availability.impaired(), availability.offline)
 
 
+class Outlet(Protocol):
+    """What a run does with each effect of its dispatcher."""
+
+    def submit(self, order: Submit, now_us: int, event_id: int, /) -> None: ...
+
+    def set_alarm(self, alarm: Alarm, /) -> None: ...
+
+    def withhold(self, client: NodeId, now_us: int, /) -> None: ...
+
+    def note(self, record: Note, /) -> None: ...
+
+
+def drive(dispatcher: Dispatcher, outlet: Outlet, event: Event, event_id: int = 0) -> None:
+    """Pass an event to a dispatcher, and its effects to ``outlet``, in their order.
+    ``event_id`` is the event's id in the run's scheduler, if it has one."""
+    for effect in dispatcher.handle(event):
+        if isinstance(effect, Submit):
+            outlet.submit(effect, event.at_us, event_id)
+        elif isinstance(effect, Alarm):
+            outlet.set_alarm(effect)
+        elif isinstance(effect, Withheld):
+            outlet.withhold(effect.client, event.at_us)
+        else:
+            outlet.note(effect)
+
+
 class DispatchDriver:
-    """Runs a world's dispatcher on its scheduler, until the world is closed."""
+    """Runs a world's dispatcher on its scheduler, as its ``Outlet``, until the world is closed."""
 
     def __init__(self, world: Cluster) -> None:
         self._world: Final = world
@@ -68,17 +95,21 @@ class DispatchDriver:
 
     def handle(self, event: Event, event_id: int = 0) -> None:
         """Pass an event to the dispatcher, and carry out the effects."""
-        world = self._world
-        for effect in () if world.closed else self._dispatcher.handle(event):
-            if isinstance(effect, Submit):
-                order = effect.operation, effect.cosigners
-                world.network.hosts[effect.client].submit(event.at_us, event_id, order)
-            elif isinstance(effect, Alarm):
-                world.scheduler.push_far(effect.at_us, self._on_alarm, effect)
-            elif isinstance(effect, Withheld):
-                self._on_withheld(event.at_us, effect.client)
-            else:
-                world.recorder.note(effect)
+        if not self._world.closed:
+            drive(self._dispatcher, self, event, event_id)
+
+    def submit(self, order: Submit, now_us: int, event_id: int) -> None:
+        host = self._world.network.hosts[order.client]
+        host.submit(now_us, event_id, (order.operation, order.cosigners))
+
+    def set_alarm(self, alarm: Alarm) -> None:
+        self._world.scheduler.push_far(alarm.at_us, self._on_alarm, alarm)
+
+    def withhold(self, client: NodeId, now_us: int) -> None:
+        self._on_withheld(now_us, client)
+
+    def note(self, record: Note) -> None:
+        self._world.recorder.note(record)
 
     def on_executed(self, record: Executed) -> None:
         """Show the dispatcher each block once, when an honest validator first executes it."""

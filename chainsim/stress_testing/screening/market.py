@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from chainsim.checks import CheckSuite
-from chainsim.checks.money.bookkeeper import Bookkeeper
+from chainsim.checks.money.audit import Audit
 from chainsim.results.history import History
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.table import SettlementLog, SettlementTable
@@ -22,7 +22,8 @@ from chainsim.results.service.periods import Period, Service
 from chainsim.results.spans import NEVER_US
 from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.build import Simulation
-from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, Submit
+from chainsim.simulation.dispatch.driver import drive
+from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, Note, Submit
 from chainsim.stress_testing.screening.schedule import Pace, Schedule
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
@@ -41,7 +42,8 @@ class _Waiting(NamedTuple):
 
 
 class Market:
-    """A market whose network is a ``Schedule``. It starts undisturbed, at time 0."""
+    """A market whose network is a ``Schedule``. It starts undisturbed, at time 0.
+    It is the ``Outlet`` of its dispatcher."""
 
     def __init__(self, setup: Simulation, pace: Pace) -> None:
         """``setup`` is the scenario's simulation without faults, which is never run."""
@@ -58,8 +60,8 @@ class Market:
         self._log: Final = RequestLog(History(context.committee, context.protocol, context.honest))
         self._log.listen(self._recorder)
         suite, late_us = CheckSuite(context, ()), setup.measurement.service.late_us
-        self._bookkeeper: Final = Bookkeeper(context, setup.genesis, ())
-        suite.audit = self._bookkeeper
+        self._audit: Final = Audit(context, setup.genesis, (), trusts_queue=True)
+        suite.audit = self._audit
         self.settlements: Final = SettlementLog(
             scenario, suite, setup.plan, self._log.planned_us, late_us
         )
@@ -102,7 +104,7 @@ class Market:
                 self._on_event(heappop(events)[2])
             elif now_us == step_us:
                 self._due += 1
-                self._dispatch(Due(now_us, steps[self._due - 1]))
+                drive(self._dispatcher, self, Due(now_us, steps[self._due - 1]))
             else:
                 self._execute_block()
 
@@ -118,6 +120,28 @@ class Market:
         requests = replace(requests, away=self._schedule.away)
         return requests, self.settlements.read(requests, is_idle=is_idle, wanted=wanted)
 
+    def set_alarm(self, alarm: Alarm) -> None:
+        self._post(alarm)
+
+    def withhold(self, _client: NodeId, _now_us: int) -> None:
+        """Do nothing, because only a full run counts what each fault has touched."""
+
+    def note(self, record: Note) -> None:
+        self._recorder.detail(record)
+
+    def submit(self, order: Submit, now_us: int, _event_id: int) -> None:
+        client = order.client
+        pace = self._pace
+        number = self._numbers[client] = self._numbers[client] + 1
+        party = self._setup.clients[client]
+        request = self._chain.request(party, number, order.operation, order.cosigners)
+        ready_us = now_us + pace.links_us[client] + pace.agreement_us
+        ready_us = max(ready_us, self._schedule.served_from(client, now_us))
+        heappush(self._waiting, _Waiting(ready_us, next(self._order), request))
+        self._unanswered += 1
+        self._recorder.detail(sent := records.Submitted(now_us, client, number, request.digest))
+        drive(self._dispatcher, self, sent)
+
     def _post(self, event: Event | Pace) -> None:
         heappush(self._events, (event.at_us, next(self._order), event))
 
@@ -128,28 +152,7 @@ class Market:
         if isinstance(event, records.Final):
             self._unanswered -= 1
             self._recorder.detail(event)
-        self._dispatch(event)
-
-    def _dispatch(self, event: Event) -> None:
-        for effect in self._dispatcher.handle(event):
-            if isinstance(effect, Submit):
-                self._submit(effect)
-            elif isinstance(effect, Alarm):
-                self._post(effect)
-            elif isinstance(effect, records.Record):
-                self._recorder.detail(effect)
-
-    def _submit(self, order: Submit) -> None:
-        client, now_us, pace = order.client, self.now_us, self._pace
-        number = self._numbers[client] = self._numbers[client] + 1
-        party = self._setup.clients[client]
-        request = self._chain.request(party, number, order.operation, order.cosigners)
-        ready_us = now_us + pace.links_us[client] + pace.agreement_us
-        ready_us = max(ready_us, self._schedule.served_from(client, now_us))
-        heappush(self._waiting, _Waiting(ready_us, next(self._order), request))
-        self._unanswered += 1
-        self._recorder.detail(sent := records.Submitted(now_us, client, number, request.digest))
-        self._dispatch(sent)
+        drive(self._dispatcher, self, event)
 
     def _next_block_us(self) -> int:
         interval_us = self._pace.interval_us
@@ -166,11 +169,13 @@ class Market:
         record, results = self._chain.execute(batch, now_us)
         assert record.block is not None
         self._recorder.detail(record)
-        self._bookkeeper.on_block(record, record.block)
+        self._audit.on_block(record, record.block)
         for receipt, result in zip(record.block.receipts, results, strict=True):
             client = self._clients[receipt.client]
             final_us = now_us + self._pace.links_us[client]
             self._post(
                 records.Final(final_us, client, receipt.number, receipt.code, 0, result or b"")
             )
-        self._dispatch(Appended(now_us, record.block, len(results) == self._block_room))
+        drive(
+            self._dispatcher, self, Appended(now_us, record.block, len(results) == self._block_room)
+        )
