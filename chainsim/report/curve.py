@@ -90,8 +90,6 @@ def _levels(highest: int) -> range:
 
 def _times(from_us: int, to_us: int) -> range:
     """Times at round intervals from the start of the curve."""
-    for minutes in _STEPS_IN_MINUTES:
-        times_us = range(from_us, to_us + 1, minutes * _MINUTE_US)
-        if len(times_us) <= _MAX_TICKS:
-            break
-    return times_us
+    steps_us = [minutes * _MINUTE_US for minutes in _STEPS_IN_MINUTES]
+    fitting_us = (step_us for step_us in steps_us if (to_us - from_us) // step_us < _MAX_TICKS)
+    return range(from_us, to_us + 1, next(fitting_us, steps_us[-1]))
