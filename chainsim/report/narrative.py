@@ -8,7 +8,6 @@ from typing import Final
 import msgspec
 from msgspec.structs import astuple
 
-from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import outcome_of
 from chainsim.results.requests import Requests
@@ -109,7 +108,6 @@ def _own_downtime(requests: Requests) -> str:
 def _money(summary: RunSummary) -> Iterator[str]:
     if "safety" not in outcome_of(summary).violated:  # or else the story says it
         yield holdings(summary, is_cut_short=summary.is_cut_short)
-    yield wording.extra(summary.money)
     yield still_due(summary.money.details)
     yield "; ".join(first_few(map(str, summary.settlement.extended_offers or ())))
     late = summary.measured.get("late_coupon_days")

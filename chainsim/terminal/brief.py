@@ -217,7 +217,6 @@ def _total(owed: Obligations, total: Total) -> str:
 
 
 def _warnings(summary: RunSummary) -> Iterator[str]:
-    yield from filter(None, [settlements.extra(summary.money)])
     yield from (it.long for it in concerns(summary) if it.topic == "liveness-not-judged")
     yield from summary.notes
     yield from losses(summary)

@@ -119,7 +119,10 @@ def _broken(summary: RunSummary) -> list[str]:
             found.setdefault(kind, BROKEN.get(name) or _stall(failed.values()))
         elif kind != "coverage":
             found.setdefault(kind, BROKEN.get(name, f"the ledger broke the rule {name}"))
-    return list(found.values())
+    if "client-history" in failed and not _has_forked(summary):
+        # On one ledger, this is what users noticed, and it may explain the graver check.
+        found = {"users": BROKEN["client-history"], **found}
+    return list(dict.fromkeys(found.values()))
 
 
 def _failures(summary: RunSummary) -> list[CheckLine]:

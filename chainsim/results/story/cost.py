@@ -22,7 +22,10 @@ from chainsim.results.story.facts import Story
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, percent, plural
 from chainsim.text.refusals import refusal
-from nodes.ledger.codes import E_CAP, E_FREE_BAL, E_FUNDS
+from nodes.ledger.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FUNDS
+
+_OF_PAYERS: Final = (E_DEADLINE, E_FREE_BAL, E_FUNDS)
+"""The refusals whose explanation names the payers."""
 
 MIN_DELAY_US: Final = 60_000_000
 
@@ -94,6 +97,7 @@ def added_by_faults(story: Story) -> Iterator[str]:
             yield "all final balances are the same as without them"
     if not money.details.count("unsold"):
         yield wording.missed_bids(money)
+    yield wording.extra(money)
     yield from _bearers(story)
 
 
@@ -120,15 +124,16 @@ def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
         if setback.origin == "faults":
             cause = setback.cause
             why = cause and (cause.kind, bool(cause.outage), cause.censor)
-        elif setback.ground in ("queued", "not-received") or setback.code in (E_FREE_BAL, E_FUNDS):
+        elif setback.ground in ("queued", "not-received") or setback.code in _OF_PAYERS:
             why = why, setback.asset  # the reason names the payers, who differ by asset
         groups.setdefault((setback.result, why), []).append(setback)
     return list(groups.values())
 
 
 def _rest(groups: Sequence[Sequence[Setback]]) -> str:
-    count = sum(setback.count for group in groups[MAX_SETBACKS:] for setback in group)
-    return f"{plural(count, 'further settlement')} did not go as planned" if count else ""
+    rest = (setback for group in groups[MAX_SETBACKS:] for setback in group)
+    count = sum(setback.count for setback in rest if setback.result != "delayed")
+    return f"{plural(count, 'further settlement')} did not settle on time" if count else ""
 
 
 def _what(story: Story, group: Sequence[Setback]) -> str:
@@ -225,6 +230,8 @@ def ledger_reason(money: Settlements, setback: Setback) -> str:
     why = refusal(setback.code)
     if setback.limit:
         why = f"{LIMITS[setback.limit]} would have been exceeded"
+    elif setback.code == E_DEADLINE and payers and kinds == {"payment"}:
+        why = f"the instructions of {payers} arrived after the deadline"
     elif setback.code == E_CAP and kinds == {"allotment"}:
         why = "a cap on issuance would have been exceeded"
     elif setback.code in (E_FREE_BAL, E_FUNDS) and payers and "trade" not in kinds:

@@ -57,7 +57,8 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
     """Yield clauses on repairs, on changes of the validator set, and on the state at the end."""
     highlights = summary.highlights or Highlights()
     yield from _membership(summary, highlights.reconfigurations, names)
-    if "safety" in outcome.violated:  # nothing that follows could be relied on
+    if "safety" in outcome.violated:  # little else of the record could be relied on
+        yield _agreement(summary)
         return
     for event, template in _REPAIRS.items():
         if nodes := highlights.repairs.get(event):
@@ -106,7 +107,8 @@ def _pace(summary: RunSummary) -> Iterator[str]:
 
 def _agreement(summary: RunSummary) -> str:
     members = [node for node in summary.nodes if not node.removed]
-    is_checked = any(check.name == "agreement" and check.judged for check in summary.checks)
+    checks = [check for check in summary.checks if check.name in ("agreement", "equal-state-roots")]
+    is_checked = any(check.judged for check in checks) and all(check.ok for check in checks)
     if len(members) < 2 or not is_checked or summary.ended == "interrupted":
         return ""
     # The checks don't compare the ledgers of validators that can't be relied on.

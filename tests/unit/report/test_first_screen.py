@@ -305,9 +305,8 @@ def test_first_screen_gives_what_the_run_without_faults_shows(market: Observed) 
         "2: 3.00 KES delayed by up to 2 s, 1.00 KES of it also without the faults"
     )
     assert "most for Central Bank, by 7.00 KES." in banner(observed.summary)
-    story = narrative(observed.summary)
     assert "1 bid that would have won missed the auction." in banner(observed.summary)
-    assert "1.00 KES settled only because of the faults." in story.money
+    assert "1.00 KES settled only because of the faults." in banner(observed.summary)
 
 
 def test_headline_gives_the_money_that_remained_open(tmp_path: Path) -> None:
