@@ -19,10 +19,11 @@ unexport PYTHONOPTIMIZE
 # Without cached bytecode, each process that a test or a sweep starts compiles the packages again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help run live report test test-slow coverage docs lint check floors wheel bench explore etcd pysyncobj mutants counterexamples scenarios fuzz acceptance golden-update pictures lock clean
+.PHONY: help run stress live report test test-slow coverage docs lint check floors wheel bench explore etcd pysyncobj mutants counterexamples scenarios fuzz acceptance golden-update pictures lock clean
 
 help:
 	@echo 'make run            the flagship scenario: a real auction settled by PBFT, with faults'
+	@echo 'make stress         the stress test of a week of business; prints the path of its page'
 	@echo 'make live           the flagship scenario on the live dashboard'
 	@echo 'make report         the last run (or ARGS=RUN) as one HTML file with pictures'
 	@echo 'make test           the test suite, without tests marked slow'
@@ -52,6 +53,10 @@ help:
 run:
 	@$(INSTALL) run
 	@$(PY) -m chainsim run sovereign-day $(ARGS)
+
+stress:
+	@$(INSTALL) run
+	@$(PY) -m chainsim stress sovereign-week $(ARGS)
 
 live:
 	@$(INSTALL) run

@@ -23,6 +23,7 @@ __all__ = [
     "Run",
     "Scenario",
     "Seats",
+    "StressTest",
     "Sweep",
     "Table",
     "Variation",
@@ -32,6 +33,7 @@ __all__ = [
     "open_run",
     "run",
     "seats",
+    "stress",
     "sweep",
     "vary",
 ]
@@ -39,22 +41,26 @@ __all__ = [
 if TYPE_CHECKING:
     from chainsim.api.capacity import Capacity
     from chainsim.api.costs import Costs
-    from chainsim.api.functions import load, open_run, run, sweep, vary
+    from chainsim.api.functions import load, open_run, run, stress, sweep, vary
     from chainsim.api.party import Party
     from chainsim.api.planning import capacity, costs, seats
     from chainsim.api.results import Run, Sweep, Variation
     from chainsim.api.seats import Seats
+    from chainsim.api.stress import StressTest
     from chainsim.api.table import Table
     from chainsim.exit_codes import Refused
     from scenarios.schema import Scenario
 else:
     _MODULES = {
-        **dict.fromkeys(("load", "open_run", "run", "sweep", "vary"), "chainsim.api.functions"),
+        **dict.fromkeys(
+            ("load", "open_run", "run", "stress", "sweep", "vary"), "chainsim.api.functions"
+        ),
         **dict.fromkeys(("Run", "Sweep", "Variation"), "chainsim.api.results"),
         **dict.fromkeys(("capacity", "costs", "seats"), "chainsim.api.planning"),
         "Capacity": "chainsim.api.capacity",
         "Costs": "chainsim.api.costs",
         "Seats": "chainsim.api.seats",
+        "StressTest": "chainsim.api.stress",
         "Party": "chainsim.api.party",
         "Table": "chainsim.api.table",
         "Refused": "chainsim.exit_codes",

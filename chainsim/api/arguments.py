@@ -50,7 +50,12 @@ def whole_number(name: str, value: object, maximum: int) -> int:
 
 def time_limit_s(time: str | timedelta | None) -> float | None:
     """The argument ``time`` in seconds. Raises ``Refused``."""
+    return None if time is None else duration_us("time", time) / 1e6
+
+
+def duration_us(name: str, value: str | timedelta) -> int:
+    """The argument ``name`` in microseconds. Raises ``Refused``."""
     try:
-        return None if time is None else parse_duration(plain(time, "time")) / 1e6
+        return parse_duration(plain(value, name))
     except UnitError as error:
-        raise Refused(f"time: {error}, got {time!r}") from None
+        raise Refused(f"{name}: {error}, got {value!r}") from None

@@ -11,8 +11,9 @@ import shlex
 import shutil
 import tempfile
 import weakref
-from collections.abc import Iterable, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from concurrent.futures import BrokenExecutor
+from contextlib import contextmanager, suppress
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
@@ -24,6 +25,7 @@ from chainsim.api import exploring, loading
 from chainsim.api.arguments import (
     MAX_JOBS,
     MAX_VARIED_SEEDS,
+    duration_us,
     load_with_warnings,
     time_limit_s,
     warn_of,
@@ -32,6 +34,7 @@ from chainsim.api.arguments import (
 from chainsim.api.findings import Observer
 from chainsim.api.loading import Source
 from chainsim.api.results import Run, Sweep, Variation, VariationInterrupted
+from chainsim.api.stress import Options, StressJob, StressTest
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
 from chainsim.api.values import Settings, as_text, overrides
 from chainsim.exit_codes import Refused
@@ -44,7 +47,6 @@ from chainsim.runs.recorded import RunFailed, record
 from chainsim.stress_testing.confirmation import ScreenedRuns
 from chainsim.stress_testing.outages.ranges import is_range
 from chainsim.stress_testing.outages.variants import Variants
-from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.runs import MAX_SEED, Runs
 from chainsim.trace.recorder import Level
 from scenarios.errors import did_you_mean
@@ -165,7 +167,7 @@ def vary(
         name = loading.argument_for(scenario)
         start, is_seeded = f"chainsim run {shlex.quote(name)}", seed is not None or seeds > 1
         repeat = partial(variants.command, start, fixed, seeded=is_seeded)
-        ranking = Ranking(variants.figure, runs.rows, asks_screening=screen)
+        ranking = runs.ranking(asks_screening=screen)
         return Variation(runs.rows, given, ranking, repeat if name else lambda _row: None)
 
     def warn_of_size(variants: Variants) -> None:
@@ -177,14 +179,73 @@ def vary(
         variants = Variants(load, texts, rank, reloads=not screen, on_size=warn_of_size)
         warn_of(read)
         require_importable(variants.scenarios.values(), jobs)
-        runs = (ScreenedRuns if screen else Runs)(variants, seeds)
-        try:
+        runs = ScreenedRuns(variants, seeds) if screen else Runs(variants, seeds)
+        with _keeping(runs, result):
             runs.run(jobs)
-        except KeyboardInterrupt:
-            if runs.rows:
-                raise VariationInterrupted(result()) from None
-            raise
     return result()
+
+
+@contextmanager
+def _keeping(runs: Runs, result: Callable[[], Variation]) -> Iterator[None]:
+    """Give the finished runs to the exception of Ctrl-C or of a lost worker, as ``so_far``."""
+    try:
+        yield
+    except KeyboardInterrupt:
+        if runs.rows:
+            raise VariationInterrupted(result()) from None
+        raise
+    except BrokenExecutor as error:
+        if runs.rows:
+            vars(error)["so_far"] = result()
+        raise
+
+
+def stress(
+    scenario: Source,
+    settings: Settings = (),
+    *,
+    for_: str | timedelta = "2h",
+    every: str | timedelta = "2h",
+    targets: Iterable[str] = (),
+    full: bool = False,
+    vary: Mapping[str, Iterable[object]] | None = None,
+    seeds: int = 1,
+    rank: str = "value_held_up",
+    out: str | os.PathLike[str] = run_folder.RUNS,
+    resume: bool = False,
+    jobs: int = 1,
+    executor: str = "local",
+) -> StressTest:
+    """Takes down every city and party in turn, in place of the scenario's faults. The arguments
+    are the options of ``chainsim stress``; the page, the rows and a journal are saved in ``out``.
+
+    ``full=True`` and the result's ``check()`` together make the gate of ``--strict``.
+    """
+    jobs = whole_number("jobs", jobs, MAX_JOBS)
+    varied = {path: _choices(path, choices) for path, choices in (vary or {}).items()}
+    given = {f"{path}={text}": value for path in varied for text, value in varied[path].items()}
+    options = Options(
+        scenario=loading.argument_for(scenario),
+        overrides=tuple(overrides(settings)),
+        varied=[(path, list(choices)) for path, choices in varied.items()],
+        targets=tuple(targets.split(",") if isinstance(targets, str) else targets),
+        length_us=duration_us("for_", for_),
+        step_us=duration_us("every", every),
+        seeds=whole_number("seeds", seeds, MAX_VARIED_SEEDS),
+        rank=rank,
+        full=full,
+    )
+    read: list[FileSummary | str] = []
+    notes: list[str] = []
+    with commands.temporary_permissions():
+        load = partial(loading.load, scenario, to_run=True, report=read.append)
+        job = StressJob(options, load, Path(out), say=notes.append)
+        warn_of(read)
+        require_importable(job.variants.scenarios.values(), jobs)
+        result = partial(StressTest, job, given, notes)
+        with _keeping(job.runs, result):
+            job.run(jobs, executor, None, resume=resume)
+        return result()
 
 
 def sweep(

@@ -48,8 +48,8 @@ def rank_cells(
             cells_of_row[f"rank_{name}"] = row.money.amount(asset, name)
         if ranking.asks_screening:
             cells_of_row["screening"] = "screened" if row.is_screened else "confirmed"
-            estimate = row.estimate or row.money
-            cells_of_row["screened_value"] = estimate.amount(asset, ranking.figure)
+            estimate = row.money if row.is_screened else row.estimate
+            cells_of_row["screened_value"] = estimate and estimate.amount(asset, ranking.figure)
     return [it.row for it in places], further
 
 

@@ -52,7 +52,7 @@ def command(
     as_json: bool,
 ) -> ExitCode:
     """Validates all scenarios, then runs each with every seed; a failure doesn't stop the rest."""
-    from chainsim.api.varying import seeded  # a single run needs no worker processes
+    from chainsim.stress_testing.runs import seeded  # a single run needs no worker processes
 
     planned = [
         (source, it) for source, first in _loaded(sources, load) for it in seeded(first, seeds)

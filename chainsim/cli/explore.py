@@ -46,13 +46,7 @@ class StrategyChoice(click.Choice[str]):
     help="Seeds 0 to N-1, or N to M-1.  [default: 1000]",
 )
 @options.jobs
-@click.option(
-    "--executor",
-    "where",
-    metavar="local|dask:ADDRESS",
-    default="local",
-    help="Where seeds run: processes here, or a dask.distributed cluster.  [default: local]",
-)
+@options.executor("seeds")
 @click.option("--twice", is_flag=True, help="Run each seed again in another process, and compare.")
 @click.option(
     "--strategy",

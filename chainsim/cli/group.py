@@ -13,6 +13,7 @@ from chainsim.exit_codes import Refused
 GROUPS: Final[dict[str, dict[str, str]]] = {
     "Write and run a scenario": {
         "run": "Run a scenario and print a summary.",
+        "stress": "Find the outages that hold up most money.",
         "list": "List the shipped scenarios.",
         "new": "Write a commented scenario to start from.",
         "show": "Show a scenario's participants, load, faults and expectations.",

@@ -89,6 +89,17 @@ def out(help_text: str) -> Decorator:
     )
 
 
+def executor(work: str) -> Decorator:
+    """The ``--executor`` option, passed to the command as ``where``."""
+    return click.option(
+        "--executor",
+        "where",
+        metavar="local|dask:ADDRESS",
+        default="local",
+        help=f"Where {work} run: processes here, or a dask.distributed cluster.  [default: local]",
+    )
+
+
 def written_file(help_text: str) -> Decorator:
     """The ``-o FILE`` output option, passed to the command as ``target``."""
     return click.option("-o", "target", metavar="FILE", type=FILE, help=help_text)

@@ -12,8 +12,8 @@ from chainsim.cli.variation_table import Column, fitting, shortened, table_of, w
 from chainsim.planning.variation import Row
 from chainsim.stress_testing.findings.labels import DATED
 from chainsim.stress_testing.findings.notes import notes
-from chainsim.stress_testing.findings.tables import MAX_ASSETS, Grid, StressTables
-from chainsim.stress_testing.ranking import Ranking
+from chainsim.stress_testing.findings.tables import Grid, StressTables
+from chainsim.stress_testing.ranking import MAX_ASSETS, Ranking
 
 STYLES: Final = {"good": "dim", "warning": "yellow", "bad": "red"}
 

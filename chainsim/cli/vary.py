@@ -36,14 +36,14 @@ from chainsim.output_files import write_or_refuse
 from chainsim.planning.medians import by_point
 from chainsim.planning.money import PHRASES
 from chainsim.planning.variation import Point, Row
-from chainsim.results.story.settings import Settings
 from chainsim.stress_testing.confirmation import ScreenedRuns
+from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.outages.ranges import START_PATH, is_range
 from chainsim.stress_testing.outages.variants import Variants, Varied
 from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.runs import Runs
+from chainsim.stress_testing.selection import leading_rows, quoted_rows
 from chainsim.terminal import layout
-from scenarios.notation import written
 from scenarios.schema import Scenario
 
 RANGE: Final = ".."
@@ -76,17 +76,15 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
 def command(request: Request, suites: list[junit.Suite]) -> int:
     """Runs a scenario with each ``--vary`` value and prints the results, which it also adds
     to ``suites``. Raises ``Refused``."""
+    listed = parsed(request.vary)
     varied = [_split(text) for text in request.vary]
     if request.chart is not None:
-        has_range = any(is_range(path, it) for path, values in varied for it in _values(values))
+        has_range = any(is_range(path, it) for path, values in varied for it in values_of(values))
         _check_chart(request.chart, is_ranked=has_range or request.rank is not None)
-    for path, count in Counter(path for path, _ in varied).items():
-        if count > 1:
-            raise Refused(f'--vary: "{path}" is varied twice')
     ranges = [(path, values) for path, values in varied if _is_searched(path, values)]
     jobs = request.jobs or os.cpu_count() or 1
     if not ranges and request.limit is None:
-        return _compare(request, jobs, [(path, _values(it)) for path, it in varied], suites)
+        return _compare(request, jobs, listed, suites)
     if len(varied) != 1 or not ranges or request.limit is None:
         is_start = any(START_PATH.fullmatch(path) for path, _ in ranges)
         raise Refused(
@@ -109,7 +107,7 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
 
 def _is_searched(path: str, values: str) -> bool:
     """Whether the values of a setting are ``LOW..HIGH``."""
-    return any(RANGE in it and not is_range(path, it) for it in _values(values))
+    return any(RANGE in it and not is_range(path, it) for it in values_of(values))
 
 
 def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Suite]) -> int:
@@ -135,31 +133,34 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
             on_size=announce,
             progress=show,
         )
-    make_runs = partial(ScreenedRuns, say=output.note) if screens else Runs
-    runs = make_runs(variants, request.seeds)
+    runs = Runs(variants, request.seeds)
+    if screens:
+        confirms = [leading_rows, quoted_rows] if _is_page(request.chart) else [leading_rows]
+        runs = ScreenedRuns(variants, request.seeds, output.note, confirms=confirms)
     with watching("runs") as show:
         stop_code = until_stopped(partial(runs.run, jobs, show), jobs)
+    if runs.rows and variants.figure is None:
+        _print_in_order(request, runs.rows, None, is_interrupted=not runs.is_complete)
+    elif runs.rows:
+        _print_ranked(request, variants, runs.ranking(asks_screening=request.screen))
+    return conclude(runs, request.scenario, suites, stop_code, strict=request.strict)
+
+
+def conclude(
+    runs: Runs, name: str, suites: list[junit.Suite], stop_code: int, *, strict: bool
+) -> int:
+    """Adds the runs to ``suites``, says what is missing or fails, and returns the exit code."""
     rows = runs.rows
     is_interrupted = not runs.is_complete
-    suites.append(junit.of_rows(request.scenario, rows, runs.total, is_interrupted=is_interrupted))
-    if not rows:
-        output.note("Interrupted.")
-        return stop_code
-    if variants.figure is None:
-        _print_in_order(request, rows, None, is_interrupted=is_interrupted)
-    else:
-        ranking = Ranking(
-            variants.figure,
-            rows,
-            variants.fixed_faults,
-            is_complete=not is_interrupted,
-            asks_screening=request.screen,
-            untried=variants.untried,
-            settings=Settings(written(variants.scenarios[rows[0].point])),
+    suites.append(junit.of_rows(name, rows, runs.total, is_interrupted=is_interrupted))
+    if strict and (failing := [row for row in rows if row.exit_code]):
+        reason = "; ".join(failing[0].failures) or failing[0].verdict
+        output.note(
+            f"--strict: {len(failing):,} of {len(rows):,} runs fail, as "
+            f"{failing[0].title}: {reason}"
         )
-        _print_ranked(request, variants, ranking, is_interrupted)
     codes = [ExitCode(row.exit_code) for row in rows if row.exit_code]
-    codes = [it for it in codes if request.strict or it == ExitCode.SAFETY]
+    codes = [it for it in codes if strict or it == ExitCode.SAFETY]
     if len(rows) < runs.total:
         output.note(f"Interrupted: only {len(rows):,} of {runs.total:,} runs are included.")
     elif is_interrupted:
@@ -184,9 +185,7 @@ def _print_in_order(
         output.note(f"{request.chart}")
 
 
-def _print_ranked(
-    request: Request, variants: Variants, ranking: Ranking, is_interrupted: bool
-) -> None:
+def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> None:
     start = f"{output.invocation()} run {shlex.quote(request.scenario)}"
     is_seeded = request.seed is not None or request.seeds > 1
     repeat = partial(variants.command, start, request.overrides, seeded=is_seeded)
@@ -194,18 +193,17 @@ def _print_ranked(
     if request.as_csv:
         output.write(variation_export.as_csv(rows, None, further))
     elif request.as_json:
-        head = {"ranked_by": ranking.figure, "interrupted": is_interrupted}
+        head = {"ranked_by": ranking.figure, "interrupted": not ranking.is_complete}
         output.write_json(head | variation_export.as_json(rows, None, further))
     else:
         console = output.console()
         for part in ranking_view(ranking, repeat, console.width):
             console.print(part, soft_wrap=isinstance(part, Text) and bool(part.no_wrap))
     if request.chart is not None:
-        if request.chart.suffix.lower() == PAGE:
+        if _is_page(request.chart):
             from chainsim.stress_testing.page.sheets import stress_page
 
-            with output.drawing():
-                page = stress_page(ranking, variants.scenarios, repeat)
+            page = stress_page(Analysis(ranking, variants.scenarios), repeat)
             write_or_refuse(request.chart, page)
         else:
             from chainsim.stress_testing.page.heat_map import draw
@@ -215,26 +213,39 @@ def _print_ranked(
         output.note(f"{request.chart}")
 
 
+def _is_page(chart: Path | None) -> bool:
+    return chart is not None and chart.suffix.lower() == PAGE
+
+
 def _check_chart(target: Path, *, is_ranked: bool) -> None:
-    if target.suffix.lower() == PAGE and is_ranked:
-        needs_extra("HTML")
-    elif target.suffix.lower() not in (".svg", ".png", ".pdf"):
+    if target.suffix.lower() in (".svg", ".png", ".pdf"):
+        needs_extra("a chart", "Matplotlib")
+    elif not (_is_page(target) and is_ranked):
         raise Refused(
             f"--chart {target}: expected a name that ends in .svg, .png or .pdf, "
             f"or in {PAGE} for a stress test or with --rank"
         )
-    needs_extra("a chart", "Matplotlib")
     options.refuse_unwritable(target)
+
+
+def parsed(texts: Sequence[str]) -> Varied:
+    """The path and the values of each ``--vary``. Raises ``Refused``."""
+    varied = [(path, values_of(values)) for path, values in map(_split, texts)]
+    for path, count in Counter(path for path, _ in varied).items():
+        if count > 1:
+            raise Refused(f'--vary: "{path}" is varied twice')
+    return varied
 
 
 def _split(text: str) -> tuple[str, str]:
     path, equals, values = text.partition("=")
-    if not equals or not _values(values):
+    if not equals or not values_of(values):
         raise Refused(f'--vary requires PATH=A,B,C, like "network.loss=0,0.05,0.1", got "{text}"')
     return path.strip(), values.strip()
 
 
-def _values(text: str) -> list[str]:
+def values_of(text: str) -> list[str]:
+    """The values of a list with commas."""
     return [value.strip() for value in options.split_values(text) if value.strip()]
 
 

@@ -10,6 +10,7 @@ import msgspec
 from chainsim.results import verdict
 from chainsim.results.measured import Measured
 from chainsim.results.money.figures import money_figure, valued_assets
+from chainsim.results.money.overrun import Overrun, overruns
 from chainsim.results.money.rows.attempts import QUEUEING
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Obligations
@@ -22,6 +23,7 @@ from chainsim.results.money.summary.values import (
     Sum,
     TotalHarm,
 )
+from chainsim.results.money.valuation import Valuation
 from chainsim.results.outcome import Concern, outcome_of
 from chainsim.results.requests import Requests
 from chainsim.results.run_result import RunResult
@@ -81,6 +83,8 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """What the faults held up, the home currency first; empty if that is unknown."""
     has_queue: bool = False
     """Whether the plan has payments or trades that wait in the queue if cash is short."""
+    overruns: tuple[Overrun, ...] = ()
+    """What the faults delayed until after a close."""
 
     @property
     def settlements(self) -> Settlements:
@@ -123,6 +127,11 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
         length = long_duration(hold_up.duration_us)
         return f"{length}, part never" if hold_up.never_settled else length
 
+    def overrun(self, asset: str) -> Overrun | None:
+        """The overrun in an asset, by default the home currency; None if there is none."""
+        units = [asset] if asset else self.assets[:1]
+        return next((overrun for overrun in self.overruns if overrun.asset in units), None)
+
     def scale(self, amounts: Iterable[int], asset: str) -> Scale:
         """The scale for a table of these amounts."""
         return scale_of(amounts, asset, self.units.get(asset, ""), self.decimals)
@@ -149,7 +158,7 @@ def has_queue(requests: Requests) -> bool:
     return any(step.type in QUEUEING for step in requests.planned)
 
 
-def money_of(result: RunResult) -> Money:
+def money_of(result: RunResult, valuation: Valuation) -> Money:
     """The totals of a finished run."""
     found, concerns = result.money, outcome_of(result).concerns
     story: Story | msgspec.UnsetType = msgspec.UNSET
@@ -167,5 +176,6 @@ def money_of(result: RunResult) -> Money:
         hold_ups=found.hold_ups,
         queue_overflow=found.queue_overflow,
         story=story,
+        overruns=overruns(result.measures.tables.settlements, valuation),
         has_queue=has_queue(result.measures.tables.requests),
     )

@@ -25,6 +25,7 @@ from chainsim.planning.usage import Meter
 from chainsim.planning.utilisation import Utilisation
 from chainsim.results.complaints import complaints
 from chainsim.results.measured import Measured
+from chainsim.results.money.valuation import Valuation
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.summary import FaultLine
 from chainsim.runs.build import build
@@ -217,7 +218,7 @@ def measure(
         failures=tuple(complaints(result, scenario.expect)),
         undecided=outcome.undecided,
         at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
-        money=money_of(result),
+        money=money_of(result, Valuation(scenario, simulation.genesis)),
         halt_us=halt.length_us if halt else 0,
     )
     simulation.discard()

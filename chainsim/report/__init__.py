@@ -8,6 +8,6 @@ The HTML page is built in three steps:
   ``money`` and ``tables`` take text and numbers from ``summary.json``; ``ledger`` reads the chain.
 - ``page`` combines them into one self-contained file.
 
-Collectors only consume trace records. Bokeh, Jinja2 and Matplotlib come with the extra ``report``,
+Collectors only consume trace records. Bokeh and Matplotlib come with the extra ``report``,
 so modules that need them are imported lazily.
 """

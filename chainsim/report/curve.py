@@ -9,21 +9,14 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import Final
 
-import jinja2
 from markupsafe import Markup
 
+from chainsim.report.templates import environment
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.values import Curve, Settlements
 from chainsim.text.foreign import harmless
 from chainsim.text.moments import Clock
 
-_TEMPLATES: Final = jinja2.Environment(
-    loader=jinja2.PackageLoader("chainsim.report", "assets"),
-    autoescape=True,
-    undefined=jinja2.StrictUndefined,
-    trim_blocks=True,
-    lstrip_blocks=True,
-)
 _TOP_PX: Final = 16
 _BOTTOM_PX: Final = 130
 _MINUTE_US: Final = 60_000_000
@@ -54,20 +47,24 @@ def curve_figure(
     close = None
     if curve.close_us is not None and curve.close_us <= last.at_us + 1:
         close = x(curve.close_us)
-    page = _TEMPLATES.get_template("curve.html").render(
-        scale=scale,
-        date=clock.date(first.at_us),
-        label=harmless(label),
-        cause=cause,
-        held_up=_held_up(money, curve),
-        last=last,
-        settled=[f"{x(point.at_us)},{y(point.settled)}" for point in curve.points],
-        baseline=[f"{x(point.at_us)},{y(point.baseline)}" for point in curve.points],
-        lower=[f"{x(at_us)},{y(min(values))}" for at_us, *values in curve.points],
-        levels={f"{Decimal(minor) / scale.minor:,f}": y(minor) for minor in _levels(highest)},
-        times={clock.time(at_us): x(at_us) for at_us in _times(first.at_us, last.at_us)},
-        close=close,
-        bottom=_BOTTOM_PX,
+    page = (
+        environment()
+        .get_template("curve.html")
+        .render(
+            scale=scale,
+            date=clock.date(first.at_us),
+            label=harmless(label),
+            cause=cause,
+            held_up=_held_up(money, curve),
+            last=last,
+            settled=[f"{x(point.at_us)},{y(point.settled)}" for point in curve.points],
+            baseline=[f"{x(point.at_us)},{y(point.baseline)}" for point in curve.points],
+            lower=[f"{x(at_us)},{y(min(values))}" for at_us, *values in curve.points],
+            levels={f"{Decimal(minor) / scale.minor:,f}": y(minor) for minor in _levels(highest)},
+            times={clock.time(at_us): x(at_us) for at_us in _times(first.at_us, last.at_us)},
+            close=close,
+            bottom=_BOTTOM_PX,
+        )
     )
     return Markup(page)
 

@@ -18,7 +18,6 @@ from typing import Any, Final
 import msgspec
 from bokeh.document import Document
 from bokeh.resources import Resources
-from jinja2 import Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup
 
 from chainsim import __version__
@@ -32,6 +31,7 @@ from chainsim.report.money import money_table
 from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed
 from chainsim.report.style import DASHES, STATES, Strokes
+from chainsim.report.templates import environment
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary import wording as money_wording
@@ -44,9 +44,9 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, notes, verdict
-from chainsim.text.foreign import harmless, harmless_json
+from chainsim.text.foreign import harmless_json
 from chainsim.text.names import shown_node
-from chainsim.text.prose import listed, sentences
+from chainsim.text.prose import sentences
 from chainsim.text.quantities import grouped, seconds
 from scenarios import loader
 
@@ -78,17 +78,6 @@ TONES: Final[dict[Tone, tuple[str, str]]] = {
 }
 """The mark of each tone, and its words in the page's title."""
 
-TEMPLATES: Final = Environment(
-    loader=PackageLoader("chainsim.report", "assets"),
-    autoescape=True,
-    undefined=StrictUndefined,
-    trim_blocks=True,
-    lstrip_blocks=True,
-    finalize=lambda value: harmless(value) if type(value) is str else value,
-)
-"""The page templates; values are escaped unless marked as safe."""
-TEMPLATES.filters["listed"] = listed
-
 
 def page(observed: Observed) -> str:
     """Renders a run's HTML report."""
@@ -113,72 +102,76 @@ def page(observed: Observed) -> str:
     contents, omissions = _contents(observed)
     story = story_of(summary, observed.scenario)
     moments, left_out = tables.moments(observed)
-    return TEMPLATES.get_template("page.html").render(
-        summary=summary,
-        clock=summary.clock,
-        names=observed.names,
-        tone=story.outcome.tone,
-        tones=TONES,
-        verdict=verdict(summary),
-        notes=notes(summary),
-        story=story,
-        sentences_of=sentences_of,
-        narrative=narrative(summary, observed.requests),
-        cause=cause(observed),
-        money_cause=money_cause(observed),
-        money=summary.money,
-        curve_figure=curve_figure,
-        money_table=money_table(summary, observed.names),
-        amount=partial(money_wording.money, summary.money),
-        meanings=tables.key_figures(summary),
-        headline=tables.figures(summary),
-        market=tables.market(summary),
-        baseline=tables.baseline(summary),
-        stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},
-        checks=counted(summary),
-        # Script steps that went as they should are counted, not listed.
-        expectations=[e for e in summary.expectations if not (e.ok and e.subject == "step")],
-        strip=_strip(summary.service),
-        states=LABELS,
-        colours=STATES,
-        shown_node=shown_node,
-        moments=moments,
-        moments_left_out=left_out,
-        protocol=observed.protocol,
-        say=observed.protocol.say,
-        types=diagram.types,
-        strokes=Strokes(observed.protocol),
-        dashes=DASHES,
-        nodes=observed.nodes,
-        validators=observed.validators,
-        recording=recording,
-        messages=bool(observed.messages.flights),
-        sized=recording is None or recording.traced,
-        version=__version__,
-        dotted=recording is not None and bool(recording.marks()),
-        thinning=" ".join((_diagram_note(observed), *omissions)),
-        traffic=tables.traffic(observed),
-        settlement=tables.settlement(summary),
-        wording=wording,
-        changed=changes_wording,
-        breaches=BREACHES,
-        auction_overview=auction_overview,
-        grouped=grouped,
-        figure_names=tables.figure_names,
-        ledger=ledger.measures(observed.folder, observed.scenario) or ledger.EMPTY,
-        evidence=_evidence(observed),
-        scenario=scenario[:SCENARIO_BYTES],
-        scenario_cut=len(scenario) > SCENARIO_BYTES,
-        command=reproduce(observed),
-        figures=drawn.keys(),
-        seconds=seconds,
-        sentences=sentences,
-        bokeh=Markup("\n").join(Markup(code) for code in _bokeh()),
-        document=embedded(document),
-        data=embedded(_data(observed, places, diagram.window)),
-        contents=contents,
-        style=Markup(asset("page.css")),
-        script=Markup(asset("page.js")),
+    return (
+        environment()
+        .get_template("page.html")
+        .render(
+            summary=summary,
+            clock=summary.clock,
+            names=observed.names,
+            tone=story.outcome.tone,
+            tones=TONES,
+            verdict=verdict(summary),
+            notes=notes(summary),
+            story=story,
+            sentences_of=sentences_of,
+            narrative=narrative(summary, observed.requests),
+            cause=cause(observed),
+            money_cause=money_cause(observed),
+            money=summary.money,
+            curve_figure=curve_figure,
+            money_table=money_table(summary, observed.names),
+            amount=partial(money_wording.money, summary.money),
+            meanings=tables.key_figures(summary),
+            headline=tables.figures(summary),
+            market=tables.market(summary),
+            baseline=tables.baseline(summary),
+            stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},
+            checks=counted(summary),
+            # Script steps that went as they should are counted, not listed.
+            expectations=[e for e in summary.expectations if not (e.ok and e.subject == "step")],
+            strip=_strip(summary.service),
+            states=LABELS,
+            colours=STATES,
+            shown_node=shown_node,
+            moments=moments,
+            moments_left_out=left_out,
+            protocol=observed.protocol,
+            say=observed.protocol.say,
+            types=diagram.types,
+            strokes=Strokes(observed.protocol),
+            dashes=DASHES,
+            nodes=observed.nodes,
+            validators=observed.validators,
+            recording=recording,
+            messages=bool(observed.messages.flights),
+            sized=recording is None or recording.traced,
+            version=__version__,
+            dotted=recording is not None and bool(recording.marks()),
+            thinning=" ".join((_diagram_note(observed), *omissions)),
+            traffic=tables.traffic(observed),
+            settlement=tables.settlement(summary),
+            wording=wording,
+            changed=changes_wording,
+            breaches=BREACHES,
+            auction_overview=auction_overview,
+            grouped=grouped,
+            figure_names=tables.figure_names,
+            ledger=ledger.measures(observed.folder, observed.scenario) or ledger.EMPTY,
+            evidence=_evidence(observed),
+            scenario=scenario[:SCENARIO_BYTES],
+            scenario_cut=len(scenario) > SCENARIO_BYTES,
+            command=reproduce(observed),
+            figures=drawn.keys(),
+            seconds=seconds,
+            sentences=sentences,
+            bokeh=Markup("\n").join(Markup(code) for code in _bokeh()),
+            document=embedded(document),
+            data=embedded(_data(observed, places, diagram.window)),
+            contents=contents,
+            style=Markup(asset("page.css")),
+            script=Markup(asset("page.js")),
+        )
     )
 
 
@@ -216,13 +209,19 @@ def comparison(
 ) -> str:
     """Renders the page of ``chainsim compare``. ``charts`` are (caption, SVG) pairs; ``missing`` is
     the reason if there are none."""
-    return TEMPLATES.get_template("comparison.html").render(
-        compared=compared,
-        sections=[(name, [*rows]) for name, rows in groupby(compared.rows, attrgetter("section"))],
-        charts=[(sentence, b64encode(drawn.encode()).decode()) for sentence, drawn in charts],
-        missing=missing,
-        verdict=differences.verdict(compared),
-        style=Markup(asset("page.css")),
+    return (
+        environment()
+        .get_template("comparison.html")
+        .render(
+            compared=compared,
+            sections=[
+                (name, [*rows]) for name, rows in groupby(compared.rows, attrgetter("section"))
+            ],
+            charts=[(sentence, b64encode(drawn.encode()).decode()) for sentence, drawn in charts],
+            missing=missing,
+            verdict=differences.verdict(compared),
+            style=Markup(asset("page.css")),
+        )
     )
 
 

@@ -1,144 +1,121 @@
-"""Runs a stress test with ``--screen``: all rows on the market alone, then the worst in full."""
+"""Screens all rows of a stress test, and then runs those in full that its outputs rely on."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from concurrent.futures import Executor
 from functools import partial
+from itertools import chain
+from math import ceil
 from typing import Final
 
-from msgspec.structs import replace
-
-from chainsim.planning.variation import Row, measure, screened_row
+from chainsim.explore.sweep.executors import LOCAL
+from chainsim.explore.sweep.workers import workers
+from chainsim.planning.variation import Row, measure
 from chainsim.runs.baseline import SHARED, undisturbed
-from chainsim.runs.build import build, run_undisturbed
-from chainsim.simulation.scheduler import gc_disabled
-from chainsim.stopping import checkpoint
-from chainsim.stress_testing.outages.variants import MINUTE_US, Variants, market_settings
+from chainsim.runs.build import run_undisturbed
+from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.runs import Runs
-from chainsim.stress_testing.screening.estimates import Undisturbed
 from chainsim.stress_testing.screening.forks import Forks
-from chainsim.stress_testing.screening.market import Market
-from chainsim.stress_testing.screening.probe import Probe
-from chainsim.stress_testing.screening.refusals import light_pace, require_screenable
-from chainsim.stress_testing.screening.schedule import Schedule
+from chainsim.stress_testing.screening.refusals import (
+    NewValidators,
+    NotScreenable,
+    require_screenable,
+)
+from chainsim.stress_testing.screening.rows import screen, screened
+from chainsim.stress_testing.selection import leading_rows, longest_halts
 
-CONFIRMED: Final = 3
-"""The number of worst rows that must be full runs."""
-CONFIRMING: Final = (
-    "All rows are screened. The scenario without faults and the worst rows now run in full, which "
-    "may take as long again. Ctrl-C prints the ranking so far."
-)
-NEW_VALIDATORS: Final = (
-    "The ledger changes its validators during the run, which screening can't follow. "
-    "These outages run in full."
-)
+Selection = Callable[[Ranking], Iterable[Row]]
+_Stage = Callable[[Sequence[int]], None]
+
+MAX_BATCH: Final = 64
+"""The most rows that a cluster's worker screens at once. Each batch repeats the undisturbed day."""
+CONFIRMING: Final = "All rows are screened; the worst now run in full. Ctrl-C keeps the ranking."
 
 
 class ScreenedRuns(Runs):
-    """The runs of a stress test, of which only the worst include consensus."""
+    """The runs of a stress test, of which only some include consensus."""
 
     def __init__(
-        self, variants: Variants, seeds: int, say: Callable[[str], None] = lambda _text: None
+        self,
+        variants: Variants,
+        seeds: int,
+        say: Callable[[str], None] = lambda _text: None,
+        *,
+        confirms: Sequence[Selection] = (leading_rows,),
+        falls_back: bool = False,
     ) -> None:
-        """``say`` announces the full runs. Raises ``Refused`` if screening can't rank these."""
-        require_screenable(variants.figure, variants.scenarios.values())
-        super().__init__(variants, seeds)
-        self._say: Final = say
-        self._figure: Final = variants.figure or ""
-        self._confirmations = min(CONFIRMED, self.total)
-        """The number of full runs that are known to be needed."""
+        """``confirms`` selects the full runs, besides the longest halts. What can't be screened
+        raises ``Refused``, unless the test ``falls_back`` on full runs."""
+        if not falls_back:
+            require_screenable(variants.figure, variants.scenarios.values())
+        super().__init__(variants, seeds, say)
+        self._selections: Final = (*confirms, longest_halts)
+        self._tolerated: Final = NotScreenable if falls_back else NewValidators
 
     @property
     def is_complete(self) -> bool:
         return super().is_complete and not self._unconfirmed()
 
-    def run(
-        self, jobs: int, progress: Callable[[int, int], None] = lambda _done, _total: None
-    ) -> None:
-        def report(_progress: object = None) -> None:
-            checkpoint()
-            progress(len(self._finished) + self._confirmed(), self.total + self._confirmations)
+    def _work(self, jobs: int, where: str) -> None:
+        if where == LOCAL:
+            with Forks[Row](jobs, self._report) as forks:
+                self._test(partial(self._screen_here, forks), partial(self._run_here, forks))
+        else:
+            with workers(jobs, where, say=self._say) as (executor, count):
+                screen_rows = partial(self._screen_on, executor, count)
+                self._test(screen_rows, partial(self._run_on, executor))
 
-        try:
-            with Forks[Row](jobs, report) as forks:
-                self.screen(forks)
-                if self._unconfirmed():
-                    self._say(CONFIRMING)
-                while wanted := self._unconfirmed():
-                    self._confirmations = self._confirmed() + len(wanted)
-                    self._confirm(wanted, forks, report)
-        finally:
-            SHARED.forget()
-
-    def screen(self, forks: Forks[Row]) -> None:
-        """Run every row on the market alone."""
-        for indexes in self._by_baseline():
-            with gc_disabled():
-                is_screened = self._screen_market(indexes, forks)
-            if not is_screened:
-                self._say(NEW_VALIDATORS)
-                self._confirm(indexes, forks, checkpoint)
-        forks.wait()
-
-    def _screen_market(self, indexes: Sequence[int], forks: Forks[Row]) -> bool:
-        """Run the rows that differ only in their faults, each from the start of its first one.
-        Return False if they can't be screened."""
-        setup = build(undisturbed(self._tasks[indexes[0]][0]))
-        probe = Probe(setup)
-        pace = light_pace(setup, probe.health())
-        baseline, market = Undisturbed(setup, pace), Market(setup, pace)
-        if baseline.changes_validators:
-            setup.discard()
-            return False
-
-        def start_us(index: int) -> int:
-            return min((fault.at or 0 for fault in self._tasks[index][0].faults), default=0)
-
-        def screen(index: int, schedule: Schedule) -> Row:
-            scenario, point = self._tasks[index]
-            halt_us = schedule.longest_halt_us(scenario.duration)
-            return screened_row(point, scenario.seed, baseline.estimate(market, schedule), halt_us)
-
-        for index in sorted(indexes, key=start_us):
-            market.run(start_us(index))
-            schedule = probe.schedule(self._tasks[index][0].faults)
-            forks.start(partial(screen, index, schedule), partial(self._keep, index))
-        setup.discard()
-        return True
-
-    def _confirm(
-        self, indexes: Sequence[int], forks: Forks[Row], report: Callable[[object], None]
-    ) -> None:
-        for index in indexes:
-            scenario, point = self._tasks[index]
-            SHARED.result_of(undisturbed(scenario), partial(run_undisturbed, progress=report))
-            forks.start(partial(measure, scenario, point), partial(self._keep, index))
-        forks.wait()
-
-    def _keep(self, index: int, row: Row) -> None:
-        screened = self._finished.get(index)
-        self._finished[index] = replace(row, estimate=screened.money) if screened else row
-
-    def _confirmed(self) -> int:
-        return sum(row.estimate is not None for row in self._finished.values())
+    def _test(self, screen_rows: _Stage, run_in_full: _Stage) -> None:
+        obstacles = set()
+        for market in self._by_baseline():
+            try:
+                require_screenable(self._variants.figure, (self._tasks[n][0] for n in market))
+                if missing := self._restore(market, is_screened=True):
+                    screen_rows(missing)
+            except self._tolerated as error:
+                if error.obstacle not in obstacles:
+                    obstacles.add(error.obstacle)
+                    self._say(f"Outages run in full, without screening, because {error.obstacle}.")
+                run_in_full(self._restore(market, is_screened=False))
+        if self._unconfirmed():
+            self._say(CONFIRMING)
+        # A full run may cost less than its estimate, which brings another row to the top.
+        while wanted := self._unconfirmed():
+            self._planned += len(wanted)
+            run_in_full(self._restore(wanted, is_screened=False))
 
     def _unconfirmed(self) -> list[int]:
-        """The screened rows that the outputs would lead with: in each asset, the worst ones, the
-        one in which most fails, and the worst under each setting of the market. The longest halt
-        of the network decides the recovery objectives, however little money it costs."""
-        ranking, worst = Ranking(self._figure, self.rows), list[Row]()
-        for asset in ranking.assets:
-            order = ranking.worst_seeds(asset)
-            failed = [row.money.amount(asset, "value_failed") or 0 for row in order]
-            worst += (*order[:CONFIRMED], order[failed.index(max(failed))])
-            worst += {market_settings(row.point): row for row in reversed(order)}.values()
-        longest = max(ranking.orders[ranking.assets[0]], key=lambda row: row.halt_us)
-        # A full run's halt is a little shorter or longer than its estimate. Without a tolerance,
-        # the same halt would be confirmed at each of its starts.
-        known_us = max((row.halt_us for row in self.rows if not row.is_screened), default=0)
-        if longest.halt_us and (not self._confirmed() or longest.halt_us > known_us + MINUTE_US):
-            worst.append(longest)
-        wanted = [row for row in worst if row.is_screened]
-        groups = self._by_baseline()
-        return [index for group in groups for index in group if self._finished[index] in wanted]
+        ranking = Ranking(self._variants.figure or "", self.rows)
+        selected = chain.from_iterable(select(ranking) for select in self._selections)
+        wanted = [row for row in selected if row.is_screened]
+        return [index for index in chain(*self._by_baseline()) if self._finished[index] in wanted]
+
+    def _screen_here(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
+        screen({index: self._tasks[index] for index in indexes}, forks, self._save)
+        forks.wait()
+
+    def _run_here(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
+        for index in indexes:
+            scenario, point = self._tasks[index]
+            # The forks inherit the run without faults, instead of each repeating it.
+            SHARED.result_of(undisturbed(scenario), partial(run_undisturbed, progress=self._report))
+            forks.start(partial(measure, scenario, point), partial(self._save, index))
+        forks.wait()
+
+    def _screen_on(self, executor: Executor, count: int, indexes: Sequence[int]) -> None:
+        def save(rows: Mapping[int, Row]) -> None:
+            for index, row in rows.items():
+                self._save(index, row)
+
+        size = min(MAX_BATCH, ceil(len(indexes) / count))
+        futures = []
+        for first in range(0, len(indexes), size):
+            batch = {index: self._tasks[index] for index in indexes[first : first + size]}
+            futures.append(executor.submit(screened, batch))
+        try:
+            self._collect(dict.fromkeys(futures, save))
+        finally:
+            for future in futures:
+                future.cancel()

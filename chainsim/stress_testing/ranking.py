@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from copy import copy
 from datetime import datetime
 from typing import Final, NamedTuple
@@ -12,10 +12,13 @@ from chainsim.results.story.settings import Settings
 from chainsim.stress_testing.outages.untried import Gap
 from chainsim.text.names import shown_node
 from scenarios.metrics import METRICS
+from scenarios.plan.owners import OWNER
 
 BY_MONEY: Final = "value_failed_or_late"
 BY_WAIT: Final = "longest_wait"
 """The default figures of a stress test, with assets and without."""
+MAX_ASSETS: Final = 4
+"""The number of assets without a common rate that get their own findings and tables."""
 HELD_UP: Final = "value_held_up"
 DELAY: Final = "mean_delay"
 MONEY_TIE_BREAKERS: Final = (
@@ -77,10 +80,15 @@ class Ranking:
         metric, one empty name."""
         self.orders: Final = {asset: self._order(rows, asset) for asset in self.assets}
 
-    def with_names(self) -> Ranking:
-        """A copy that labels targets with full names, for which a terminal has no room."""
+    def with_names(self, validators: Collection[str] = ()) -> Ranking:
+        """A copy that labels targets with full names, for which a table of runs has no room."""
+
+        def label(selector: str) -> str:
+            name = self.settings.node(selector.removeprefix(OWNER))
+            return f"{name}'s validator" if selector in validators else name
+
         named = copy(self)
-        named.node_label = self.settings.node
+        named.node_label = label
         return named
 
     def value(self, row: Row, asset: str) -> int | None:
@@ -94,9 +102,9 @@ class Ranking:
         return figure is not None and figure.at_least
 
     def _order(self, rows: Sequence[Row], asset: str) -> list[Row]:
-        return sorted(rows, key=lambda row: list(self._badness(row, asset)), reverse=True)
+        return sorted(rows, key=lambda row: list(self.badness(row, asset)), reverse=True)
 
-    def _badness(self, row: Row, asset: str) -> Iterator[int]:
+    def badness(self, row: Row, asset: str) -> Iterator[int]:
         """Yield the ranking's figure and then the tie-breakers, so that higher is worse."""
         value = self.value(row, asset)
         yield value is not None

@@ -2,20 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from concurrent.futures import BrokenExecutor, Executor, wait
+from collections.abc import Callable, Iterable, Mapping
+from concurrent.futures import Executor, Future
+from contextlib import suppress
+from functools import partial
 from itertools import chain
-from typing import Final
+from queue import Empty, SimpleQueue
+from typing import Final, TypeVar
 
-import msgspec
+from msgspec.structs import replace
 
 from chainsim.exit_codes import Refused
+from chainsim.explore.sweep.executors import LOCAL
 from chainsim.explore.sweep.workers import workers
 from chainsim.planning.variation import Point, Row, measure, require_small_grid
+from chainsim.results.story.settings import Settings
 from chainsim.runs.baseline import SHARED
-from chainsim.stopping import POLL_S, Abandoned, checkpoint
+from chainsim.stopping import POLL_S, checkpoint
+from chainsim.stress_testing.journal import Journal
 from chainsim.stress_testing.outages.variants import Variants, market_settings
+from chainsim.stress_testing.ranking import Ranking
+from scenarios.notation import written
 from scenarios.schema import Scenario
+
+T = TypeVar("T")
+Progress = Callable[[int, int], None]
+"""Receives the numbers of finished runs and of all runs."""
 
 MAX_SEED: Final = 2**63 - 1
 
@@ -24,21 +36,33 @@ def seeded(first: Scenario, count: int) -> list[Scenario]:
     """Copies of the scenario with ``count`` consecutive seeds. Raises ``Refused``."""
     if first.seed + count - 1 > MAX_SEED:
         raise Refused(f"--seeds: {count} seeds from {first.seed} exceed the maximum {MAX_SEED}")
-    return [msgspec.structs.replace(first, seed=first.seed + n) for n in range(count)]
+    return [replace(first, seed=first.seed + n) for n in range(count)]
 
 
 class Runs:
     """Runs each combination's scenario with several seeds, and keeps the rows that are finished."""
 
-    def __init__(self, variants: Variants, seeds: int) -> None:
+    def __init__(
+        self,
+        variants: Variants,
+        seeds: int,
+        say: Callable[[str], None] = lambda _text: None,
+    ) -> None:
         require_small_grid((len(variants.points), seeds))
+        self._variants: Final = variants
+        self._say: Final = say
+        self._journal: Journal | None = None
         self._tasks: Final = [
             (each, point)
             for point in variants.points
             for each in seeded(variants.scenarios[point], seeds)
         ]
         self._finished: Final[dict[int, Row]] = {}
+        self._progress: Progress = lambda _done, _total: None
         self.total: Final = len(self._tasks)
+        self._done = 0
+        self._planned = self.total
+        """The number of runs that are known to be needed; a confirmed row takes two."""
 
     @property
     def rows(self) -> list[Row]:
@@ -50,38 +74,93 @@ class Runs:
         """Whether no run is missing."""
         return len(self._finished) == self.total
 
+    def ranking(self, *, asks_screening: bool) -> Ranking:
+        """The finished runs, of which there must be one, in the order of the test's figure."""
+        variants = self._variants
+        assert variants.figure is not None
+        return Ranking(
+            variants.figure,
+            self.rows,
+            variants.fixed_faults,
+            is_complete=self.is_complete,
+            asks_screening=asks_screening,
+            untried=variants.untried,
+            settings=Settings(written(self._tasks[0][0])),
+        )
+
     def run(
-        self, jobs: int, progress: Callable[[int, int], None] = lambda _done, _total: None
+        self,
+        jobs: int,
+        progress: Progress | None = None,
+        where: str = LOCAL,
+        journal: Journal | None = None,
     ) -> None:
-        """``progress`` gets (done, total). Raises ``Abandoned`` after the deadline."""
-
-        def report(_progress: object = None) -> None:
-            checkpoint()
-            progress(len(self._finished), self.total)
-
+        """Run in ``jobs`` processes, or on the cluster ``where``. Raises ``Abandoned`` after the
+        deadline, and ``BrokenExecutor`` if a worker is lost."""
+        self._journal = journal
+        self._progress = progress or self._progress
         try:
-            if jobs == 1:  # this process can't be polled, so each run reports
-                for index in chain(*self._by_baseline()):
-                    self._finished[index] = measure(*self._tasks[index], progress=report)
-            else:
-                with workers(jobs) as (executor, _):
-                    self._run_in_workers(executor, report)
+            self._work(jobs, where)
         finally:
             SHARED.forget()
 
-    def _run_in_workers(self, executor: Executor, report: Callable[[], None]) -> None:
-        indexes = chain(*self._by_baseline())
-        futures = {index: executor.submit(measure, *self._tasks[index]) for index in indexes}
-        try:
-            for index, future in futures.items():
-                while wait([future], POLL_S).not_done:
-                    report()
-                self._finished[index] = future.result()
-                report()
-        except (Abandoned, KeyboardInterrupt, BrokenExecutor):
-            done = ((index, it) for index, it in futures.items() if it.done())
-            self._finished.update((index, it.result()) for index, it in done if not it.exception())
-            raise
+    def _work(self, jobs: int, where: str) -> None:
+        indexes = self._restore(chain(*self._by_baseline()), is_screened=False)
+        if jobs == 1 and where == LOCAL:  # this process can't be polled, so each run reports
+            for index in indexes:
+                self._save(index, measure(*self._tasks[index], progress=self._report))
+        else:
+            with workers(jobs, where, say=self._say) as (executor, _):
+                self._run_on(executor, indexes)
+
+    def _run_on(self, executor: Executor, indexes: Iterable[int]) -> None:
+        self._collect(
+            {
+                executor.submit(measure, *self._tasks[index]): partial(self._save, index)
+                for index in indexes
+            }
+        )
+
+    def _collect(self, receivers: Mapping[Future[T], Callable[[T], None]]) -> None:
+        """Pass on each result as soon as it exists, so that a stop loses no finished run."""
+        finished = SimpleQueue[Future[T]]()
+        for future in receivers:
+            future.add_done_callback(finished.put)
+        missing = len(receivers)
+        while missing:
+            with suppress(Empty):
+                future = finished.get(timeout=POLL_S)
+                receivers[future](future.result())
+                missing -= 1
+            if finished.empty():
+                self._report()
+
+    def _restore(self, indexes: Iterable[int], *, is_screened: bool) -> list[int]:
+        """Take rows from the journal, and return the tasks that it lacks."""
+        missing = []
+        for index in indexes:
+            scenario, point = self._tasks[index]
+            row = self._journal and self._journal.row(point, scenario.seed, is_screened=is_screened)
+            if row:
+                self._keep(index, row)
+            else:
+                missing.append(index)
+        return missing
+
+    def _save(self, index: int, row: Row) -> None:
+        if self._journal:
+            self._journal.add(row)
+        self._keep(index, row)
+
+    def _keep(self, index: int, row: Row) -> None:
+        if screened := self._finished.get(index):
+            row = replace(row, estimate=screened.money)
+        self._finished[index] = row
+        self._done += 1
+
+    def _report(self, _progress: object = None) -> None:
+        checkpoint()
+        self._progress(self._done, self._planned)
 
     def _by_baseline(self) -> list[list[int]]:
         """The indexes of the tasks, in groups that share the run without faults."""

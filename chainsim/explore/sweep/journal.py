@@ -1,6 +1,5 @@
 """The journal of a sweep: a header and one line for each finished chunk, append-only.
 
-A torn last line (the process was killed in the middle of it) is ignored, so its chunk runs again.
 A sweep that starts again uses no saved result, but keeps them until a new one contradicts them.
 """
 
@@ -8,12 +7,11 @@ from __future__ import annotations
 
 import shlex
 import shutil
-from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from hashlib import sha256
 from inspect import getmodule
 from pathlib import Path
-from typing import Final, Literal, TypeVar
+from typing import Final, Literal
 
 import msgspec
 
@@ -22,16 +20,13 @@ from chainsim.exit_codes import Refused
 from chainsim.explore.generate.model import FaultModel, former_sizes
 from chainsim.explore.sweep.chunks import CHUNK, Chunk
 from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.journal_file import NAME, JournalFile
 from chainsim.explore.sweep.strategies import STRATEGIES
-from chainsim.text.json_input import decode_json
 from consensus.external import command_of
 from consensus.protocol import PROTOCOLS, find_protocol
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
-T = TypeVar("T")
-
-NAME: Final = "journal.jsonl"
 FORMAT: Final = 2
 """The version of a line. Version 1 holds at most four failures and counts misses of
 ``expect.within`` among them, so its chunks with failures are run again. So are its chunks of one
@@ -133,13 +128,12 @@ class Journal:
         self._resumes: Final = resume
         self._done: dict[tuple[int, int], Chunk] = {}
         try:
-            folder.mkdir(parents=True, exist_ok=True)
-            header = msgspec.json.encode(self._header)
-            if not self.is_new and (resume or self.path.read_bytes().startswith(header)):
-                self._read()
-            self._file = self.path.open("ab")
+            self._file: Final = JournalFile(folder)
+            saved = self._file.header(Header)
+            if not self.is_new and (resume or saved == self._header):
+                self._read(saved)
             if self._done:
-                self._file.write(b"\n")  # ends a torn line
+                self._file.resume()
             else:
                 self._clear()
         except OSError as error:
@@ -167,7 +161,7 @@ class Journal:
             self._clear()  # code has changed that the header doesn't cover
         elif any(map(self._has_passed, chunk.failing)):  # likewise, in a chunk of another size
             self._clear()
-        self._write(Line(count=count, chunk=chunk, format=FORMAT))
+        self._file.append(Line(count=count, chunk=chunk, format=FORMAT))
 
     def _has_passed(self, seed: int) -> bool:
         saved = self._done.values()
@@ -178,19 +172,11 @@ class Journal:
 
     def _clear(self) -> None:
         self._done.clear()
-        self._file.truncate(0)
-        self._write(self._header)
+        self._file.restart(self._header)
 
-    def _write(self, line: msgspec.Struct) -> None:
-        self._file.write(msgspec.json.encode(line) + b"\n")
-        self._file.flush()
-
-    def _read(self) -> None:
-        lines = iter(self.path.read_bytes().split(b"\n"))
-        try:
-            header = decode_json(next(lines), Header)
-        except msgspec.DecodeError:
-            raise WrongJournal(f"{self.path} isn't the journal of a sweep") from None
+    def _read(self, header: Header | None) -> None:
+        if header is None:
+            raise WrongJournal(f"{self.path} isn't the journal of a sweep")
         self.version = header.version
         if (header.job, header.chunk) != (self._header.job, self._header.chunk):
             raise WrongJournal(f"{self.path} belongs to another sweep: scenario or settings differ")
@@ -198,7 +184,7 @@ class Journal:
             self.changed = "program"
         elif header.schema and header.schema != self._header.schema:
             self.changed = "schema"
-        for line in () if self.changed else complete_lines(lines, Line):
+        for line in () if self.changed else self._file.entries(Line):
             if self._header.program and line.chunk.failures:
                 continue  # it may have been fixed in a file that the digest doesn't cover
             if line.format == FORMAT or (line.count > 1 and not line.chunk.failures):
@@ -211,13 +197,6 @@ class Line(msgspec.Struct, frozen=True):
     count: int
     chunk: Chunk
     format: int = 1
-
-
-def complete_lines(lines: Iterable[bytes], kind: type[T]) -> Iterator[T]:
-    """Decode the lines of a journal, skipping incomplete ones."""
-    for line in lines:
-        with suppress(msgspec.DecodeError):
-            yield decode_json(line, kind)
 
 
 def as_begun(runs: Path, job: Job, *, any_checks: bool = True, any_sizes: bool = True) -> Job:

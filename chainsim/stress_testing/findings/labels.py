@@ -83,6 +83,7 @@ class Case(NamedTuple):
     """A short label of everything but the start: ``bank-b with extension 3 h``."""
     remedy: str
     """The other settings that don't choose the day: ``the calendar extension to 3 h``."""
+    remedy_value: str
     day: str
     """The values of those that do: ``monday.csv``."""
 
@@ -107,6 +108,7 @@ def cases(ranking: Ranking) -> dict[Point, Case]:
             ),
             name=" with ".join(filter(None, (target, brief))),
             remedy=" and ".join(f"the {name} to {values[n]}" for n, name in remedies.items()),
+            remedy_value=" and ".join(values[place] for place in remedies),
             day=", ".join(values[place] for place in days),
         )
 

@@ -10,9 +10,9 @@ from chainsim.planning.variation import Row
 from chainsim.results.money.summary import wording
 from chainsim.results.outcome import Tone
 from chainsim.stress_testing.findings.labels import cases
-from chainsim.stress_testing.findings.tables import MAX_ASSETS, MORE, NAMES_WIDTH
+from chainsim.stress_testing.findings.tables import MORE, NAMES_WIDTH
 from chainsim.stress_testing.outages.untried import Gap
-from chainsim.stress_testing.ranking import BY_MONEY, Ranking
+from chainsim.stress_testing.ranking import BY_MONEY, HELD_UP, MAX_ASSETS, Ranking
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural, seconds
 from scenarios.metrics import METRICS, MONEY_FIGURES
@@ -102,7 +102,7 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
             f"Only screened: {screened:,} of {plural(len(rows), 'run')}. These simulate the "
             "market but not consensus, so their amounts are estimates.",
         )
-    if any(order[0].is_screened for order in ranking.orders.values()):
+    if not ranking.is_complete and any(order[0].is_screened for order in ranking.orders.values()):
         yield Note("warning", "The worst case is an estimate: no full run has confirmed it.")
     names = {
         point: " at ".join(filter(None, (it.name, it.start)))
@@ -116,15 +116,14 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
     runs = plural(len(confirmed), "full run")
     if differing := [it for it in confirmed if it[1]]:
         misranked = sum(_is_misranked(ranking, row) for row in rows)
-        tone: Tone = "warning" if misranked else "good"
         yield Note(
-            tone,
+            "warning" if misranked else "good",
             f"Screening differs from {misranked:,} of {runs}; other rows may be wrong too."
             if misranked
             else f"{runs} confirmed the estimate that ranks each, and corrected other amounts.",
         )
         for label, errors in differing[:MAX_DIFFERENCES]:
-            yield Note(tone, f"For {label}, the estimate was {errors}.")
+            yield Note("good", f"For {label}, the estimate was {errors}.")
     elif confirmed:
         yield Note("good", f"{runs} confirmed the screened amounts exactly.")
 
@@ -132,7 +131,13 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
 def _is_misranked(ranking: Ranking, row: Row) -> bool:
     """Whether a full run corrected the figure by which the rows are ranked."""
     estimate = row.estimate or row.money
-    return any(_error(ranking.figure, asset, estimate, row.money) for asset in ranking.assets)
+    for asset in ranking.assets:
+        error = abs(_error(ranking.figure, asset, estimate, row.money))
+        # Latencies decide whether a payment at the very edge of an outage is held up.
+        tolerance = (ranking.value(row, asset) or 0) // 100 if ranking.figure == HELD_UP else 0
+        if error > tolerance:
+            return True
+    return False
 
 
 def _error(name: str, asset: str, estimate: Money, full: Money) -> int:

@@ -19,6 +19,7 @@ from chainsim.results.money.remedy import Harm, Judgement
 from chainsim.stress_testing.findings.labels import cases
 from chainsim.stress_testing.outages.points import roles_of
 from chainsim.stress_testing.ranking import Ranking
+from chainsim.stress_testing.selection import by_sample
 from chainsim.text.prose import first_few, listed, sentences
 
 HALT_US: Final = 60_000_000
@@ -30,6 +31,9 @@ class Setting(msgspec.Struct, frozen=True, kw_only=True):
 
     overrides: Point
     name: str
+    """``the calendar extension to 3 h``."""
+    value: str
+    """``3 h``."""
     outages: int
     """The number of outages over which ``mean`` is taken; it is the same for all settings."""
     mean: Harm
@@ -68,20 +72,29 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
     settings: list[Setting] = []
     for place, (overrides, own) in enumerate(runs.items()):
         rows = [row for by_target in own.values() for row in by_target.values()]
-        baselines = {(roles_of(row.point).day, row.seed): row.money.baseline_harm for row in rows}
         halting = (labels[row.point].target for row in rows if row.halt_us >= HALT_US)
         mean = remedy.average([harms[place] for harms in outages])
         setting = Setting(
             overrides=overrides,
             name=labels[rows[0].point].remedy,
+            value=labels[rows[0].point].remedy_value,
             outages=len(outages),
             mean=mean,
-            without_outage=remedy.average(list(baselines.values())),
+            without_outage=without_outage(rows),
             halted_by=tuple(dict.fromkeys(target or "the target" for target in halting)),
             judgement=remedy.judge(settings[0].mean, mean) if settings else None,
         )
         settings.append(setting)
     return settings
+
+
+def without_outage(rows: Sequence[Row]) -> Harm:
+    """The harm of one setting without any outage, as the mean over its days and seeds."""
+    baselines = []
+    for sample in by_sample(rows):
+        best = min(sample, key=lambda row: row.is_screened)  # a full run, if there is one
+        baselines.append(best.money.baseline_harm)
+    return remedy.average(baselines)
 
 
 def _same_outages(settings: Sequence[_Runs]) -> Iterator[list[Harm]]:
@@ -112,7 +125,9 @@ def verdict_on(setting: Setting, first: Setting, money: Money) -> tuple[str, str
     """A sentence with the verdict on a setting, and those with its reasons. ``money`` is that of
     any run, and formats the amounts."""
     assert setting.judgement is not None
-    verdict, *shifts = remedy.clauses(setting.judgement, money.spoken, f"setting {setting.name}")
+    verdict, *shifts = remedy.clauses(
+        setting.judgement, money.spoken, f"setting {setting.name} instead of {first.value}"
+    )
     if not setting.outages:
         return sentences([verdict]), "The settings have no complete set of outages in common."
     if setting.judgement.verdict in ("helps", "worse", "trade-off") and setting.outages > 1:

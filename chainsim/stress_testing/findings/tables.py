@@ -22,7 +22,6 @@ from scenarios.metrics import METRICS
 
 SHOWN: Final = 10
 """The number of runs, and of targets, that are shown for each asset."""
-MAX_ASSETS: Final = 4
 NAMES_WIDTH: Final = 160
 MORE: Final = " and {} more"
 OPTIONAL: Final = (HELD_UP, DELAY, "time_down", "extra_liquidity")

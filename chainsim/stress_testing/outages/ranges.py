@@ -75,7 +75,7 @@ def expanded(path: str, values: Sequence[str], scenario: Scenario) -> list[str]:
 def _spelled_out(path: str, value: str, scenario: Scenario) -> list[str]:
     if START_PATH.fullmatch(path):
         clock = clock_of(scenario)
-        moments = ((at_us, clock.moment(at_us)) for at_us in _starts_us(value, scenario))
+        moments = ((at_us, clock.moment(at_us)) for at_us in starts_us(value, scenario))
         return [it.isoformat() if it else show_duration(at_us) for at_us, it in moments]
     if not TARGET_PATH.fullmatch(path):
         raise UnitError("only a fault's node, nodes or at can have such a range")
@@ -85,10 +85,15 @@ def _spelled_out(path: str, value: str, scenario: Scenario) -> list[str]:
     selectors = TARGETS[kind](scenario)
     if path.endswith(".nodes"):
         return [inline([it]) for it in selectors]
-    return [it if parse_value(it) == it else inline(it) for it in selectors]
+    return list(map(as_value, selectors))
 
 
-def _starts_us(value: str, scenario: Scenario) -> list[int]:
+def as_value(selector: str) -> str:
+    """A selector as the value of an override, in quotes if it could be read as a number."""
+    return selector if parse_value(selector) == selector else inline(selector)
+
+
+def starts_us(value: str, scenario: Scenario) -> list[int]:
     """The starts within opening hours: from each opening on, or from the stated first time."""
     period = _PERIOD.fullmatch(value)
     step_us = parse_duration(period[3] if period else value.removeprefix(EVERY))

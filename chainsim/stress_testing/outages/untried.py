@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence, Set
 from datetime import datetime
 from typing import Literal
 
+from chainsim.stress_testing.outages.key_times import bidding_of
 from chainsim.text.moments import clock_of
 from scenarios.faults.base import Fault
 from scenarios.plan.openings import hours_of
@@ -45,11 +46,10 @@ def _ending_at_the_close(
 def _covering_the_bidding(
     scenario: Scenario, length_us: int, tried_us: Set[int]
 ) -> Iterator[tuple[Gap, int]]:
-    """A bid is lost only if its bidder is down from the time of the bid until the auction closes.
-    Auctions outside the tested period don't count."""
+    """Yield a start for each auction in the tested period whose bidding no outage covers."""
     for auction in scenario.workload:
         if isinstance(auction, Auction):
-            covering_us = range(auction.closes - length_us + 1, auction.first_bid + 1)
+            covering_us = bidding_of(auction).covering_starts(length_us)
             is_tested = min(tried_us) < auction.closes and auction.opens < max(tried_us) + length_us
             if is_tested and covering_us and not any(at_us in covering_us for at_us in tried_us):
                 yield "bidding", auction.first_bid

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections import ChainMap
 from collections.abc import Callable, Iterator, Sequence
@@ -34,6 +35,8 @@ LONG_MINUTES: Final = 5
 TRANSACTION_US: Final = 600
 """The CPU time of a transaction for each validator, on the machine of the manual's benchmarks."""
 
+_NOT_OF_THE_MARKET: Final = re.compile(r"(faults|expect)\b")
+"""Matches the paths that leave the run without faults as it is."""
 WITHOUT_FAULTS: Final = ("faults=[]", "expect={}")
 """The overrides under which ranges are read, since the fault may still lack a target or start."""
 NEEDS_FAULT: Final = (
@@ -52,6 +55,7 @@ class Variants:
         varied: Varied,
         rank: str | None = None,
         *,
+        outages: Sequence[Point] = (),
         reloads: bool = True,
         on_size: Callable[[Variants], None] = lambda _variants: None,
         progress: Callable[[int, int], None] = lambda _done, _total: None,
@@ -59,9 +63,12 @@ class Variants:
         """``load`` applies overrides to the user's scenario. Unless it ``reloads``, it is not
         called for a variant that only moves an outage. Loading them all may take minutes, so
         ``on_size`` is called once the points and the first scenario are known, and ``progress``
-        with the numbers of loaded and of all scenarios. Raises ``Refused``."""
-        self.is_stress_test: Final = any(_has_range(*it) for it in varied)
-        points = list(_points(load, varied)) if self.is_stress_test else grid(varied)
+        with the numbers of loaded and of all scenarios. The ``outages`` of an ``OutageGrid`` take
+        the place of ``varied``. Raises ``Refused``."""
+        self._has_ranges: Final = any(_has_range(*it) for it in varied)
+        self._is_grid: Final = bool(outages)
+        self.is_stress_test: Final = bool(outages) or self._has_ranges
+        points = list(outages or (_points(load, varied) if self._has_ranges else grid(varied)))
         first = self._first(load, points[0])
         if rank is not None:
             require_figure("--rank", rank, first)
@@ -90,7 +97,7 @@ class Variants:
         try:
             return load(point)
         except Refused as error:
-            raise Refused(f"{error}\n{NEEDS_FAULT}") if self.is_stress_test else error from None
+            raise Refused(f"{error}\n{NEEDS_FAULT}") if self._has_ranges else error from None
 
     @property
     def fixed_faults(self) -> int:
@@ -103,6 +110,8 @@ class Variants:
     @property
     def untried(self) -> dict[Gap, datetime]:
         """The costly starts that the varied outages leave out in some market."""
+        if self._is_grid:  # it has added them
+            return {}
         markets: dict[Point, tuple[Scenario, list[Fault]]] = {}
         for point, scenario in self.scenarios.items():
             paths = {setting.partition("=")[0] for setting in point}
@@ -139,7 +148,7 @@ class Variants:
 
 def market_settings(point: Point) -> Point:
     """The overrides of a combination that also change the run without faults."""
-    return tuple(setting for setting in point if not setting.startswith(("faults", "expect")))
+    return tuple(setting for setting in point if not _NOT_OF_THE_MARKET.match(setting))
 
 
 def _loading_key(point: Point) -> tuple[Point, bool]:
@@ -165,7 +174,7 @@ def _has_range(path: str, values: Sequence[str]) -> bool:
 def _points(load: Callable[[Point], Scenario], varied: Varied) -> Iterator[Point]:
     """Yield all combinations. Other settings may change what a range stands for, as the number of
     validators does, so it is spelled out for each of their combinations."""
-    others = [it for it in varied if not it[0].startswith(("faults", "expect"))]
+    others = [it for it in varied if not _NOT_OF_THE_MARKET.match(it[0])]
     require_small_grid(len(values) for _, values in others)
     count = 0
     for chosen in product(*(values for _, values in others)):

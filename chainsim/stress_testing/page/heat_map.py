@@ -21,8 +21,7 @@ from chainsim.planning.variation import Row
 from chainsim.report.figure_files import literal, write
 from chainsim.results.measured import FORMATS
 from chainsim.stress_testing.findings.labels import DATED, Axes
-from chainsim.stress_testing.findings.tables import MAX_ASSETS
-from chainsim.stress_testing.ranking import BY_MONEY, Ranking
+from chainsim.stress_testing.ranking import BY_MONEY, MAX_ASSETS, Ranking
 from chainsim.text.quantities import plural
 from scenarios.metrics import METRICS
 

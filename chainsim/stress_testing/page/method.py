@@ -1,4 +1,4 @@
-"""Puts the question of a stress test and its assumptions into words, from its scenarios."""
+"""Puts the method of a stress test and its assumptions into words, from its scenarios."""
 
 from __future__ import annotations
 
@@ -9,18 +9,62 @@ from itertools import chain
 from chainsim.planning.variation import Point
 from chainsim.report.narrative import ASSUMED
 from chainsim.results.story.names import city_name
+from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.labels import Axes, cases, labels, other_settings
+from chainsim.stress_testing.outages.points import is_city
 from chainsim.stress_testing.ranking import Ranking
 from chainsim.text.moments import clock_of
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import long_duration, plural
 from scenarios.schema import Scenario, seats
+from scenarios.validation.placement import city_warnings
 from scenarios.workload.auction import Auction
+from scenarios.workload.log import Log
 
 
-def question(ranking: Ranking) -> str:
-    """The question that the ranking answers."""
-    return f"Which outage is the worst by {ranking.metric.label or ranking.figure}?"
+def basis(analysis: Analysis) -> str:
+    """The main assumptions, for the first sheet."""
+    findings = analysis.findings
+    has_log = any(isinstance(workload, Log) for workload in analysis.scenario.workload)
+    business = "a payment log" if has_log else "the scenario's business"
+    clauses = [f"the test replays {business}, with outages only at the tested starts"]
+    if screened := sum(row.is_screened for row in analysis.rows):
+        clauses.append(f"{screened:,} of the outages are estimates from a simpler simulation")
+    if not findings.remedies:
+        clauses.append("no remedy was tested")
+    if findings.without_outage:
+        clauses += [
+            "banks have no intraday credit, and don't change their plans",
+            "what fails never settles",
+            "amounts are gross values, not financial losses",
+        ]
+    return sentences([*clauses, "details and the method follow on the next sheets"])
+
+
+def assumed_cities(analysis: Analysis) -> list[str]:
+    """The loader's doubts about who is in a tested city."""
+    for row in analysis.rows:
+        if is_city(row.point):
+            return [sentences([text]) for text in city_warnings(analysis.scenarios[row.point])]
+    return []
+
+
+def auctions(analysis: Analysis) -> str:
+    """The times of a scenario's only auction, which explain much of the grid."""
+    scenario = analysis.scenario
+    planned = [workload for workload in scenario.workload if isinstance(workload, Auction)]
+    if len(planned) != 1:
+        return ""
+    auction, clock = planned[0], clock_of(scenario)
+
+    def time(at_us: int) -> str:
+        day = clock.moment(at_us) if analysis.findings.scope.days > 1 else None
+        return f"{clock.time(at_us)} on {day:%A}" if day else clock.time(at_us)
+
+    return (
+        f"The auction's bidding ends at {time(auction.closes)}, and it settles at "
+        f"{time(auction.settles)}."
+    )
 
 
 def trial(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:
@@ -56,9 +100,9 @@ def _either(words: Iterable[str]) -> str:
     return " or ".join(first_few(words))
 
 
-def network(scenarios: Sequence[Scenario]) -> str:
+def _network(scenarios: Sequence[Scenario]) -> str:
     """Say how many validators there are and where, which explains why a city is critical."""
-    sizes = _either(plural(len(seats(scenario)), "machine") for scenario in scenarios)
+    sizes = _either(plural(len(seats(scenario)), "server") for scenario in scenarios)
     places = _either(filter(None, map(_places, scenarios)))
     return f"The ledger is kept by validators: {sizes}{places and f' ({places})'}."
 
@@ -67,6 +111,13 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
     """Yield a paragraph for each assumption that the scenarios make."""
     used = [scenarios[row.point] for row in ranking.rows]
     protocols = _either(it.consensus.protocol for it in used)
+    yield (
+        f"Outages are ranked by {ranking.metric.label or ranking.figure} "
+        f"({ranking.metric.plain_meaning})."
+    )
+    yield _network(used)
+    if any(".desk" in setting for point in scenarios for setting in point):
+        yield "An institution's “own system” sends its instructions. Its validator keeps running."
     yield f"The validators use the consensus protocol {protocols}. {ASSUMED['simulated']}"
     if ranking.is_money:
         yield sentences([f"money is late after its deadline, or else {_either(map(_close, used))}"])

@@ -1,104 +1,117 @@
-"""The page of a stress test: its question, the worst outages, the heat maps and the assumptions."""
+"""The page of a stress test: one sheet with the findings, and then the details and the method."""
 
 from __future__ import annotations
 
-from base64 import b64encode
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping
-from typing import NamedTuple
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final, NamedTuple
 
 from markupsafe import Markup
 from msgspec.structs import replace
 
 from chainsim import __version__
-from chainsim.planning.variation import Point, Row
-from chainsim.report.figure_files import svg
-from chainsim.report.page import TEMPLATES, TONES, asset
+from chainsim.planning.variation import Row
+from chainsim.report.curve import curve_figure
+from chainsim.report.templates import environment
+from chainsim.results.money import remedy
 from chainsim.results.story.facts import Story
 from chainsim.results.story.wording import sentences_of
-from chainsim.stress_testing.findings.labels import cases
+from chainsim.stress_testing.findings import opening
+from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.notes import notes
-from chainsim.stress_testing.findings.tables import MAX_ASSETS, StressTables
-from chainsim.stress_testing.page.heat_map import figure_of, maps_of
-from chainsim.stress_testing.page.method import assumptions, network, question, trial
-from chainsim.stress_testing.ranking import Ranking
-from scenarios.schema import Scenario
+from chainsim.stress_testing.findings.values import Outage
+from chainsim.stress_testing.findings.wording import Wording, wordings
+from chainsim.stress_testing.outages.variants import MINUTE_US
+from chainsim.stress_testing.page import method
+from chainsim.stress_testing.page.grid import Grid
+
+GRID_LINES: Final = 10
+GRID_LINES_BELOW_REMEDIES: Final = 4
+"""The numbers of targets for which the first sheet has room."""
 
 
-class WorstCase(NamedTuple):
-    """The run that does the most harm in some assets."""
+class Sheet(NamedTuple):
+    """The findings in one asset, with their curve and grid."""
 
+    wording: Wording
+    curve: Markup
+    grid: Grid | None
+
+
+class Case(NamedTuple):
+    """A full run that a later sheet describes."""
+
+    outage: Outage
     row: Row
-    assets: list[str]
-    alternative: str
-    """Its value of the settings that vary besides target and start; empty if none does."""
-
-    @property
-    def story(self) -> Story | None:
-        """The run's story, without the scenario's unmet expectations: they were written for its
-        own fault, and a note counts them. A screened run has no story."""
-        story = self.row.money.story or None
-        if story and self.row.verdict == "unmet":
-            return replace(story, alarms=(), outcome=replace(story.outcome, tone="warning"))
-        return story
+    story: Story
 
 
 def stress_page(
-    ranking: Ranking, scenarios: Mapping[Point, Scenario], command: Callable[[Row], str]
+    analysis: Analysis, command: Callable[[Row], str | None], gaps: Sequence[str] = ()
 ) -> str:
-    """Renders the page; ``command`` gives the command line that repeats a run."""
-    ranking, scenario = ranking.with_names(), scenarios[ranking.rows[0].point]
-    assets = ranking.assets[:MAX_ASSETS]
-    tables = {it: StressTables(ranking, it) for it in assets}
-    maps = (it for name in assets for it in maps_of(ranking, name))
-    return TEMPLATES.get_template("stress_test.html").render(
-        name=scenario.title or scenario.name,
+    """Render the page. ``command`` gives the command line that repeats a run, and ``gaps`` are
+    sentences on outages that were left out."""
+    ranking, findings = analysis.ranking, analysis.findings
+    sheets = [_sheet(analysis, wording) for wording in wordings(analysis)]
+    money = sheets[0].wording.money
+    template = environment("chainsim.stress_testing.page").get_template("stress_test.html")
+    return template.render(
+        name=analysis.scenario.title or analysis.scenario.name,
+        findings=findings,
         ranking=ranking,
-        question=question(ranking),
-        trial=trial(ranking, scenarios),
-        network=network([scenarios[row.point] for row in ranking.rows]),
-        cases=list(_worst_cases(ranking)),
-        failures=list(_largest_failures(ranking)),
-        alternatives=[grid for it in tables.values() if (grid := it.alternatives())],
-        maps=[(it.title, b64encode(svg(figure_of([it])).encode()).decode()) for it in maps],
-        worst={name: it.worst() for name, it in tables.items()},
-        targets=[grid for it in tables.values() if (grid := it.targets())],
-        recoveries=_recoveries(ranking),
-        has_own_systems=any(".desk" in setting for point in scenarios for setting in point),
+        sheets=sheets,
+        tested=opening.tested(findings) or method.trial(ranking, analysis.scenarios),
+        without_outage=opening.without_outage(findings, money),
+        verdicts=list(opening.verdicts(findings, money)),
+        losses=lambda harm: remedy.losses(harm, money.spoken) or ("none" if harm else "unknown"),
         notes=list(notes(ranking)),
-        assumptions=list(assumptions(ranking, scenarios)),
+        gaps=[*gaps, *method.assumed_cities(analysis)],
+        auctions=method.auctions(analysis),
+        basis=method.basis(analysis),
+        cases=list(_cases(analysis)),
+        recoveries=_recoveries(analysis.rows),
+        assumptions=list(method.assumptions(ranking, analysis.scenarios)),
         command=command,
         sentences_of=sentences_of,
-        tones=TONES,
+        summary=opening.helpful(findings),
         version=__version__,
-        style=Markup(asset("page.css") + asset("stress_test.css")),
     )
 
 
-def _worst_cases(ranking: Ranking) -> Iterator[WorstCase]:
-    """Yield the worst run of each asset, and one that is the worst in several only once."""
-    worst = {it: ranking.orders[it][0] for it in ranking.assets[:MAX_ASSETS]}
-    for name, row in worst.items():
-        assets = [it for it in worst if worst[it] is row]
-        if name == assets[0]:
-            yield WorstCase(row, assets, cases(ranking)[row.point].alternative)
+def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
+    section = wording.section
+    outage = section.hold_up.outage if section.hold_up else section.targets[0]
+    curve = Markup()
+    if story := analysis.row(outage).money.story:
+        clock = analysis.clock(outage.point)
+        curve = curve_figure(story.money, section.asset, clock, f"{outage.target} down")
+    lines = GRID_LINES_BELOW_REMEDIES if analysis.findings.remedies else GRID_LINES
+    return Sheet(wording, curve, Grid(analysis, wording, lines) if section.worst else None)
 
 
-def _largest_failures(ranking: Ranking) -> Iterator[WorstCase]:
-    """Yield the run of each asset in which most value fails, unless it is also the worst run."""
-    for name in ranking.assets[:MAX_ASSETS]:
-        order = ranking.orders[name]
-        failed = [row.money.amount(name, "value_failed") or 0 for row in order]
-        if place := failed.index(max(failed)):
-            yield WorstCase(order[place], [name], cases(ranking)[order[place].point].alternative)
+def _cases(analysis: Analysis) -> Iterator[Case]:
+    """Yield the runs of the findings and the longest halt, each once."""
+    outages = []
+    for section in analysis.findings.sections:
+        findings = (section.hold_up, section.failure, section.finish)
+        outages += [section.worst, *(finding.outage for finding in findings if finding)]
+    rows = [analysis.row(outage) for outage in outages if outage]
+    full = [row for row in analysis.rows if row.halt_us and not row.is_screened]
+    if full:
+        # Of equally long halts, one that is described anyway is taken.
+        rows.append(max([*rows, *full], key=lambda row: round(row.halt_us / MINUTE_US)))
+    for row in {(row.point, row.seed): row for row in rows}.values():
+        if story := row.money.story:
+            if row.verdict == "unmet":
+                # The expectations were written for the scenario's own fault. A note counts them.
+                story = replace(story, alarms=())
+            yield Case(analysis.outage(row, ""), row, story)
 
 
-def _recoveries(ranking: Ranking) -> dict[str, Counter[bool | None]]:
-    """Count the full runs that met and missed each objective, since the costliest outage need not
-    be the longest."""
+def _recoveries(rows: Sequence[Row]) -> dict[str, Counter[bool | None]]:
+    """Count the full runs that met and missed each objective."""
     counts = defaultdict[str, Counter[bool | None]](Counter)
-    for story in (row.money.story for row in ranking.rows):
-        if story and story.recovery.has_real_days:
-            for objective in story.recovery.objectives:
-                counts[objective.name][objective.is_met] += 1
+    for row in rows:
+        for objective in row.money.story.recovery.objectives if row.money.story else ():
+            counts[objective.name][objective.is_met] += 1
     return counts

@@ -6,5 +6,5 @@
 served when, and how fast. ``market`` lets that schedule serve the real dispatcher and ledger.
 ``estimates`` runs only the part of the day that an outage changes, and sums it up with the code of
 a full run. ``forks`` gives each outage a copy of the undisturbed market, and ``refusals`` names
-what a schedule can't express.
+what a schedule can't express. Start reading at ``rows``, which connects them.
 """

@@ -17,6 +17,7 @@ from chainsim.results.money.held_up import DayValues, hold_ups
 from chainsim.results.money.impact import impacts
 from chainsim.results.money.liquidity import Peaks
 from chainsim.results.money.movement import Movement
+from chainsim.results.money.overrun import overruns
 from chainsim.results.money.summary.totals import condense
 from chainsim.results.money.total_harm import total_harm
 from chainsim.results.money.valuation import Valuation
@@ -98,6 +99,7 @@ class Undisturbed:
             impacts=impacts(table, requests, scenario, self._valuation),
             total_harm=total_harm(table, self._valuation),
             has_queue=has_queue(requests),
+            overruns=overruns(table, self._valuation),
             baseline_harm=self._harm,
             hold_ups=hold_ups(table, self._days, self._valuation),
         )

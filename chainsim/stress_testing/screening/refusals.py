@@ -24,6 +24,24 @@ MAX_BACKLOG_US: Final = 60_000_000
 """A load is near the capacity if a request would wait this long at half of the network's speed."""
 
 
+class NotScreenable(Refused):
+    """The market alone can't stand for these runs; ``obstacle`` is a clause that says why."""
+
+    def __init__(self, obstacle: str) -> None:
+        super().__init__(obstacle)
+        self.obstacle: Final = obstacle
+
+    def __str__(self) -> str:
+        return (
+            f"--screen runs the market without consensus, but {self.obstacle}. Leave out --screen "
+            "to run every row in full."
+        )
+
+
+class NewValidators(NotScreenable):
+    """The ledger changes its validators. Even with ``--screen``, such rows run in full."""
+
+
 def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> None:
     """Raise ``Refused`` unless the market alone can rank these scenarios by ``figure``."""
     if figure is None:
@@ -33,22 +51,22 @@ def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> Non
         )
     for scenario in scenarios:
         if obstacle := obstacle_in(scenario):
-            raise _refusal(obstacle)
+            raise NotScreenable(obstacle)
     if figure not in MONEY_FIGURES:
-        raise _refusal(
-            f"it measures only figures of money, such as value_held_up, and not {figure}"
+        raise NotScreenable(
+            f"screening measures only figures of money, such as value_held_up, and not {figure}"
         )
 
 
 def light_pace(setup: Simulation, health: Health | None) -> Pace:
     """The pace of the network under the plan's load. Raises ``Refused`` unless that is light."""
     if health is None:
-        raise _refusal("this network leaves requests unanswered even without faults")
+        raise NotScreenable("this network leaves requests unanswered even without faults")
     done_us = 0
     for step in setup.plan:
         done_us = max(done_us, step.at_us) + 2 * health.request_us
         if done_us - step.at_us > MAX_BACKLOG_US:
-            raise _refusal(
+            raise NotScreenable(
                 f"the load at {clock_of(setup.scenario).time(step.at_us)} is above half of the "
                 f"network's capacity of about {HOUR_US // health.request_us:,} transactions an "
                 "hour, where waits depend on consensus"
@@ -82,10 +100,3 @@ def _fault_obstacle(fault: Fault) -> str:
     if any(name == "primary" or name.startswith("random:") for name in fault.selectors()):
         return "picks its target during the run"
     return ""
-
-
-def _refusal(obstacle: str) -> Refused:
-    return Refused(
-        f"--screen runs the market without consensus, but {obstacle}. Leave out --screen to run "
-        "every row in full."
-    )

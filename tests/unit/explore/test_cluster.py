@@ -30,6 +30,7 @@ from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.stopping import checkpoint
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import ROOT, Chainsim, environment
+from tests.unit.cli.stress_market import MARKET
 from tests.unit.explore.support import QUICK, a_job
 
 pytest.importorskip("distributed", reason="the extra cluster is wanted")
@@ -271,3 +272,14 @@ def test_a_missing_dask_package_gives_an_install_hint(monkeypatch: pytest.Monkey
     monkeypatch.setitem(sys.modules, "distributed", None)
     with pytest.raises(NoCluster, match=r"\.\[cluster\]"), opened("dask:tcp://x:1", 1):
         pass
+
+
+@pytest.mark.slow
+def test_a_stress_test_on_two_workers_gives_the_rows_of_a_local_one(chainsim, tmp_path):
+    (tmp_path / "market.toml").write_text(MARKET)
+    asked = ("stress", "market.toml", "--targets", "city:north,birch", "--csv")
+    local = chainsim(*asked, "--jobs", "1")
+    with cluster(tmp_path) as (address, _, _):
+        remote = chainsim(*asked, "--executor", f"dask:{address}")
+    assert (remote.returncode, remote.stdout) == (0, local.stdout), remote.stderr
+    assert len(remote.stdout.splitlines()) == 1 + 8

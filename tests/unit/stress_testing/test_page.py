@@ -10,6 +10,7 @@ from msgspec.structs import replace
 import chainsim as api
 from chainsim.results.money.summary.values import Impact
 from chainsim.results.story.settings import Settings
+from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.notes import notes
 from chainsim.stress_testing.findings.tables import StressTables
 from chainsim.stress_testing.page import method
@@ -47,34 +48,39 @@ def ranked(rows, **options):
 
 def text_of(ranking):
     scenarios = {it.point: load_text(MARKET, "market", [LENGTH, *it.point]) for it in ranking.rows}
-    body = stress_page(ranking, scenarios, lambda row: row.title).partition("<body>")[2]
+    body = stress_page(Analysis(ranking, scenarios), lambda row: row.title).partition("<body>")[2]
     return " ".join(unescape(re.sub("<[^>]*>", " ", body)).split())
 
 
-def test_page_has_the_question_the_remedy_the_worst_outage_and_the_assumptions(rows):
+def test_page_has_the_remedy_the_findings_the_details_and_the_method_in_this_order(rows):
     text = text_of(ranked(rows))
     for part in (
-        "4 simulated runs on 2 targets, with the city of <b>v1's validator set to North or West",
-        "the target was down for 3 h",
-        "North North 0 13,700.00 2 of 2 West North 0 6,500.00 2 of 2",
-        "Setting the city of <b>v1's validator to West helped",
-        "birch none 8,000.00",
-        "Principle 17",
-        "not on time, although everything settled in the end",
-        "within two hours” was met in 1 and missed in 1 of 2.",
-        "1 USD = 0.9 EUR",
+        "Setting the city of <b>v1's validator to West instead of North helped",
+        "North no longer stops the ledger",
+        "Before: North 13,700.00 EUR for up to 2 h",
+        "After: West 10,200.00 EUR for up to 2 h",  # 7,200 EUR wait for the new leader
+        "Failed and late value is highest in an outage of North: 13,700.00 EUR",
+        "Each of 1 city and 1 institution was taken down for 3 h",
         "10:00-16:00",
-        "2 in North",
-        "not a financial loss",
+        "it needs 3 of its 4 servers, and 2 are in North",
+        "not financial losses",
+        "not on time, although everything settled in the end",
+        "Principle 17",
+        "birch none 8,000.00",
+        "within two hours” was missed in 1 of 1.",
+        "1 USD = 0.9 EUR",
     ):
         assert part in text
-    assert [word for word in ("screened", "on others", "own system") if word in text.lower()] == []
+        text = text.partition(part)[2]
+    whole = text_of(ranked(rows)).lower()
+    assert [word for word in ("screened", "on others") if word in whole] == []
 
 
-def test_the_page_shows_and_explains_the_value_on_others_if_it_ranks_the_runs(rows):
+def test_the_page_shows_and_explains_the_figure_that_ranks_the_runs(rows):
     text = text_of(Ranking("value_on_others", rows))
-    assert "on others failed late" in text
-    assert "“On others” is" in text
+    assert "Value on others, in EUR, by start" in text
+    assert "no absent party had to send" in text
+    assert "Worst by longest wait" in text_of(Ranking("longest_wait", rows))
 
 
 def test_the_assumptions_give_the_timetable_of_an_auction(rows):
@@ -84,10 +90,9 @@ def test_the_assumptions_give_the_timetable_of_an_auction(rows):
 
 
 def test_the_page_also_tells_of_the_largest_failure_if_a_delay_ranks_above_it(rows):
-    heading, failure = "The outage in which most EUR fails", costing(rows[1], failed=5)
-    text = text_of(ranked([costing(rows[0], late=9), failure]))
-    assert re.search(f"{heading}.*has rank 2 among all runs", text)
-    assert heading not in text_of(ranked([costing(rows[0], late=4), failure]))
+    bank = next(row for row in rows if row.point == ("faults[0].node=birch", rows[0].point[1]))
+    text = text_of(ranked([costing(rows[0], late=9), costing(bank, failed=5)]))
+    assert "Largest failure 0.05 EUR birch, from 14:00" in text
 
 
 def test_failed_and_late_value_have_a_column_and_a_map_each_and_failure_ranks_first(rows):
@@ -111,13 +116,13 @@ def test_screened_rows_are_marked_and_an_error_below_the_rounding_is_shown(rows)
     ranking = ranked([replace(full, estimate=estimate), screened(rows[1])])
     assert StressTables(ranking, "EUR").worst().figures[-1] == ("run", "full", "screened")
     assert [it.get_xy() for it in figure_of(maps_of(ranking, "EUR")).axes[0].patches] == [(0, 0)]
-    head, _, assumptions = text_of(ranking).partition("Assumptions")
-    assert "0.01 EUR too low (late)" in head
-    assert "these counts are not typical" in head
+    head, _, assumptions = text_of(ranking).partition("Details")
+    assert "Screening differs from 1 of 1 full run" in head
+    assert "0.01 EUR too low (late)" in assumptions
     assert "Only screened: 1 of 2 runs" in assumptions
     assert {it.tone for it in notes(ranked([replace(full, estimate=full.money)]))} == {"good"}
     same_rank = ranked([replace(full, estimate=costing(rows[0], failed=10**14).money)])
-    assert "too low (late)" in text_of(same_rank).partition("Assumptions")[2]
+    assert "too low (late)" in text_of(same_rank).partition("Details")[2]
 
 
 def test_page_of_an_interrupted_screening_claims_no_recovery(rows):

@@ -1,0 +1,157 @@
+"""One stress test from its options to its folder, for ``chainsim stress`` and Python alike."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing
+from hashlib import sha256
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from chainsim.api.results import Variation
+from chainsim.api.variation_export import as_csv
+from chainsim.api.varying import rank_cells
+from chainsim.exit_codes import Refused, writing
+from chainsim.output_files import write_or_refuse
+from chainsim.planning.variation import Point, Row
+from chainsim.stress_testing.confirmation import CONFIRMING, ScreenedRuns
+from chainsim.stress_testing.findings import opening
+from chainsim.stress_testing.findings.analysis import Analysis
+from chainsim.stress_testing.findings.wording import wordings
+from chainsim.stress_testing.journal import Journal
+from chainsim.stress_testing.outages.grid import Load, OutageGrid
+from chainsim.stress_testing.outages.points import path_of
+from chainsim.stress_testing.outages.variants import Variants, Varied
+from chainsim.stress_testing.page.sheets import stress_page
+from chainsim.stress_testing.runs import Progress, Runs
+from chainsim.stress_testing.selection import quoted_rows
+from chainsim.text.quantities import long_duration, plural
+
+PAGE: Final = "stress.html"
+ROWS: Final = "rows.csv"
+
+
+class Options(msgspec.Struct, frozen=True, kw_only=True):
+    """The options that decide a test's rows. Tests with equal options share a folder."""
+
+    scenario: str
+    """The scenario's name or path; empty if it exists only in memory."""
+    overrides: Point
+    varied: Varied
+    targets: tuple[str, ...]
+    length_us: int
+    step_us: int
+    seeds: int
+    rank: str
+    full: bool
+
+
+class StressJob:
+    """A prepared test. Raises ``Refused`` for a scenario or options that don't allow one."""
+
+    def __init__(
+        self,
+        options: Options,
+        load: Load,
+        out: Path,
+        *,
+        say: Callable[[str], None] = lambda _text: None,
+        progress: Progress = lambda _done, _total: None,
+        program: str = "chainsim",
+    ) -> None:
+        """``load`` applies overrides to the user's scenario, and ``program`` starts chainsim."""
+        _check(options)
+        self._options: Final = options
+        self._say: Final = say
+        self._program: Final = program
+        grid = OutageGrid(
+            lambda point: load((*options.overrides, *point)),
+            options.varied,
+            options.targets,
+            options.length_us,
+            options.step_us,
+        )
+        self.gaps: Final = list(dict.fromkeys(grid.gaps))
+        self._fixed: Final = (*options.overrides, *grid.overrides)
+        outages = plural(len(grid.points) * options.seeds, "outage")
+        say(
+            f"Testing {outages} of {long_duration(options.length_us)} in place of the scenario's "
+            "faults and expect.sometimes."
+        )
+        for note in dict.fromkeys(grid.notes):
+            say(note)
+        self.variants: Final = Variants(
+            lambda point: load((*self._fixed, *point)),
+            (),
+            options.rank,
+            outages=grid.points,
+            reloads=False,
+            progress=progress,
+        )
+        name = self.variants.scenarios[grid.points[0]].name
+        self.folder: Final = (
+            out / f"{name}-stress-{sha256(msgspec.json.encode(options)).hexdigest()[:8]}"
+        )
+        self.runs = Runs(self.variants, options.seeds, say)
+        if not options.full:
+            self.runs = ScreenedRuns(
+                self.variants, options.seeds, say, confirms=[quoted_rows], falls_back=True
+            )
+
+    def run(self, jobs: int, where: str, progress: Progress | None, *, resume: bool) -> None:
+        """Run the outages, as ``Runs.run`` does, and keep each row in the folder's journal."""
+        with closing(Journal(self.folder, self.variants, resume=resume)) as journal:
+            if journal.note:
+                self._say(journal.note)
+            with writing(self.folder):
+                for name in (PAGE, ROWS):  # those of an earlier test must not pass for this one's
+                    (self.folder / name).unlink(missing_ok=True)
+            self.runs.run(jobs, progress, where, journal)
+
+    def save(self) -> Analysis:
+        """Analyse the finished rows, of which there must be one, and write them and the page."""
+        analysis = Analysis(self.runs.ranking(asks_screening=True), self.variants.scenarios)
+        rows, further = rank_cells(analysis.ranking, self.command)
+        write_or_refuse(self.folder / ROWS, as_csv(rows, None, further))
+        write_or_refuse(self.folder / PAGE, stress_page(analysis, self.command, self.gaps))
+        return analysis
+
+    def command(self, row: Row) -> str | None:
+        """The command line that repeats a run; None if the scenario has no file."""
+        if not self._options.scenario:
+            return None
+        start = f"{self._program} run {shlex.quote(self._options.scenario)}"
+        return self.variants.command(start, self._fixed, row, seeded=self._options.seeds > 1)
+
+
+def _check(options: Options) -> None:
+    for option, us in (("--for", options.length_us), ("--every", options.step_us)):
+        if us <= 0:
+            raise Refused(f"{option}: expected a time above zero, like 90m")
+    paths = [*map(path_of, options.overrides), *(path for path, _ in options.varied)]
+    for path in paths:
+        if path.strip().partition("[")[0] == "faults":
+            raise Refused(
+                f"{path}: stress replaces the scenario's faults. Choose its outages with --for, "
+                "--every and --targets, or vary a fault of your own with run --vary."
+            )
+
+
+class StressTest(Variation):
+    """The result of ``stress``: a ranked ``Variation`` with its findings and its page."""
+
+    def __init__(self, job: StressJob, values: Mapping[str, object], notes: Sequence[str]) -> None:
+        analysis = job.save()
+        super().__init__(job.runs.rows, values, analysis.ranking, job.command)
+        self.findings: Final = analysis.findings
+        """The typed findings, which ``stress --json`` has under the same name."""
+        self.page: Final = job.folder / PAGE
+        """The path of the HTML page; the rows and the journal are beside it."""
+        self.notes: Final = tuple(note for note in notes if note != CONFIRMING)
+        """The sentences on how the test was run, which the command prints before its findings."""
+        first = wordings(analysis)[0]
+        verdicts = [verdict for verdict, _ in opening.verdicts(self.findings, first.money)]
+        self.verdict = " ".join((*(verdicts or [first.title()]), *job.gaps))

@@ -1,0 +1,162 @@
+"""``chainsim stress``: finds the outages that hold up most money, and writes a page on them."""
+
+from __future__ import annotations
+
+import os
+from functools import partial
+from pathlib import Path
+
+import rich_click as click
+
+from chainsim.cli import options, output
+from chainsim.cli.scenario_argument import complete, load
+from chainsim.exit_codes import Refused
+
+
+@click.command("stress")
+@click.argument("scenario", metavar="NAME|FILE", shell_complete=complete)
+@click.option(
+    "--for",
+    "length_us",
+    metavar="TIME",
+    default="2h",
+    callback=options.duration,
+    help="The length of each outage.  [default: 2h]",
+)
+@click.option(
+    "--every",
+    "step_us",
+    metavar="TIME",
+    default="2h",
+    callback=options.duration,
+    help="The time between two starts.  [default: 2h]",
+)
+@click.option(
+    "--targets",
+    metavar="A,B,C",
+    default="",
+    help="What to take down: each party, city, validator or owner, or single targets such as "
+    "bank-a and city:karachi.  [default: city,party]",
+)
+@click.option("--full", is_flag=True, help="Simulate consensus in every outage, which is slower.")
+@options.overrides("Override a scenario value, such as calendar.extension=1h. Repeatable.")
+@click.option(
+    "--vary",
+    metavar="PATH=A,B,C",
+    multiple=True,
+    help="Compare remedies with the first value, or repeat the test on the logs of several days.",
+)
+@click.option(
+    "--seeds",
+    type=click.IntRange(1, 1000),
+    default=1,
+    help="Repeat the test with this many consecutive seeds.  [default: 1]",
+)
+@click.option(
+    "--rank",
+    metavar="FIGURE",
+    default="value_held_up",
+    help="The figure that ranks the outages.  [default: value_held_up]",
+)
+@options.out("Parent directory of the test's folder.")
+@click.option("--resume", is_flag=True, help="Continue an interrupted test with the same options.")
+@click.option(
+    "--jobs", type=click.IntRange(1, 1024), help="Worker processes.  [default: one per core]"
+)
+@options.executor("outages")
+@options.as_json
+@click.option("--csv", "as_csv", is_flag=True, help="Print one CSV row per outage.")
+@options.junit
+@click.option(
+    "--strict", is_flag=True, help="Fail if any outage misses an expectation; implies --full."
+)
+def command(
+    scenario: str,
+    length_us: int,
+    step_us: int,
+    targets: str,
+    full: bool,
+    overrides: tuple[str, ...],
+    vary: tuple[str, ...],
+    seeds: int,
+    rank: str,
+    out: Path,
+    resume: bool,
+    jobs: int | None,
+    where: str,
+    as_json: bool,
+    as_csv: bool,
+    junit: Path | None,
+    strict: bool,
+) -> int:
+    """Find the outages that hold up most money, and write a page on them.
+
+    Each city and party is taken down in turn, all through the opening hours. These outages replace
+    the scenario's own faults. The scenario needs assets and days of 24 hours.
+    """
+    from chainsim.api import variation_export
+    from chainsim.api.stress import PAGE, Options, StressJob
+    from chainsim.api.varying import rank_cells
+    from chainsim.cli import vary as varying
+    from chainsim.cli.junit_file import collecting
+    from chainsim.cli.progress import until_stopped
+    from chainsim.cli.stress_view import show_findings
+    from chainsim.cli.sweeping import watching
+    from chainsim.explore.sweep.executors import LOCAL
+
+    with collecting(junit, scenario) as suites:
+        if as_json and as_csv:
+            raise Refused("--json and --csv exclude each other")
+        if jobs is None:
+            jobs = (os.cpu_count() or 1) if where == LOCAL else 1
+        chosen = Options(
+            scenario=scenario,
+            overrides=overrides,
+            varied=varying.parsed(vary),
+            targets=tuple(varying.values_of(targets)),
+            length_us=length_us,
+            step_us=step_us,
+            seeds=seeds,
+            rank=rank,
+            full=full or strict,
+        )
+        if strict and not full:
+            output.note(varying.STRICT_IN_FULL)
+        with watching("scenarios prepared") as show:
+            job = StressJob(
+                chosen,
+                partial(load, scenario, to_run=True),
+                out,
+                say=output.note,
+                progress=show,
+                program=output.invocation(),
+            )
+        if chosen.full and (
+            warning := job.variants.long_run_warning(seeds, jobs, may_screen=False)
+        ):
+            output.note(f"warning: {warning}")
+        with watching("runs") as show:
+            stop_code = until_stopped(partial(job.run, jobs, where, show, resume=resume), jobs)
+
+        if job.runs.rows:
+            analysis = job.save()
+            rows, further = rank_cells(analysis.ranking, job.command)
+            if as_csv:
+                output.write(variation_export.as_csv(rows, None, further))
+            elif as_json:
+                head = {
+                    "ranked_by": rank,
+                    "interrupted": not job.runs.is_complete,
+                    "page": str(job.folder / PAGE),
+                    "gaps": job.gaps,
+                    "findings": analysis.findings,
+                }
+                output.write_json(head | variation_export.as_json(rows, None, further))
+            else:
+                show_findings(output.console(), analysis, job.command, job.gaps)
+            say = output.note if as_csv or as_json else output.line
+            say(f"The page is {job.folder / PAGE}")
+        code = varying.conclude(job.runs, scenario, suites, stop_code, strict=strict)
+        if not job.runs.is_complete:
+            output.note("To continue, repeat the command with --resume.")
+        return code

@@ -1,0 +1,74 @@
+"""The findings of ``chainsim stress`` and its worst targets, on one screen."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from rich.console import Console
+from rich.text import Text
+
+from chainsim.cli.ranking_table import STYLES
+from chainsim.cli.variation_table import shortened, table_of, width_of
+from chainsim.planning.variation import Row
+from chainsim.stress_testing.findings import opening
+from chainsim.stress_testing.findings.analysis import Analysis
+from chainsim.stress_testing.findings.notes import notes
+from chainsim.stress_testing.findings.remedies import losses_without_outage
+from chainsim.stress_testing.findings.wording import Wording, wordings
+
+TARGETS: Final = 5
+
+
+def show_findings(
+    console: Console, analysis: Analysis, command: Callable[[Row], str | None], gaps: Sequence[str]
+) -> None:
+    """Print the findings. ``command`` gives the command line that repeats a run."""
+    findings = analysis.findings
+    first, *others = wordings(analysis)
+    if findings.remedies:
+        _show_remedies(console, analysis, first)
+        console.print(f"\nBefore the change: {first.title()}", style="bold")
+    else:
+        console.print(first.title(), style="bold")
+        console.print(f"{opening.without_outage(findings, first.money)}\n")
+    for statement in first.statements():
+        head = f"{statement.heading}: {statement.amount}."
+        # Below a verdict, the screen has no room for the reasons.
+        reason = "" if findings.remedies else statement.reason
+        words = " ".join(filter(None, (statement.outage, reason)))
+        console.print(
+            Text.assemble((head, "bold red" if statement.is_loss else "bold"), " ", words)
+        )
+    for sentence in filter(None, (first.samples(), *(other.title() for other in others))):
+        console.print(sentence)
+    if first.section.worst:
+        console.print()
+        _show_targets(console, first)
+    for gap in gaps:
+        console.print(gap, style=STYLES["warning"])
+    for note in notes(analysis.ranking):
+        if note.tone != "good":
+            console.print(note.text, style=STYLES[note.tone])
+        if note.example:
+            console.print(f"   {command(note.example)}", soft_wrap=True)
+
+
+def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> None:
+    reference, *remedies = analysis.findings.remedies
+    verdicts = opening.verdicts(analysis.findings, wording.money)
+    for remedy, (verdict, reasons) in zip(remedies, verdicts, strict=True):
+        hold_up, failure = wording.worst_cases(remedy)
+        worst = f"The largest hold-up is then {hold_up}, and the largest failure {failure}."
+        console.print(
+            Text.assemble((verdict, "bold"), " ", " ".join(filter(None, (reasons, worst))))
+        )
+    settings = [remedy.setting for remedy in (reference, *remedies)]
+    console.print(" ".join(losses_without_outage(settings, wording.money)))
+
+
+def _show_targets(console: Console, wording: Wording) -> None:
+    headings, lines = wording.targets()
+    names, *columns = zip(headings, *lines[:TARGETS], strict=True)
+    room = console.width - sum(width_of(column) + 1 for column in columns)
+    console.print(table_of([*shortened([names], max(room, 12)), *columns], left=(0, 1)))

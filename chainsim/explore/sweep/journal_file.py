@@ -1,0 +1,63 @@
+"""The file in which a sweep or a stress test keeps its finished work: a header, then JSON lines.
+
+The file only grows, and each line is flushed at once. A process that is killed can therefore tear
+only its last line, which is ignored, so that this work is done again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import BinaryIO, Final, TypeVar
+
+import msgspec
+
+from chainsim.text.json_input import decode_json
+
+T = TypeVar("T")
+
+NAME: Final = "journal.jsonl"
+
+
+class JournalFile:
+    """The journal in a folder. Its methods raise ``OSError``."""
+
+    def __init__(self, folder: Path) -> None:
+        folder.mkdir(parents=True, exist_ok=True)
+        self.path: Final = folder / NAME
+        self._file: BinaryIO | None = None
+
+    def header(self, kind: type[T]) -> T | None:
+        """The first line; None if there is none of this type."""
+        with suppress(FileNotFoundError, msgspec.DecodeError), self.path.open("rb") as file:
+            return decode_json(file.readline(), kind)
+        return None
+
+    def entries(self, kind: type[T]) -> Iterator[T]:
+        """Yield the complete lines after the header."""
+        for line in self.path.read_bytes().split(b"\n")[1:]:
+            with suppress(msgspec.DecodeError):
+                yield decode_json(line, kind)
+
+    def restart(self, header: msgspec.Struct) -> None:
+        """Drop all lines, and write the header."""
+        self.path.write_bytes(b"")
+        self.append(header)
+
+    def resume(self) -> None:
+        """End a torn line, so that it doesn't spoil the next one."""
+        self._write(b"")
+
+    def append(self, entry: msgspec.Struct) -> None:
+        self._write(msgspec.json.encode(entry))
+
+    def close(self) -> None:
+        if self._file:
+            self._file.close()
+
+    def _write(self, line: bytes) -> None:
+        if self._file is None:
+            self._file = self.path.open("ab")
+        self._file.write(line + b"\n")
+        self._file.flush()

@@ -1,0 +1,27 @@
+"""Loads the templates of HTML pages. It needs no library of the extra ``report``."""
+
+from __future__ import annotations
+
+from functools import cache
+
+from jinja2 import ChoiceLoader, Environment, PackageLoader, StrictUndefined
+
+from chainsim.text.foreign import harmless
+from chainsim.text.prose import listed
+
+
+@cache
+def environment(*packages: str) -> Environment:
+    """The templates in the ``assets`` of these packages and of this one. Values are escaped unless
+    they are marked as safe."""
+    loaders = [PackageLoader(package, "assets") for package in (*packages, "chainsim.report")]
+    templates = Environment(
+        loader=ChoiceLoader(loaders),
+        autoescape=True,
+        undefined=StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+        finalize=lambda value: harmless(value) if type(value) is str else value,
+    )
+    templates.filters["listed"] = listed
+    return templates

@@ -1,0 +1,71 @@
+"""The sentences that stand above the findings: what was tested, and what happens anyway."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from chainsim.planning.money import Money
+from chainsim.stress_testing.findings.remedies import verdict_on
+from chainsim.stress_testing.findings.values import Findings
+from chainsim.text.prose import first_few, listed, sentences
+from chainsim.text.quantities import long_duration, plural
+
+
+def tested(findings: Findings) -> str:
+    """Describe the outages; empty unless they form a whole grid."""
+    scope = findings.scope
+    if not scope.length_us or not findings.is_complete:
+        return ""
+    targets = []
+    if scope.cities:
+        targets.append("1 city" if scope.cities == 1 else f"{scope.cities:,} cities")
+    if scope.institutions:
+        targets.append(plural(scope.institutions, "institution"))
+    who = listed(targets)
+    if scope.cities + scope.institutions > 1:
+        who = f"each of {who}"
+    when = plural(scope.starts, "time")
+    when += f" on {scope.days:,} days" if scope.days > 1 else " of day"
+    if scope.samples > 1:
+        when += f", in {scope.samples:,} samples"
+    length = long_duration(scope.length_us)
+    return sentences(
+        [f"{who} was taken down for {length}, at {when}: {plural(scope.outages, 'outage')}"]
+    )
+
+
+def without_outage(findings: Findings, money: Money) -> str:
+    """Say what fails or is late anyway, which no finding includes."""
+    due, losses = [], []
+    for harm in findings.without_outage:
+        if harm.value_due:
+            due.append(money.spoken(harm.value_due, harm.asset))
+        for value, fate in ((harm.value_unsettled, "fails"), (harm.value_settled_late, "is late")):
+            if value:
+                losses.append(f"{money.spoken(value, harm.asset)} {fate}")
+    if not due:
+        return ""
+    total = listed(first_few(due)) + (" on average" if findings.scope.samples > 1 else "")
+    if losses:
+        return (
+            f"Even without an outage, {listed(first_few(losses))}, out of {total}. "
+            "The findings count only what an outage adds."
+        )
+    if any(harm.at_least for harm in findings.without_outage):
+        return f"Without an outage, none of {total} is late, but some still waits at the end."
+    return f"Without an outage, everything settles on time: {total}."
+
+
+def verdicts(findings: Findings, money: Money) -> Iterator[tuple[str, str]]:
+    """Yield the verdict on each remedy, and its reasons."""
+    for remedy in findings.remedies[1:]:
+        yield verdict_on(remedy.setting, findings.remedies[0].setting, money)
+
+
+def helpful(findings: Findings) -> str:
+    """A title for a test of several remedies."""
+    settings = [remedy.setting for remedy in findings.remedies[1:]]
+    values = [own.value for own in settings if own.judgement and own.judgement.verdict == "helps"]
+    if not values:
+        return f"None of the {len(settings)} tested changes clearly helped."
+    return f"{len(values)} of the {len(settings)} tested changes helped: {'; '.join(values)}."

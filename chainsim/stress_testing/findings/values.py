@@ -1,0 +1,136 @@
+"""The findings of a stress test, from which the terminal, the page and JSON are rendered.
+
+Amounts are in minor units of their section's asset, and lengths of time in microseconds.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+import msgspec
+
+from chainsim.planning.variation import Point
+from chainsim.results.money.remedy import Harm
+from chainsim.results.money.summary.setback_values import Setback
+from chainsim.results.money.summary.values import HoldUp
+from chainsim.stress_testing.findings.remedies import Setting
+
+
+class Outage(msgspec.Struct, frozen=True, kw_only=True):
+    """One run of the test, and its harm in one asset. An unknown figure is None."""
+
+    target: str
+    """The name of the city or institution."""
+    is_city: bool
+    start: datetime | None
+    when: str
+    """The label of the start: with the date in a test of several days, and with any sample."""
+    point: Point
+    seed: int
+    is_confirmed: bool
+    value: int | None
+    """The figure that ranks the test."""
+    at_least: bool
+    hold_up: HoldUp | None
+    value_failed: int | None
+    value_late: int | None
+    halt_us: int
+
+
+class Quorum(msgspec.Struct, frozen=True):
+    """The numbers of validators that the ledger has, that it needs, and that an outage hits."""
+
+    total: int
+    needed: int
+    lost: int
+
+
+class LargestHoldUp(msgspec.Struct, frozen=True, kw_only=True):
+    """The outage with the highest ``value_held_up``."""
+
+    outage: Outage
+    quorum: Quorum
+    setbacks: tuple[Setback, ...]
+    """All that the outage delayed or made fail; empty unless it is confirmed."""
+    institution: Outage | None
+    """If the target is a city, the largest hold-up by a single institution."""
+
+
+class LargestFailure(msgspec.Struct, frozen=True, kw_only=True):
+    """The outage with the highest ``value_failed``."""
+
+    outage: Outage
+    setbacks: tuple[Setback, ...]
+    """What failed and why, the largest value first; empty unless the outage is confirmed."""
+    failing_outages: int
+    are_all_at_auctions: bool
+    """Whether each failing outage overlaps an auction's bidding or settlement."""
+
+
+class LatestFinish(msgspec.Struct, frozen=True, kw_only=True):
+    """The outage after which settlement went on for longest past the close."""
+
+    outage: Outage
+    value: int
+    late_us: int
+    """Rounded up to whole minutes, like ``finish``."""
+    finish: datetime
+    outlasts_close: bool
+    """Whether the outage itself lasted until the close."""
+
+
+class Section(msgspec.Struct, frozen=True, kw_only=True):
+    """The findings in one asset under the first setting; None where no outage does that harm."""
+
+    asset: str
+    worst: Outage | None
+    """The worst outage by the figure that ranks the test."""
+    hold_up: LargestHoldUp | None
+    failure: LargestFailure | None
+    finish: LatestFinish | None
+    targets: tuple[Outage, ...]
+    """The worst outage of each target, the worst first."""
+    critical: dict[str, str | None]
+    """With several days or seeds, the worst target of each; None if nothing harms it."""
+
+
+class Remedy(msgspec.Struct, frozen=True, kw_only=True):
+    """A setting's total harm, and its worst cases in the asset of the first section."""
+
+    setting: Setting
+    hold_up: Outage | None
+    failure: Outage | None
+
+
+class Scope(msgspec.Struct, frozen=True, kw_only=True):
+    """What was tested under the first setting."""
+
+    outages: int
+    cities: int
+    institutions: int
+    starts: int
+    """The number of starts in one sample."""
+    days: int
+    samples: int
+    """The number of combinations of a varied day and a seed."""
+    length_us: int | None
+    """None unless all runs take a varied target down for the same time."""
+    hours: str | None
+    has_real_days: bool
+
+
+class Findings(msgspec.Struct, frozen=True, kw_only=True):
+    """All that a stress test concludes."""
+
+    ranked_by: str
+    is_complete: bool
+    scope: Scope
+    without_outage: Harm
+    """The mean over the samples; empty if it is unknown, or nothing is due."""
+    halted_by: tuple[str, ...]
+    """The targets whose outage halts the ledger, the longest halt first."""
+    longest_halt_us: int
+    sections: tuple[Section, ...]
+    """One for the home currency and for each asset without a rate to it, if they come to harm."""
+    remedies: tuple[Remedy, ...]
+    """The compared settings, beginning with the reference; empty if there is only one."""

@@ -1,0 +1,328 @@
+"""Puts the ``Findings`` into the sentences that the terminal and the page share."""
+
+from __future__ import annotations
+
+from collections import ChainMap, Counter
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.planning.money import Money
+from chainsim.results.measured import FORMATS
+from chainsim.results.money.summary.obligations import Kind
+from chainsim.results.money.summary.setback_values import Setback
+from chainsim.results.money.summary.values import HoldUp
+from chainsim.results.story.business import NOUNS, counted
+from chainsim.results.story.cost import ledger_reason
+from chainsim.stress_testing.findings.analysis import Analysis
+from chainsim.stress_testing.findings.remedies import HALT_US
+from chainsim.stress_testing.findings.values import Findings, LargestHoldUp, Outage, Remedy, Section
+from chainsim.stress_testing.outages.variants import MINUTE_US
+from chainsim.stress_testing.ranking import HELD_UP
+from chainsim.text.prose import first_few, listed, sentences
+from chainsim.text.quantities import long_duration, percent, plural
+from scenarios.metrics import METRICS
+
+MAX_REASONS: Final = 2
+"""The number of ways of failing that the largest failure describes."""
+
+
+class Statement(NamedTuple):
+    """One finding in words. An empty finding has no ``outage``."""
+
+    heading: str
+    amount: str
+    outage: str
+    reason: str
+    context: str = ""
+    """Further sentences, for which only the page has room."""
+    is_loss: bool = False
+
+
+class Wording:
+    """The sentences on one section of the findings."""
+
+    def __init__(self, findings: Findings, section: Section, money: Money) -> None:
+        """``money`` is that of any run, and formats the amounts."""
+        self._findings: Final = findings
+        self.section: Final = section
+        self.money: Final = money
+        self._metric: Final = METRICS[findings.ranked_by]
+        self.figure_name: Final = self._metric.label or findings.ranked_by
+        self._extreme: Final = "lowest" if self._metric.lower_is_worse else "highest"
+        self._no_outage: Final = "no tested outage" if findings.is_complete else "so far, no outage"
+
+    def amount(self, minor: int | None) -> str:
+        return "unknown" if minor is None else self.money.spoken(minor, self.section.asset)
+
+    def figure(self, outage: Outage) -> str:
+        """An outage's value of the figure that ranks the test."""
+        if outage.value is None or self._metric.unit == "money":
+            text = self.amount(outage.value)
+        else:
+            text = FORMATS[self._metric.unit](outage.value)
+        return f"at least {text}" if outage.at_least else text
+
+    def title(self) -> str:
+        """The main finding, and the largest failure if there is one."""
+        worst, failure = self.section.worst, self.section.failure
+        if self._findings.ranked_by != HELD_UP:
+            if worst is None:
+                return sentences([f"{self._no_outage} causes any {self.figure_name}"])
+            figure = f"{self.figure_name} is {self._extreme} in an outage of {worst.target}"
+            return sentences([f"{figure}: {self.figure(worst)}"])
+        if worst is None or worst.hold_up is None:
+            return sentences([f"{self._no_outage} holds up any {self.section.asset}"])
+        clauses = [f"an outage of {worst.target} holds up {self._share(worst.hold_up)}"]
+        held = worst.hold_up
+        if 2 * held.never_settled < held.value_held_up:  # otherwise the failure is the point
+            mostly = ", most of it" if held.never_settled else ""
+            clauses[0] += f"{mostly} for up to {long_duration(held.duration_us)}"
+        if failure:
+            subject = f"an outage of {failure.outage.target}"
+            if failure.outage.target == worst.target:
+                subject = "it" if failure.outage == worst else "at another time, it"
+            clauses.append(
+                f"{subject} makes {self.amount(failure.outage.value_failed)} fail to settle"
+            )
+        return sentences(clauses)
+
+    def _share(self, held: HoldUp) -> str:
+        if not held.value_held_up <= held.day_value <= 100 * held.value_held_up:
+            return self.amount(held.value_held_up)
+        day = "a" if self._findings.scope.days > 1 else "the"
+        unit = f" in {held.asset}" if len(self._findings.without_outage) > 1 else ""
+        return f"{percent(held.value_held_up, held.day_value)} of {day} day's value{unit}"
+
+    def statements(self) -> Iterator[Statement]:
+        """Yield the three findings, after the worst outage if another figure ranks the test."""
+        worst = self.section.worst
+        if worst and self._findings.ranked_by not in (HELD_UP, "value_failed"):
+            heading = f"Worst by {self.figure_name}"
+            yield Statement(heading, self.figure(worst), _named(worst), sentences([_stop(worst)]))
+        if self._findings.without_outage:
+            yield self._hold_up()
+            yield self._failure()
+            if self._findings.scope.has_real_days:
+                yield self._finish()
+
+    def _empty(self, heading: str, predicate: str, *further: str) -> Statement:
+        return Statement(
+            heading, "none", "", sentences([f"{self._no_outage} {predicate}", *further])
+        )
+
+    def _hold_up(self) -> Statement:
+        heading = "Largest hold-up"
+        finding = self.section.hold_up
+        if finding is None or (held := finding.outage.hold_up) is None:
+            return self._empty(heading, "delays a settlement", self._other_halts(None))
+        outage = finding.outage
+        reason = [_cause(finding), self._wait(outage, held)]
+        context = [self._main_business(finding.setbacks)]
+        # A halt is never left to the page alone, however little it holds up.
+        has_others = any(name != outage.target for name in self._findings.halted_by)
+        (reason if has_others else context).append(self._other_halts(outage))
+        if (single := finding.institution) and single.hold_up:
+            amount = self.amount(single.hold_up.value_held_up)
+            context.append(f"among institutions, {single.target} holds up most: {amount}")
+        amount = self.amount(held.value_held_up)
+        return Statement(heading, amount, _named(outage), sentences(reason), sentences(context))
+
+    def _wait(self, outage: Outage, held: HoldUp) -> str:
+        if held.never_settled == held.value_held_up:
+            return "none of this value settles"
+        wait = f"waits up to {long_duration(held.duration_us)}"
+        if held.never_settled:
+            return f"{self.amount(held.never_settled)} never settles, and the rest {wait}"
+        if outage.value_failed:  # after the peak
+            return f"the money {wait}, and later {self.amount(outage.value_failed)} fails"
+        if outage.value_late:
+            return f"the money {wait}, and {self.amount(outage.value_late)} settles late"
+        return f"the money {wait}, and then all of it settles"
+
+    def _main_business(self, setbacks: Sequence[Setback]) -> str:
+        """Name a business in securities that makes up most of the affected value."""
+        values = Counter[tuple[Kind, str]]()
+        for setback in setbacks:
+            for business in setback.business:
+                values[business.kind, business.series] += business.value
+        if len({setback.asset for setback in setbacks}) != 1 or not values:
+            return ""
+        (kind, series), value = values.most_common(1)[0]
+        if not series or 2 * value <= values.total():
+            return ""
+        return f"most of the affected value is in {NOUNS[kind]}s of {series}"
+
+    def _other_halts(self, told: Outage | None) -> str:
+        findings = self._findings
+        is_told = told is not None and told.halt_us >= HALT_US
+        names = [
+            name for name in findings.halted_by if not (told and is_told and name == told.target)
+        ]
+        if names:
+            stops = "also stops" if is_told else "stops"
+            length = long_duration(findings.longest_halt_us)
+            return (
+                f"an outage of {' or '.join(first_few(names))} {stops} the ledger, for up to "
+                f"{length}"
+            )
+        if not findings.is_complete:
+            return ""
+        return (
+            "no other tested target stops the ledger"
+            if is_told
+            else "no tested outage stops the ledger for as long as a minute"
+        )
+
+    def _failure(self) -> Statement:
+        heading = "Largest failure"
+        finding = self.section.failure
+        if finding is None:
+            return self._empty(heading, "makes a settlement fail")
+        reason = []
+        main = [
+            part
+            for part in finding.setbacks[:MAX_REASONS]
+            if 10 * part.value >= finding.setbacks[0].value
+        ]
+        for setback in main:
+            reason += self._failed(setback)
+        if rest := sum(setback.count for setback in finding.setbacks[len(main) :]):
+            reason.append(f"the rest is in {plural(rest, 'further settlement')}")
+        outages = plural(self._findings.scope.outages, "outage")
+        context = [f"something fails in {finding.failing_outages:,} of the {outages}"]
+        if finding.are_all_at_auctions:
+            context.append("each of these overlaps an auction's bidding or settlement")
+        amount = self.amount(finding.outage.value_failed)
+        return Statement(
+            heading, amount, _named(finding.outage), sentences(reason), sentences(context), True
+        )
+
+    def _failed(self, setback: Setback) -> list[str]:
+        amount = self.money.spoken(setback.value, setback.asset)
+        business = listed(
+            first_few(
+                counted(part.count, NOUNS[part.kind])
+                + (f" of {part.series}" if part.series else "")
+                for part in setback.business
+            )
+        )
+        payees = list(setback.payees.largest)
+        if others := setback.payees.count - len(payees):
+            payees.append(plural(others, "other"))
+        if setback.result == "unsold":
+            what = f"a face value of {amount} stayed unsold in {business}"
+        elif payees:
+            what = f"{listed(payees)} did not receive {amount} from {business}"
+        else:
+            what = f"{business} for {amount} did not settle"
+        if setback.ground == "winners-missing":
+            return [what, "bids that would have won did not arrive in time"]
+        return [what, ledger_reason(self.money.settlements, setback)]
+
+    def _finish(self) -> Statement:
+        heading = "Latest finish"
+        close = "the close" if self._findings.scope.hours else "midnight"
+        finding = self.section.finish
+        if finding is None:
+            return self._empty(heading, f"makes anything settle after {close}")
+        end = finding.finish
+        time = f"{end:%H:%M}"
+        if finding.outage.start and finding.outage.start.date() != end.date():
+            time += f" on {end:%A} {end.day} {end:%B}"
+        reason = f"{self.amount(finding.value)} settles after {close}, by {time}"
+        advice = ""
+        if finding.outlasts_close:
+            reason += ", because the outage ends too late"
+            advice = "a later start could finish later still"
+        minutes = finding.late_us // MINUTE_US
+        length = f"{minutes} min" if minutes < 60 else long_duration(finding.late_us)
+        return Statement(
+            heading, f"{length} late", _named(finding.outage), sentences([reason, advice])
+        )
+
+    def worst_cases(self, remedy: Remedy) -> tuple[str, str]:
+        """Phrases for a setting's largest hold-up and its largest failure."""
+        hold_up = failure = "none" if remedy.setting.without_outage else "unknown"
+        if (outage := remedy.hold_up) and (held := outage.hold_up):
+            length = (
+                f"for up to {long_duration(held.duration_us)}" if held.duration_us else "for good"
+            )
+            hold_up = f"{self.amount(held.value_held_up)} {length} ({outage.target}, {outage.when})"
+        if outage := remedy.failure:
+            failure = f"{self.amount(outage.value_failed)} ({outage.target}, {outage.when})"
+        return hold_up, failure
+
+    def targets(self) -> tuple[list[str], list[list[str]]]:
+        """The headings and lines of a table with each target's worst outage."""
+        outages = self.section.targets
+        held = [outage.hold_up.value_held_up for outage in outages if outage.hold_up]
+        scale = self.money.scale(held, self.section.asset)
+
+        def number(minor: int | None) -> str:
+            return scale.number(minor) if minor else "0"
+
+        has_own_figure = self._findings.ranked_by != HELD_UP
+        headings = [f"Amounts in {scale.label}" if held else "Target", "worst start"]
+        if has_own_figure:
+            headings.append(self._metric.heading or self.figure_name)
+        if held:
+            headings += ["held up", "waits up to", "failed"]
+        lines = []
+        for outage in outages:
+            line = [outage.target, outage.when if outage.value else "-"]
+            if has_own_figure:
+                line.append(self.figure(outage))
+            if own := outage.hold_up:
+                wait = long_duration(own.duration_us) if own.duration_us else "-"
+                line += [number(own.value_held_up), wait, number(outage.value_failed)]
+            lines.append(line)
+        return headings, lines
+
+    def samples(self) -> str:
+        """Say whether the days or seeds agree on the most critical target."""
+        samples: dict[str | None, list[str]] = {}
+        for sample, target in self.section.critical.items():
+            samples.setdefault(target, []).append(sample)
+        if not any(samples) or not self._findings.is_complete:
+            return ""
+        parts = [
+            f"{target or 'none'} ({'; '.join(first_few(own))})" for target, own in samples.items()
+        ]
+        if len(parts) == 1:
+            return f"The most critical target is the same in all samples: {parts[0]}."
+        return f"The most critical target differs between the samples: {listed(first_few(parts))}."
+
+
+def wordings(analysis: Analysis) -> list[Wording]:
+    """The wording of each section."""
+    # A series that only some runs deliver has its unit only in those.
+    units = dict(ChainMap(*(row.money.units for row in analysis.ranking.rows)))
+    money = replace(analysis.rows[0].money, units=units)
+    return [Wording(analysis.findings, section, money) for section in analysis.findings.sections]
+
+
+def _named(outage: Outage) -> str:
+    words = f"{outage.target}, from {outage.when}" if outage.when else outage.target
+    return f"{words}." if outage.is_confirmed else f"{words} (an estimate)."
+
+
+def _stop(outage: Outage) -> str:
+    if not outage.halt_us:
+        return "the ledger keeps running"
+    return f"the ledger stops for {long_duration(outage.halt_us)}"
+
+
+def _cause(finding: LargestHoldUp) -> str:
+    outage, quorum = finding.outage, finding.quorum
+    if outage.halt_us and quorum.total - quorum.lost < quorum.needed:
+        verb = "is" if quorum.lost == 1 else "are"
+        where = f"in {outage.target}" if outage.is_city else "down"
+        need = f"it needs {quorum.needed} of its {quorum.total} servers"
+        return f"{_stop(outage)}: {need}, and {quorum.lost} {verb} {where}"
+    causes = [setback.cause for setback in finding.setbacks if setback.cause]
+    absent = [party for cause in causes if cause.kind == "absent" for party in cause.parties]
+    if outage.halt_us < HALT_US and absent:
+        return f"the ledger works, but {listed(first_few(absent))} can't send instructions"
+    return _stop(outage)

@@ -1,0 +1,141 @@
+"""The grid of the first sheet: the figure of the worst targets at each start of the worst day."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from math import ceil
+from typing import Final, NamedTuple
+
+from chainsim.stress_testing.findings.analysis import Analysis
+from chainsim.stress_testing.findings.values import Outage
+from chainsim.stress_testing.findings.wording import Wording
+from chainsim.stress_testing.outages.points import roles_of
+from chainsim.stress_testing.ranking import HELD_UP
+from chainsim.text.quantities import long_duration, plural
+
+MAX_COLUMNS: Final = 12
+
+
+class Cell(NamedTuple):
+    """The worst of one target's outages in a column."""
+
+    number: str
+    shade: int = 0
+    """The value in per cent of the grid's worst."""
+    failed: str = ""
+
+
+class Line(NamedTuple):
+    """One target's cells, and the longest that any of their value waited before it settled."""
+
+    name: str
+    cells: list[Cell]
+    wait: str
+
+
+class Grid:
+    """At most ``max_lines`` targets, with a caption and a sentence on all others."""
+
+    def __init__(self, analysis: Analysis, wording: Wording, max_lines: int) -> None:
+        self._wording: Final = wording
+        self._metric: Final = analysis.ranking.metric
+        self.shows_waits: Final = analysis.ranking.figure == HELD_UP
+        asset = wording.section.asset
+        worst = wording.section.targets[0]
+        runs = [(row, analysis.outage(row, asset)) for row in analysis.rows]
+        runs = [(row, outage) for row, outage in runs if _day(outage) == _day(worst)]
+
+        # More starts than a sheet has room for share their columns.
+        starts_us = sorted({analysis.start_us(row) for row, _ in runs})
+        width = ceil(len(starts_us) / MAX_COLUMNS)
+        self.headings: Final = list(map(analysis.clock(worst.point).time, starts_us[::width]))
+        column_of = {at_us: place // width for place, at_us in enumerate(starts_us)}
+        columns: dict[str, list[list[Outage]]] = {}
+        outages: dict[str, list[Outage]] = {}
+        for row, outage in runs:
+            own = columns.setdefault(outage.target, [[] for _ in self.headings])
+            own[column_of[analysis.start_us(row)]].append(outage)
+            outages.setdefault(outage.target, []).append(outage)
+
+        values = [outage.value or 0 for _, outage in runs]
+        self._best: Final = max(values) if self._metric.lower_is_worse else 0
+        self._range: Final = abs((worst.value or 0) - self._best)
+        self._scale: Final = wording.money.scale(values, asset)
+        shown = self._chosen(outages, max_lines)
+        self.lines: Final = [self._line(outages[name], columns[name]) for name in shown]
+        self.rest: Final = self._rest([outages[name] for name in outages if name not in shown])
+        self.caption: Final = self._caption(width)
+        self.day: Final = (
+            ""
+            if analysis.findings.scope.days < 2 or not worst.start
+            else f"{worst.start:%A} {worst.start.day} {worst.start:%B}"
+        )
+
+    def _badness(self, outage: Outage) -> int:
+        return -1 if outage.value is None else abs(outage.value - self._best)
+
+    def _chosen(self, outages: dict[str, list[Outage]], max_lines: int) -> list[str]:
+        """The worst targets. Half of the lines are kept for those with the largest failures,
+        since a small bank that holds up little can still make an auction fail."""
+        badness = {name: max(map(self._badness, own)) for name, own in outages.items()}
+        order = sorted(outages, key=lambda name: -badness[name])
+        failing = [name for name in order if _failed(outages[name])]
+        failing.sort(key=lambda name: -_failed(outages[name]))
+        harmful = [name for name in order if badness[name]] or order
+        chosen = [*dict.fromkeys([*harmful[: max_lines // 2], *failing, *harmful])][:max_lines]
+        return [name for name in order if name in chosen]
+
+    def _line(self, outages: Sequence[Outage], columns: Sequence[Sequence[Outage]]) -> Line:
+        name = outages[0].target + (" (whole city)" if outages[0].is_city else "")
+        wait_us = max(
+            (outage.hold_up.duration_us for outage in outages if outage.hold_up), default=0
+        )
+        return Line(name, list(map(self._cell, columns)), long_duration(wait_us) if wait_us else "")
+
+    def _cell(self, outages: Sequence[Outage]) -> Cell:
+        if not outages:
+            return Cell("not run")
+        worst = max(outages, key=self._badness)
+        shade = 100 * max(0, self._badness(worst)) // (self._range or 1)
+        if self._metric.unit != "money" or worst.value is None:
+            return Cell(self._wording.figure(worst), shade)
+        number = self._scale.number(worst.value) if worst.value else "0"
+        failed = _failed(outages)
+        return Cell(
+            f"{number} or more" if worst.at_least else number,
+            shade,
+            self._scale.number(failed) if failed else "",
+        )
+
+    def _caption(self, width: int) -> str:
+        words = self._wording.figure_name.capitalize()
+        if self.shows_waits:
+            words = "The most that was held up at one time"
+        if self._metric.unit == "money":
+            words += f", in {self._scale.label}"
+        words += ", by start of the outage"
+        if self._wording.section.critical:
+            words += ", in the worst sample"
+        return (
+            f"{words}. Each column shows the worst of {width} starts." if width > 1 else f"{words}."
+        )
+
+    def _rest(self, targets: Sequence[Sequence[Outage]]) -> str:
+        others = [outage for own in targets for outage in own]
+        if not others:
+            return ""
+        worst = max(others, key=self._badness)
+        figure = self._wording.figure(worst) if worst.value or worst.at_least else "zero"
+        words = f"Not shown: {plural(len(targets), 'other target')}, whose worst figure is {figure}"
+        if failed := _failed(others):
+            return f"{words}, and whose largest failure is {self._wording.amount(failed)}."
+        return f"{words}." if worst.value_failed is None else f"{words}, with no failure."
+
+
+def _day(outage: Outage) -> object:
+    """Equal for the outages that start on one date of one sample."""
+    return roles_of(outage.point).day, outage.seed, outage.start and outage.start.date()
+
+
+def _failed(outages: Sequence[Outage]) -> int:
+    return max(outage.value_failed or 0 for outage in outages)

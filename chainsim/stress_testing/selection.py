@@ -1,0 +1,125 @@
+"""Selects the runs that the outputs of a stress test quote.
+
+Confirmation and the findings call the same functions, so whatever is quoted has run in full.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from chainsim.planning.variation import Point, Row
+from chainsim.stress_testing.outages.points import is_city, roles_of
+from chainsim.stress_testing.outages.variants import MINUTE_US, market_settings
+from chainsim.stress_testing.ranking import HELD_UP, MAX_ASSETS, Ranking
+
+LEADING: Final = 3
+"""The number of worst rows that ``run --vary --screen`` confirms."""
+
+
+class Quoted(NamedTuple):
+    """The runs behind the findings on one asset; None where no outage does that harm."""
+
+    worst: Row | None
+    """The worst run by the figure that ranks the test."""
+    hold_up: Row | None
+    failure: Row | None
+    finish: Row | None
+    institution: Row | None
+    """The largest hold-up that is not that of a whole city."""
+
+
+def by_setting(ranking: Ranking) -> list[list[Row]]:
+    """The runs of each remedy, in the user's order. The findings describe the first. Settings are
+    compared by their money, so a test without money has one group."""
+    has_money = any(row.money.totals for row in ranking.rows)
+    groups: dict[Point, list[Row]] = {}
+    for row in ranking.rows:
+        groups.setdefault(roles_of(row.point).remedy if has_money else (), []).append(row)
+    return list(groups.values())
+
+
+def by_sample(rows: Sequence[Row]) -> list[list[Row]]:
+    """The runs of each day and seed."""
+    groups: dict[tuple[Point, int], list[Row]] = {}
+    for row in rows:
+        groups.setdefault((roles_of(row.point).day, row.seed), []).append(row)
+    return list(groups.values())
+
+
+def quoted(ranking: Ranking, rows: Sequence[Row], asset: str) -> Quoted:
+    """The runs among ``rows`` that the findings quote."""
+    # The first of equal runs is chosen. If a city costs no more than one bank in it, that bank
+    # is the better explanation.
+    rows = sorted(rows, key=lambda row: is_city(row.point))
+    institutions = [row for row in rows if not is_city(row.point)]
+    by_hold_up = Ranking(HELD_UP, ())
+
+    def hold_up(row: Row) -> tuple[int, ...]:
+        return row.money.amount(asset, HELD_UP) or 0, *by_hold_up.badness(row, asset)
+
+    def failure(row: Row) -> tuple[int, ...]:
+        return (row.money.amount(asset, "value_failed") or 0,)
+
+    def finish(row: Row) -> tuple[int, ...]:
+        # Outages that end together differ by milliseconds, so the value decides within a minute.
+        overrun = row.money.overrun(asset)
+        return (whole_minutes(overrun.late_us), overrun.value) if overrun else (0,)
+
+    worst = max(rows, key=lambda row: list(ranking.badness(row, asset)))
+    return Quoted(
+        worst=worst if ranking.value(worst, asset) or not ranking.is_money else None,
+        hold_up=_largest(rows, hold_up),
+        failure=_largest(rows, failure),
+        finish=_largest(rows, finish),
+        institution=_largest(institutions, hold_up),
+    )
+
+
+def whole_minutes(us: int) -> int:
+    """A time after the close, rounded up as the needed extension is."""
+    return -(-us // MINUTE_US)
+
+
+def _largest(rows: Sequence[Row], harm: Callable[[Row], tuple[int, ...]]) -> Row | None:
+    """The first run with the most harm; None if the harm's first part is zero in all of them."""
+    return max((row for row in rows if harm(row)[0]), key=harm, default=None)
+
+
+def quoted_rows(ranking: Ranking) -> Iterator[Row]:
+    """Yield the runs that the findings quote."""
+    first, *others = by_setting(ranking)
+    for asset in ranking.assets[:MAX_ASSETS]:
+        own = quoted(ranking, first, asset)
+        # Even a test that finds no harm shows one full run, so that the checks have judged one.
+        yield from filter(None, own) if any(own) else first[:1]
+        for rows in others:
+            other = quoted(ranking, rows, asset)
+            yield from filter(None, (other.hold_up, other.failure))
+
+
+def leading_rows(ranking: Ranking) -> Iterator[Row]:
+    """Yield the runs that the tables of ``run --vary`` lead with: in each asset, the worst ones,
+    the one in which most fails, and the worst under each setting of the market."""
+    for asset in ranking.assets:
+        order = ranking.worst_seeds(asset)
+        failed = [row.money.amount(asset, "value_failed") or 0 for row in order]
+        yield from order[:LEADING]
+        yield order[failed.index(max(failed))]
+        yield from {market_settings(row.point): row for row in reversed(order)}.values()
+
+
+def longest_halts(ranking: Ranking) -> Iterator[Row]:
+    """Yield the run of each setting in which the network stops for longest. It decides the
+    recovery objectives, however little money it costs."""
+
+    def length(row: Row) -> tuple[int, ...]:
+        # A full run's halt differs a little from its estimate. If a confirmed halt did not win
+        # within a minute, the same halt would be confirmed again at each of its starts.
+        margin_us = 0 if row.is_screened else MINUTE_US
+        return row.halt_us + margin_us, *ranking.badness(row, ranking.assets[0])
+
+    for rows in by_setting(ranking):
+        longest = max(rows, key=length)
+        if longest.halt_us:
+            yield longest

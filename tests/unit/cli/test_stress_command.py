@@ -1,0 +1,148 @@
+"""``chainsim stress``: its findings, its folder, resuming, and its refusals."""
+
+import json
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import chainsim as api
+from tests.unit.cli.stress_market import MARKET, RATE
+from tests.unit.test_source_rules import ROOT
+
+MINUTE_US = 60_000_000
+STRESS = ("stress", "market.toml", "--jobs", "1", "--set", RATE)
+SMALL = (*STRESS, "--targets", "city:north,birch", "--every", "6h")
+LOGGED = MARKET.partition('kind = "script"')[0] + 'kind = "log"\nqueue = true\nrows = "a.csv"\n'
+
+
+@pytest.fixture(autouse=True)
+def _market(tmp_path):
+    (tmp_path / "market.toml").write_text(MARKET)
+
+
+def write_log(name, payer, day=11):
+    row = f"2027-03-{day},10:30,{payer}/a,alder/a,700.00,EUR"
+    Path(name).write_text(f"Date,Time,Sender,Receiver,Amount,Currency\n{row}\n")
+
+
+@pytest.mark.slow
+def test_the_findings_are_those_worked_out_by_hand_and_only_they_are_confirmed(chainsim):
+    result = json.loads(chainsim(*STRESS, "--json").stdout)
+    [section] = result["findings"]["sections"]
+    hold_up, finish = section["hold_up"], section["finish"]
+    # From 15:00, North stops all three payments of the afternoon: 3,000 + 7,200 + 3,500 EUR.
+    assert (hold_up["outage"]["target"], hold_up["outage"]["when"]) == ("North", "15:00")
+    assert hold_up["outage"]["value"] == finish["value"] == 13_700_00
+    assert hold_up["quorum"] == {"total": 4, "needed": 3, "lost": 2}
+    assert (hold_up["institution"]["target"], hold_up["institution"]["value"]) == ("cedar", 7200_00)
+    assert (finish["late_us"], finish["finish"]) == (61 * MINUTE_US, "2027-03-11T17:01:00")
+    assert (section["failure"], result["findings"]["halted_by"]) == (None, ["North"])
+    confirmed = [run for run in result["runs"] if run["screening"] == "confirmed"]
+    assert (len(result["runs"]), len(confirmed)) == (32, 2)
+
+    words = shlex.split(confirmed[0]["command"])
+    single = json.loads(chainsim(*words[words.index("run") :], "--json").stdout)
+    assert single["settlements"]["hold_ups"] == confirmed[0]["money"]["hold_ups"]
+    files = sorted(path.name for path in Path(result["page"]).parent.iterdir())
+    assert files == ["journal.jsonl", "rows.csv", "stress.html"]
+
+
+def test_the_terminal_shows_the_findings_on_one_screen(chainsim, golden):
+    done = chainsim(*SMALL)
+    assert "in place of the scenario's faults and expect.sometimes" in done.stderr
+    assert len((done.stdout + done.stderr).splitlines()) < 24
+    golden("stress.txt", done.stdout)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mode", [(), ("--full",)])
+def test_a_test_that_was_killed_at_any_line_resumes_to_the_same_rows_and_page(chainsim, mode):
+    whole = chainsim(*SMALL, *mode, "--json").stdout
+    page = Path(json.loads(whole)["page"])
+    html, journal = page.read_bytes(), page.with_name("journal.jsonl")
+    lines = journal.read_bytes().splitlines(keepends=True)
+    for kept in (3, len(lines) - 1, len(lines)):
+        journal.write_bytes(b"".join(lines[:kept]) + lines[-1][:50])
+        done = chainsim(*SMALL, *mode, "--json", "--resume")
+        assert f"resumes after {kept - 1} finished runs" in done.stderr
+        assert (done.stdout, page.read_bytes()) == (whole, html)
+        assert len(journal.read_bytes().splitlines()) == len(lines) + 1  # no run was repeated
+
+
+@pytest.mark.slow
+def test_a_changed_data_file_starts_the_test_again(chainsim):
+    Path("market.toml").write_text(LOGGED)
+    write_log("a.csv", "birch")
+    assert "birch holds up 100 %" in chainsim(*STRESS, "--targets", "birch").stdout
+    write_log("a.csv", "cedar")
+    done = chainsim(*STRESS, "--targets", "birch", "--resume")
+    assert "has changed, so the test starts again" in done.stderr
+    assert done.stdout.startswith("No tested outage holds up any EUR.")
+
+
+@pytest.mark.slow
+def test_the_logs_of_two_dates_get_no_winner_but_a_critical_target_each(chainsim):
+    Path("market.toml").write_text(LOGGED.replace("2027-03-11T20:00:00", '"20h"'))
+    write_log("a.csv", "birch")
+    write_log("b.csv", "cedar", day=12)
+    logs = (*STRESS, "--targets", "birch,cedar", "--vary", "workload[1].rows=a.csv,b.csv")
+    assert "vary calendar.start with them" in chainsim(*logs).stderr
+    done = chainsim(*logs, "--vary", "calendar.start=2027-03-11,2027-03-12", "--json")
+    findings = json.loads(done.stdout)["findings"]
+    assert findings["remedies"] == []
+    assert list(findings["sections"][0]["critical"].values()) == ["birch", "cedar"]
+
+
+@pytest.mark.slow
+def test_an_expectation_fails_only_a_strict_test(chainsim):
+    bound = ("--set", 'expect.metric=[{name="value_held_up",op="<=",value="9000.00 EUR"}]')
+    assert chainsim(*SMALL, *bound).returncode == 0
+    done = chainsim(*SMALL, *bound, "--strict", "--junit", "out.xml")
+    assert (done.returncode, "1 of 4 runs fail" in done.stderr) == (1, True)
+    assert 'tests="4" failures="1"' in Path("out.xml").read_text()
+
+
+@pytest.mark.slow
+def test_python_runs_in_full_what_it_cannot_screen_and_says_why(tmp_path):
+    test = api.stress(MARKET, targets=["birch"], every="6h", rank="longest_wait", out=tmp_path)
+    assert test.table["screening"] == ["confirmed", "confirmed"]
+    assert "and not longest_wait" in test.notes[-1]
+    assert "birch" in test.verdict
+
+
+@pytest.mark.slow
+def test_the_page_needs_no_report_extra_and_keeps_markup_as_text(tmp_path):
+    marked = MARKET.replace('{ id = "birch",', '{ id = "birch", name = "<i>B</i> [red]",')
+    (tmp_path / "market.toml").write_text(marked)
+    program = (
+        f"import sys; sys.path.insert(0, {str(ROOT)!r}); "
+        "sys.modules.update(bokeh=None, matplotlib=None, numpy=None); "
+        "from chainsim.cli import main; main()"
+    )
+    command = [sys.executable, "-c", program, *STRESS, "--targets", "birch"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
+    [page] = (path.read_text("utf-8") for path in tmp_path.glob("runs/*/stress.html"))
+    assert "<i>B</i> [red]" in done.stdout
+    assert ("&lt;i&gt;B" in page, "<i>B" in page, "<svg" in page) == (True, False, True)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (("stress", "explore-protocol"), "no assets that an outage could hold up. Use run --vary"),
+        (("stress", "quick"), "which quick lacks. Use run --vary"),
+        ((*STRESS, "--for", "0s"), "--for: expected a time above zero"),
+        ((*STRESS, "--every", "1us"), "over the limit of 100,000"),
+        ((*STRESS, "--targets", "brich"), 'did you mean "birch"'),
+        ((*STRESS, "--vary", "faults[0].for=1h,2h"), "Choose its outages with --for"),
+        ((*STRESS, "--rank", "value_heldup"), 'did you mean "value_held_up"'),
+    ],
+)
+def test_what_cannot_be_tested_is_refused_with_a_remedy(chainsim, arguments, message):
+    done = chainsim(*arguments)
+    assert (done.returncode, done.stdout) == (2, "")
+    assert message in " ".join(done.stderr.split())
+    assert not Path("runs").exists()

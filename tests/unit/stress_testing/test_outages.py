@@ -1,0 +1,77 @@
+"""The targets and starts that ``chainsim stress`` chooses."""
+
+from functools import partial
+
+import pytest
+
+from chainsim.api.loading import load
+from chainsim.exit_codes import Refused
+from chainsim.stress_testing.outages.grid import OutageGrid
+from chainsim.stress_testing.outages.key_times import KeyTime, with_covering_starts
+from tests.unit.cli.stress_market import MARKET
+
+MINUTE_US = 60_000_000
+
+
+def grid_of(source=MARKET, varied=(), targets=(), length=120, step=120):
+    return OutageGrid(partial(load, source), varied, targets, length * MINUTE_US, step * MINUTE_US)
+
+
+def column(grid, place):
+    return list(dict.fromkeys(point[place].partition("=")[2] for point in grid.points))
+
+
+def times(grid, day="2027-03-11"):
+    return [start[11:16] for start in column(grid, 1) if start.startswith(day)]
+
+
+def test_an_outage_is_centred_on_the_close_only_if_none_crosses_it():
+    assert times(grid_of()) == ["10:00", "12:00", "14:00", "15:00"]
+    assert times(grid_of(length=121)) == ["10:00", "12:00", "14:00"]
+
+
+def test_starts_are_added_for_the_bidding_and_the_settlement_of_an_auction():
+    week = grid_of("sovereign-week", length=60, step=480)
+    assert times(week, "2021-03-03") == ["09:00", "11:07", "16:30"]  # bids from 11:15 to 12:00
+    assert times(week, "2021-03-04") == ["09:00", "15:15", "16:30"]  # settlement at 15:45
+
+
+def test_an_outage_that_is_shorter_than_the_bidding_just_outlasts_it():
+    bidding = KeyTime(600 * MINUTE_US, 660 * MINUTE_US)
+    assert with_covering_starts([], 20 * MINUTE_US, [bidding]) == [641 * MINUTE_US]
+
+
+def test_without_a_stated_city_only_parties_are_tested():
+    nowhere = MARKET
+    for city in ("north", "south", "east", "west"):
+        nowhere = nowhere.replace(f', city = "{city}"', "")
+    grid = grid_of(nowhere)
+    assert column(grid, 0) == ["cb", "alder.desk", "birch", "cedar"]
+    assert "states no city" in grid.notes[0]
+
+
+def test_a_default_city_is_not_tested_and_schema_4_asks_for_the_missing_one():
+    unplaced = MARKET.replace(', city = "west"', "")
+    cities = column(grid_of(unplaced, targets=["city"]), 0)
+    assert cities == ["city:north", "city:south", "city:east"]
+    with pytest.raises(Refused, match=r"no city: cedar.*--targets party"):
+        grid_of(unplaced.replace("schema = 3", "schema = 4"))
+
+
+def test_a_run_that_ends_at_the_close_is_lengthened():
+    grid = grid_of(MARKET.replace("T20:00", "T16:00"))
+    assert load(MARKET, grid.overrides[-1:]).duration == (17 * 60 + 30) * MINUTE_US
+    assert (times(grid)[-1], grid.gaps) == ("15:00", [])
+
+
+def test_late_starts_are_left_out_if_a_longer_run_would_have_more_business():
+    steady = '[[workload]]\nkind = "transfers"\nrate = "20/h"\n'
+    grid = grid_of(MARKET.replace("T20:00", "T15:40") + steady)
+    assert times(grid) == ["10:00", "12:00"]
+    assert "from 2027-03-11 14:00 on were not tested" in grid.gaps[0]
+
+
+def test_remedies_share_their_starts():
+    grid = grid_of(varied=[("calendar.hours", ["10:00-16:00", "10:00-17:00"])], targets=["cb"])
+    assert times(grid) == ["10:00", "12:00", "14:00", "15:00", "16:00"]
+    assert len(grid.points) == 10
