@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from PIL import Image
 
+from chainsim import stress
 from chainsim.report.observed import observe
 from chainsim.report.page import page
 from chainsim.runs.recorded import run_recorded
@@ -72,12 +73,18 @@ def main() -> None:
             shot.acts(visit)
             visit.page.wait_for_timeout(1000)  # figures are drawn in frames
             shown = visit.page.locator(shot.part) if shot.part else visit.page
-            image = Image.open(BytesIO(shown.screenshot())).convert("RGB")
+            save(name, shown.screenshot())
             context.close()
-            small = image.quantize(
-                COLOURS, method=Image.Quantize.FASTOCTREE, dither=Image.Dither.NONE
-            )
-            small.save(FOLDER / f"{name}.png", optimize=True)
+        sheet = browser.new_page(viewport={"width": 820, "height": 1200})
+        sheet.goto(stress("sovereign-week", out=place, jobs=2).page.as_uri())
+        sheet.evaluate("document.getElementById('findings').style.padding = '12px'")
+        save("stress-test", sheet.locator("#findings").screenshot())
+
+
+def save(name: str, screenshot: bytes) -> None:
+    image = Image.open(BytesIO(screenshot)).convert("RGB")
+    small = image.quantize(COLOURS, method=Image.Quantize.FASTOCTREE, dither=Image.Dither.NONE)
+    small.save(FOLDER / f"{name}.png", optimize=True)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """Measures the README's commands as a user waits for them: ``python -m tests.docs.wall_times``.
 
-Run it on an idle machine with two cores. The stress tests also redraw their pictures.
+Run it on an idle machine with two cores.
 """
 
 from __future__ import annotations
@@ -18,18 +18,11 @@ from tests.docs.pages import ROOT
 from tools.commit import commit
 
 SAVED = ROOT / "tests/measured/wall_times.json"
-_STRESS_TEST = (
-    "--vary faults[0].node=every:party,every:city --vary faults[0].at=every:2h --screen --jobs 2"
-)
 COMMANDS = {
     "`run sovereign-day`": "run sovereign-day",
     "`explore`, 100 seeds": "explore explore-base --seeds 100 --jobs 2",
-    "180 outages of `sovereign-week`, screened": (
-        f"run sovereign-week {_STRESS_TEST} --chart docs/pictures/stress-test.svg"
-    ),
-    "144 outages among the 15,000 payments of `national-day`, screened": (
-        f"run national-day {_STRESS_TEST} --chart docs/pictures/national-day.svg"
-    ),
+    "`stress sovereign-week`: 225 outages": "stress sovereign-week --jobs 2",
+    "`stress national-day`: 180 outages among 15,000 payments": "stress national-day --jobs 2",
 }
 
 
