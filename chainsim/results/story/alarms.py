@@ -112,6 +112,8 @@ def _broken(summary: RunSummary) -> list[str]:
     failed = {check.name: check for check in _failures(summary)}
     if _has_forked(summary):
         failed = {name: check for name, check in failed.items() if check.kind != "money"}
+    if has_only_false_receipts(summary):  # the ledger can't lose what it never held
+        failed.pop("durability", None)
     found: dict[str, str] = {}
     for name in sorted(failed, key=[*BROKEN, *failed].index):
         kind = failed[name].kind
@@ -139,6 +141,19 @@ def _has_forked(summary: RunSummary) -> bool:
     """Whether the chain is split, or the checks have followed a block that was undone."""
     forks = (it for it in summary.checks if it.name == "agreement" and not it.ok)
     return any(it.reverted or not it.repair for it in forks)
+
+
+def has_only_false_receipts(summary: RunSummary) -> bool:
+    """Whether lies to users explain all broken safety rules, so that the ledger is intact."""
+    checks = [check for check in summary.checks if check.kind in ("safety", "money")]
+    failed = {check.name for check in checks if not check.ok}
+    # With any other hostile fault, such as a lost disk, a true receipt may have been undone.
+    behaviours = {fault.behaviour for fault in summary.effective_faults if fault.hostile}
+    return (
+        behaviours == {"false-reply"}
+        and failed - {"durability"} == {"client-history"}
+        and any(check.name == "agreement" and check.judged for check in checks)
+    )
 
 
 def _stall(failed: Iterable[CheckLine]) -> str:
@@ -172,6 +187,8 @@ def holdings(summary: RunSummary, *, is_cut_short: bool = False) -> str:
     wrong = {name for name, ok in money.items() if not ok}
     if wrong - FORMAL and not _has_forked(summary):
         return "some holdings of money or securities were wrong"
+    if has_only_false_receipts(summary):
+        return "the ledger itself is intact, but users can't trust their receipts"
     if _has_forked(summary) or any(check.name in DOUBTFUL for check in _failures(summary)):
         return "ownership is uncertain"
     if "conservation" not in money:

@@ -13,6 +13,7 @@ from chainsim.results.money.summary.row_wording import is_exchange
 from chainsim.results.money.summary.setbacks import COLLECTIVE
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.outcome import Outcome
+from chainsim.results.story.alarms import has_only_false_receipts
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.text.amounts import OUNCES
@@ -82,6 +83,12 @@ def counted(count: int, noun: str) -> str:
     return f"{'an' if noun[0] in 'aeiou' else 'a'} {noun}"
 
 
+def noun_of(types: Iterable[str]) -> str:
+    """The noun that some types of transaction share, or else ``request``."""
+    nouns = {_STEPS.get(type_, "request") for type_ in types}
+    return nouns.pop() if len(nouns) == 1 else "request"
+
+
 def settled(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
     """Yield clauses on what settled on time or, without settlements, on the requests."""
     money = summary.money
@@ -100,7 +107,8 @@ def settled(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
         worth += " in cash"
     elif count > 1:
         worth += " in all"
-    doubt = "by a record that may not stand, " if "safety" in outcome.violated else ""
+    is_doubtful = "safety" in outcome.violated and not has_only_false_receipts(summary)
+    doubt = "by a record that may not stand, " if is_doubtful else ""
     yield f"{doubt}{listed(what)} settled on time: {worth}"
     yield _tax(money)
     queues = summary.settlement.queues
@@ -157,15 +165,34 @@ def _tax(money: Settlements) -> str:
 def rulings(summary: RunSummary, names: Names) -> Iterator[str]:
     """Yield clauses on the acts that settle nothing, and on the steps that the ledger refused."""
     highlights = summary.highlights or Highlights()
-    done = {tally.type: tally.count for tally in highlights.receipts if tally.code == OK}
-    if acts := [counted(done[type_], noun) for type_, noun in _ACTS.items() if type_ in done]:
-        yield f"the ledger recorded {listed(acts)}"
     revoked = highlights.licences.get("REVOKED", ())
     suspended = [id_ for id_ in highlights.licences.get("SUSPENDED", ()) if id_ not in revoked]
     for verb, firms in (("suspended", suspended), ("revoked", revoked)):
         if firms:
             yield f"the regulator {verb} the licence of {names.of(firms)}"
+    done = {tally.type: tally.count for tally in highlights.receipts if tally.code == OK}
+    if acts := [counted(done[type_], noun) for type_, noun in _ACTS.items() if type_ in done]:
+        yield f"the ledger recorded {listed(acts)}"
     yield from _refusals(summary.money, highlights)
+
+
+def reversals(summary: RunSummary) -> str:
+    """A clause on the steps that only one of two compared runs refused, if all are on record."""
+    changes = summary.changes
+    if not changes or len(changes.receipts) < changes.receipt_count:
+        return ""
+    sides: dict[str, list[str]] = {"with": [], "without": []}
+    for step in changes.receipts:
+        side = "with" if step.undisturbed == OK else "without"
+        codes = {step.disturbed, step.undisturbed} - {E_DUP, E_NONCE}
+        if OK in codes and any(code.startswith("E_") for code in codes):
+            sides[side].append(step.type)
+    words = [
+        f"{counted(len(types), noun_of(types))} only {side} the faults"
+        for side, types in sides.items()
+        if types
+    ]
+    return f"the ledger refused {', and '.join(words)}" if words else ""
 
 
 def _refusals(money: Settlements, highlights: Highlights) -> Iterator[str]:

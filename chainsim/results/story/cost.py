@@ -22,7 +22,7 @@ from chainsim.results.story.facts import Story
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, percent, plural
 from chainsim.text.refusals import refusal
-from nodes.ledger.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FUNDS
+from nodes.ledger.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FUNDS, E_NOT_DUE
 
 _OF_PAYERS: Final = (E_DEADLINE, E_FREE_BAL, E_FUNDS)
 """The refusals whose explanation names the payers."""
@@ -35,7 +35,7 @@ MAX_SETBACKS: Final = 4
 GROUNDS: Final[dict[Ground, str]] = {
     "no-step": "the scenario has no step that pays this",
     "planned-late": "the scenario plans this only after the deadline",
-    "not-received": "the ledger had not executed the instructions by the deadline",
+    "not-received": "the instructions had not reached the ledger by the deadline",
     "given-up": "the sender gave up the request",
     "expired": "the deadline passed before settlement",
     "expired-unagreed": "the deadline passed before both sides had agreed",
@@ -50,6 +50,7 @@ def own_setbacks(story: Story) -> Iterator[str]:
     """Yield clauses on what is not known to come from the faults, each with its recorded reason."""
     money = story.money
     setbacks = _of_origin(money, "anyway", "unknown")
+    yield from _unknown_blame(story)
     groups = _grouped(setbacks)
     for group in groups[:MAX_SETBACKS]:
         words = _what(story, group)
@@ -65,15 +66,20 @@ def own_setbacks(story: Story) -> Iterator[str]:
         yield wording.missed_bids(money)
 
 
+def _unknown_blame(story: Story) -> Iterator[str]:
+    """Warn that the reasons on record, such as a lack of cash, may be effects of the faults."""
+    if story.money.is_compared or story.changed or "safety" in story.outcome.violated:
+        return
+    grounds = {setback.ground for setback in _of_origin(story.money, "unknown")}
+    if story.faults and grounds - {"no-step", "planned-late"}:  # no fault changes the plan
+        yield "it is unknown how much of the following the faults caused, directly or indirectly"
+        yield "to find out, run again with --set expect.beside=undisturbed"
+
+
 def added_by_faults(story: Story) -> Iterator[str]:
-    """Yield clauses on the differences from the run without faults, or say that it is unknown."""
+    """Yield clauses on the differences from the run without faults."""
     money = story.money
     if not money.is_compared:
-        # No fault changes what the scenario plans.
-        grounds = {setback.ground for setback in _of_origin(money, "unknown")}
-        is_open = grounds - {"no-step", "planned-late"} and not story.outcome.violated
-        if story.faults and is_open and not story.changed:
-            yield "no amount is attributed to a fault, as that needs a fault-free run to compare"
         yield from _balances(story)
         return
     held = list(_held_up(story))
@@ -97,7 +103,9 @@ def added_by_faults(story: Story) -> Iterator[str]:
             yield "all final balances are the same as without them"
     if not money.details.count("unsold"):
         yield wording.missed_bids(money)
-    yield wording.extra(money)
+    if extra := wording.extra(money):
+        yield extra
+        yield story.reversals
     yield from _bearers(story)
 
 
@@ -224,7 +232,7 @@ def ledger_reason(money: Settlements, setback: Setback) -> str:
         return f"it waited in the ledger's queue for {payers} to have the cash{end}"
     kinds = {business.kind for business in setback.business}
     if setback.ground == "not-received" and payers and kinds <= {"payment", "transfer"}:
-        return f"the ledger had not executed the instructions of {payers} by the deadline"
+        return f"the instructions of {payers} had not reached the ledger by the deadline"
     if not setback.code.startswith("E_"):
         return GROUNDS.get(setback.ground, "")
     why = refusal(setback.code)
@@ -237,6 +245,8 @@ def ledger_reason(money: Settlements, setback: Setback) -> str:
     elif setback.code in (E_FREE_BAL, E_FUNDS) and payers and "trade" not in kinds:
         why = f"{payers} lacked the {'holdings' if setback.asset in money.units else 'cash'}"
     has_settled = setback.result in ("late", "later", "delayed")
+    if has_settled and setback.code == E_NOT_DUE:  # an early attempt doesn't explain a delay
+        return ""
     return f"the ledger {'at first ' if has_settled else ''}refused it because {why}"
 
 

@@ -14,7 +14,7 @@ from chainsim.results.money.summary.setbacks import plain_cause
 from chainsim.results.money.summary.values import Settlements, Usage
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.story.alarms import alarms, caveats, holdings
-from chainsim.results.story.business import rulings, settled
+from chainsim.results.story.business import reversals, rulings, settled
 from chainsim.results.story.faults import fault_clauses, unreliable_links
 from chainsim.results.story.names import Names, party_names, party_of
 from chainsim.results.story.network import aftermath, defences
@@ -38,6 +38,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     business: tuple[str, ...]
     rulings: tuple[str, ...]
     """The acts of authorities, and the steps that the ledger refused."""
+    reversals: str
+    """The steps that the ledger refused only with the faults, or only without them."""
     faults: tuple[str, ...]
     """The faults that had an effect, each with its time."""
     links: str
@@ -58,7 +60,7 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     need: Usage | None
     """The largest extra need of liquidity, in the first currency that has one."""
     changed: str
-    """The party that lost most in the final balances; empty if the faults changed none."""
+    """The changed final balances, with any party that lost most; empty if there are none."""
     cause_of_change: Cause | None
     """The cause of the changed balances, if they share one."""
     recovery: Recovery
@@ -89,6 +91,7 @@ def story_of(
         is_cut_short=summary.is_cut_short,
         business=tuple(settled(summary, outcome)),
         rulings=tuple(rulings(summary, names)),
+        reversals=reversals(summary),
         faults=tuple(fault_clauses(summary, names, scenario)),
         links=unreliable_links(scenario),
         defences=tuple(defences(summary, outcome, names)),
@@ -139,4 +142,6 @@ def _changed(summary: RunSummary, names: Names) -> str:
     if not (changes := summary.changes):
         return ""
     costs = tuple(replace(cost, party=names.party(cost.party)) for cost in changes.costs)
-    return wording.changed(replace(changes, costs=costs))
+    # A party whose own transfer settles only with the faults holds less, but has lost nothing.
+    is_loss = summary.money.has_harm_by_faults or not summary.money.count("extra")
+    return wording.changed(replace(changes, costs=costs), with_party=is_loss)

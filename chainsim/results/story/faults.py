@@ -7,6 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.results.story.business import noun_of
 from chainsim.results.story.names import Names
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.text.prose import MAX_NAMED, listed
@@ -152,7 +153,8 @@ def _period(summary: RunSummary, line: FaultLine) -> str:
 def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
     """What a fault did; the ``scenario`` adds the settings that tell it from others of its kind."""
     if line.censored:
-        count = plural(sum(entry.count for entry in line.censored), "request")
+        noun = noun_of(entry.type for entry in line.censored)
+        count = plural(sum(entry.count for entry in line.censored), noun)
         victims = names.of(entry.party for entry in line.censored)
         return f"{names.fault(line, '{who}', with_leader=True)} censored {count} of {victims}"
     template = _PROPOSALS.get(line.kind, "")

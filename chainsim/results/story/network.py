@@ -43,14 +43,20 @@ def defences(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[st
             f"{plural(len(faulty), 'validator')} could not be relied on, and this network "
             f"tolerates {highlights.tolerated or 'none'}"
         )
+    yield from _attacks(summary, highlights, names)
+
+
+def _attacks(summary: RunSummary, highlights: Highlights, names: Names) -> Iterator[str]:
+    is_once = any(c.name == "exactly-once" and c.judged and c.ok for c in summary.checks)
     for attack in highlights.attacks[:MAX_ATTACKS]:
         who = names.of([attack.client])
-        if attack.accepted:
-            refused = f", and refused {attack.refused:,}" if attack.refused else ""
-            executed = plural(attack.accepted, "distinct request")
-            yield f"the ledger executed {executed} of {who}{refused}"
-        else:
+        if not attack.accepted:
             yield f"no request of the attack by {who} took effect"
+            continue
+        refused = f", and refused {attack.refused:,}" if attack.refused else ""
+        once = " and no duplicate" if is_once else ""
+        executed = plural(attack.accepted, "original request" if is_once else "request")
+        yield f"the ledger executed {executed} of {who}{once}{refused}"
 
 
 def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:

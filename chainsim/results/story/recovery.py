@@ -42,6 +42,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """For the longest outage, the time from the end of its fault until service resumed. None if
     service has not resumed, or did so without waiting for a fault to end."""
     leader_changes: int = 0
+    leader_calls: int = 0
+    """The changes of the leader that were called for, including those that never completed."""
     is_only_failover: bool = False
     """Whether each outage was a change of the leader that succeeded."""
     is_over: bool = True
@@ -129,6 +131,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         state=longest.origin.state if longest else "serving",
         after_fault_us=_after_fault_us(summary, longest) if longest else None,
         leader_changes=summary.view_changes,
+        leader_calls=summary.view_changes_attempted,
         is_only_failover=is_over
         and {outage.origin.state for outage in outages} == {"changing-leader"}
         and summary.view_changes >= len(outages),

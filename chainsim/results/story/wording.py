@@ -89,7 +89,11 @@ def _service(story: Story) -> Iterator[str]:
         yield "the network kept serving"
     is_told = recovery.is_only_failover and recovery.outages == recovery.leader_changes
     if recovery.leader_changes and not is_told and not recovery.has_real_days:
-        yield f"the leader was replaced {_times(recovery.leader_changes)}"
+        if recovery.leader_calls > recovery.leader_changes:
+            calls = plural(recovery.leader_calls, "attempt")
+            yield f"of {calls} to install a new leader, {recovery.leader_changes:,} succeeded"
+        else:
+            yield f"the leader was replaced {_times(recovery.leader_changes)}"
     elif story.has_faulty_leader and not recovery.leader_changes and not recovery.outages:
         yield "the leader was not voted out"
 
