@@ -62,6 +62,7 @@ def _figure_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object
         yield f"still_open_{asset}_minor", money.impact(asset).still_open if money.impacts else None
         hold_up = money.settlements.hold_up(asset)
         yield f"held_up_duration_{asset}_us", hold_up and hold_up.duration_us
+        yield f"held_up_mean_wait_{asset}_us", hold_up and hold_up.mean_wait_us
         yield f"held_up_never_settled_{asset}_minor", hold_up and hold_up.never_settled
 
 

@@ -134,3 +134,17 @@ def test_the_value_held_up_breaks_ties_among_outages_that_make_nothing_late():
     starts = {"faults[0].at": ["11h", "10h", "825m"]}
     rows = chainsim.vary(MARKET, starts, rank="value_failed_or_late").rows
     assert [row.figure("value_held_up").value for row in rows] == [6500_00, 300_00, 0]
+
+
+def test_a_wait_adds_to_the_peak_only_once_it_exceeds_the_threshold():
+    # Alder's 3,000 EUR wait until 15:20. Birch's 100 EUR begin to wait a second before that.
+    outages = (("alder.desk", "14h", "80m"), ("birch", "15h", "30m"))
+    faults = ",".join(f'{{kind="crash",node="{n}",at="{at}",for="{t}"}}' for n, at, t in outages)
+    payment = "workload[1].steps[4].at=15h19m59s", "workload[1].steps[4].body.amount=100.00 EUR"
+    assert money(f"faults=[{faults}]", *payment).hold_up().value_held_up == 3000_00
+
+
+def test_the_mean_wait_is_weighted_by_value_and_the_day_includes_what_fails_anyway():
+    assert minutes(money().hold_up().mean_wait_us) == round((3000 * 60 + 3500 * 30) / 6500)
+    summary = money(UNFUNDED)
+    assert summary.hold_up().day_value == summary.harm(without_faults=True).value_due

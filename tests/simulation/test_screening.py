@@ -322,3 +322,14 @@ def test_the_size_of_a_test_is_known_before_its_scenarios_are_loaded():
         on_size=lambda variants: sizes.append((len(variants.points), len(variants.scenarios))),
     )
     assert sizes == [(4, 1)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("protocol", "euros"), [("pbft", 300), ("raft", 0)])
+def test_the_first_payment_waits_for_a_dead_leader_only_if_no_heartbeat_reveals_it(protocol, euros):
+    varied = {"faults[0].node": ["v0", "v1", "v2"]}
+    settings = {"consensus.protocol": protocol}
+    rows = vary(DAY, varied, settings, rank="value_held_up", screen=True).rows
+    full = [row.money.amount("EUR", "value_held_up") for row in rows]
+    assert [row.estimate.amount("EUR", "value_held_up") for row in rows] == full
+    assert full == [euros * 100, 0, 0]

@@ -51,15 +51,14 @@ def value_held_up(
     def held_up(now_us: int) -> int:
         total = 0
         for business, settlements in expected.items():
-            due = [(at_us, value) for at_us, value in settlements if at_us <= now_us]
-            if due:
-                # What follows within the threshold is not delayed.
-                limit_us = max(now_us, max(due)[0] + threshold_us)
-                settled = sum(value for at_us, value in actual[business] if at_us <= limit_us)
-                total += max(0, sum(value for _, value in due) - settled)
+            # A wait counts once it exceeds the threshold.
+            due = sum(value for at_us, value in settlements if at_us + threshold_us <= now_us)
+            settled = sum(value for at_us, value in actual[business] if at_us <= now_us)
+            total += max(0, due - settled)
         return total
 
-    return max((held_up(row["settled_us"]) for row in baseline if row["settled_us"]), default=0)
+    times_us = [row["settled_us"] + threshold_us for row in baseline if row["settled_us"]]
+    return max(map(held_up, times_us), default=0)
 
 
 def _businesses(rows: Sequence[Row], rates: Rates) -> dict[object, list[tuple[int, int]]]:

@@ -1,7 +1,9 @@
 """Finds the largest value that the faults held up at any one moment.
 
 Value is held up from when it settles without the faults until it settles with them, or for ever.
-No deadline enters this rule, so an outage counts whether or not it touches the close.
+No deadline enters this rule, so an outage counts whether or not it touches the close. A wait
+begins to count once it exceeds the threshold for "delayed". A payment that arrives while a backlog
+drains within seconds therefore doesn't add to that backlog's peak.
 
 Each business is compared by itself. A bid that takes the place of another therefore makes up for
 it, but a payment that settles early doesn't make up for another one that waits.
@@ -35,16 +37,17 @@ class _Wait(NamedTuple):
 
 
 class DayValues:
-    """The value that a run settled on each day."""
+    """The value that was to settle on each day of a run, whether or not it did."""
 
     def __init__(self, table: SettlementTable, valuation: Valuation) -> None:
         self._clock: Final = table.clock
         self._valuation: Final = valuation
         self._values: Final = defaultdict[tuple[Hashable, str], Counter[str]](Counter)
         for row in table.rows:
-            if (settled_us := row.settled_us) is None:
+            at_us = row.settled_us or row.plan.at_us or row.ended_us or row.due.at_us
+            if at_us is None or row.is_void:
                 continue
-            day = self._day(settled_us)
+            day = self._day(at_us)
             for account in row.amounts:
                 for asset, minor in valuation.amounts(row, account, row.value(account)):
                     self._values[day, valuation.unit_of(asset)][asset] += minor or 0
@@ -62,14 +65,17 @@ class DayValues:
 
 def hold_ups(table: SettlementTable, days: DayValues, valuation: Valuation) -> tuple[HoldUp, ...]:
     """The hold-up in the home currency, and in each other affected asset that has no rate to it.
-    ``table`` is joined with that of the run without faults, which settled ``days``."""
+    ``table`` is joined with that of the run without faults, which has these ``days``."""
     waits = defaultdict[str, list[_Wait]](list, {valuation.home: []})
     expected, actual = _flows(table, valuation)
     for (business, asset), flow in expected.items():
         for wait in _waits(asset, flow, actual.get((business, asset), [])):
             if wait.until_us - wait.from_us > table.tolerance_us:
                 waits[valuation.unit_of(asset)].append(wait)
-    return tuple(_hold_up(unit, waits[unit], days, valuation) for unit in valuation.ordered(waits))
+    return tuple(
+        _hold_up(unit, waits[unit], days, valuation, table.tolerance_us)
+        for unit in valuation.ordered(waits)
+    )
 
 
 def _flows(
@@ -108,24 +114,27 @@ def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[_Wait]:
             available -= part
 
 
-def _hold_up(unit: str, waits: Sequence[_Wait], days: DayValues, valuation: Valuation) -> HoldUp:
+def _hold_up(
+    unit: str, waits: Sequence[_Wait], days: DayValues, valuation: Valuation, threshold_us: int
+) -> HoldUp:
     if not waits:
         return HoldUp(asset=unit)
-    peak_us = _peak_us(waits, valuation)
-    at_peak = [wait for wait in waits if wait.from_us <= peak_us < wait.until_us]
+    peak_us = _peak_us(waits, valuation, threshold_us)
+    at_peak = [wait for wait in waits if wait.from_us + threshold_us <= peak_us < wait.until_us]
     endless = [wait for wait in at_peak if wait.until_us == NEVER_US]
-    lengths_us = [wait.until_us - wait.from_us for wait in at_peak if wait.until_us != NEVER_US]
+    settled = [wait for wait in at_peak if wait.until_us != NEVER_US]
     return HoldUp(
         asset=unit,
         value_held_up=_value(at_peak, valuation),
         peak_us=peak_us,
-        duration_us=max(lengths_us, default=0),
+        duration_us=max((wait.until_us - wait.from_us for wait in settled), default=0),
+        mean_wait_us=_mean_wait_us(settled, valuation),
         never_settled=_value(endless, valuation),
         day_value=days.at(peak_us, unit),
     )
 
 
-def _peak_us(waits: Sequence[_Wait], valuation: Valuation) -> int:
+def _peak_us(waits: Sequence[_Wait], valuation: Valuation, threshold_us: int) -> int:
     """The first moment at which the most value waits."""
     # Whole weights in the ratio of the rates are exact, and much faster to add than fractions.
     rates = {asset: valuation.worth(1, asset) for asset in {wait.asset for wait in waits}}
@@ -133,7 +142,7 @@ def _peak_us(waits: Sequence[_Wait], valuation: Valuation) -> int:
     weights = {asset: int(rate * scale) for asset, rate in rates.items()}
     changes = Counter[int]()
     for wait in waits:
-        changes[wait.from_us] += wait.minor * weights[wait.asset]
+        changes[wait.from_us + threshold_us] += wait.minor * weights[wait.asset]
         changes[wait.until_us] -= wait.minor * weights[wait.asset]
     waiting = peak = peak_us = 0
     for at_us in sorted(changes):
@@ -142,6 +151,16 @@ def _peak_us(waits: Sequence[_Wait], valuation: Valuation) -> int:
             peak = waiting
             peak_us = at_us
     return peak_us
+
+
+def _mean_wait_us(waits: Sequence[_Wait], valuation: Valuation) -> int:
+    """The mean length of these waits, weighted by value; 0 if there are none."""
+    amounts = Counter[str]()
+    weighted = Counter[str]()
+    for wait in waits:
+        amounts[wait.asset] += wait.minor
+        weighted[wait.asset] += wait.minor * (wait.until_us - wait.from_us)
+    return round(valuation.total(weighted) / valuation.total(amounts)) if waits else 0
 
 
 def _value(waits: Iterable[_Wait], valuation: Valuation) -> int:

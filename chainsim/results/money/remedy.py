@@ -215,6 +215,8 @@ def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change")
         # Money comes before delays, which would otherwise crowd out a second currency.
         shown += sorted(side, key=lambda shift: shift.figure == "mean_delay")[:MAX_SHIFTS]
     words += [_shift(shift, show, names_asset=len(judgement.assets) > 1) for shift in shown]
+    if judgement.offset:
+        words.append("that change in late value doesn't count, because late is better than never")
     if rest := [shift.asset for shift in shifts if shift not in shown]:
         words.append(f"more figures changed in {listed(list(dict.fromkeys(rest)))}")
     if not judgement.has_delay:

@@ -284,16 +284,16 @@ def _held_up(story: Story) -> Iterator[str]:
         if share := _share(money, held.value_held_up, held.day_value, ""):
             words += f", {share}"
         yield words
-        length = long_duration(held.duration_us)
+        length = wording.waits(held)
         opening = "in another asset, they"
         if not held.never_settled:
-            yield f"it waited up to {length}"
+            yield f"it waited {length}"
         elif held.never_settled == held.value_held_up:
             yield "none of it had settled when the run ended"
         else:
             rest = wording.rounded(money, held.never_settled, held.asset)
             yield f"of that, {rest} had not settled when the run ended"
-            yield f"the rest waited up to {length}"
+            yield f"the rest waited {length}"
 
 
 def _balances(story: Story) -> Iterator[str]:

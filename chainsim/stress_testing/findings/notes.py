@@ -118,7 +118,8 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
         misranked = sum(_is_misranked(ranking, row) for row in rows)
         yield Note(
             "warning" if misranked else "good",
-            f"Screening differs from {misranked:,} of {runs}; other rows may be wrong too."
+            f"Full runs corrected {misranked:,} of the "
+            f"{plural(len(confirmed), 'estimate')} that they checked, so other estimates may be wrong too."
             if misranked
             else f"{runs} confirmed the estimate that ranks each, and corrected other amounts.",
         )

@@ -131,7 +131,7 @@ def verdict_on(setting: Setting, first: Setting, money: Money) -> tuple[str, str
     if not setting.outages:
         return sentences([verdict]), "The settings have no complete set of outages in common."
     if setting.judgement.verdict in ("helps", "worse", "trade-off") and setting.outages > 1:
-        shifts[0] = f"on average over the same {setting.outages:,} outages, {shifts[0]}"
+        shifts[0] = f"on average over the same outages, {shifts[0]}"
     reasons = [*shifts, *_halts(first, setting), *_other_business(first, setting, money)]
     return sentences([verdict]), sentences(reasons)
 

@@ -13,6 +13,7 @@ from chainsim.results.measured import FORMATS
 from chainsim.results.money.summary.obligations import Kind
 from chainsim.results.money.summary.setback_values import Setback
 from chainsim.results.money.summary.values import HoldUp
+from chainsim.results.money.summary.wording import waits
 from chainsim.results.story.business import NOUNS, counted
 from chainsim.results.story.cost import ledger_reason
 from chainsim.stress_testing.findings.analysis import Analysis
@@ -76,9 +77,8 @@ class Wording:
             return sentences([f"{self._no_outage} holds up any {self.section.asset}"])
         clauses = [f"an outage of {worst.target} holds up {self._share(worst.hold_up)}"]
         held = worst.hold_up
-        if 2 * held.never_settled < held.value_held_up:  # otherwise the failure is the point
-            mostly = ", most of it" if held.never_settled else ""
-            clauses[0] += f"{mostly} for up to {long_duration(held.duration_us)}"
+        if not held.never_settled:  # otherwise no one length describes it; the finding has both
+            clauses[0] += f", for {long_duration(held.mean_wait_us)} on average"
         if failure:
             subject = f"an outage of {failure.outage.target}"
             if failure.outage.target == worst.target:
@@ -132,7 +132,7 @@ class Wording:
     def _wait(self, outage: Outage, held: HoldUp) -> str:
         if held.never_settled == held.value_held_up:
             return "none of this value settles"
-        wait = f"waits up to {long_duration(held.duration_us)}"
+        wait = f"waits {waits(held)}"
         if held.never_settled:
             return f"{self.amount(held.never_settled)} never settles, and the rest {wait}"
         if outage.value_failed:  # after the peak
@@ -180,7 +180,7 @@ class Wording:
         finding = self.section.failure
         if finding is None:
             return self._empty(heading, "makes a settlement fail")
-        reason = []
+        reason = [_stop(finding.outage)] if finding.outage.halt_us >= HALT_US else []
         main = [
             part
             for part in finding.setbacks[:MAX_REASONS]
@@ -246,10 +246,10 @@ class Wording:
         """Phrases for a setting's largest hold-up and its largest failure."""
         hold_up = failure = "none" if remedy.setting.without_outage else "unknown"
         if (outage := remedy.hold_up) and (held := outage.hold_up):
-            length = (
-                f"for up to {long_duration(held.duration_us)}" if held.duration_us else "for good"
+            hold_up = (
+                f"{self.amount(held.value_held_up)} ({outage.target}, {outage.when}; mean "
+                f"wait: {mean_wait(outage)})"
             )
-            hold_up = f"{self.amount(held.value_held_up)} {length} ({outage.target}, {outage.when})"
         if outage := remedy.failure:
             failure = f"{self.amount(outage.value_failed)} ({outage.target}, {outage.when})"
         return hold_up, failure
@@ -268,14 +268,14 @@ class Wording:
         if has_own_figure:
             headings.append(self._metric.heading or self.figure_name)
         if held:
-            headings += ["held up", "waits up to", "failed"]
+            headings += ["held up", "mean wait", "failed"]
         lines = []
         for outage in outages:
             line = [outage.target, outage.when if outage.value else "-"]
             if has_own_figure:
                 line.append(self.figure(outage))
             if own := outage.hold_up:
-                wait = long_duration(own.duration_us) if own.duration_us else "-"
+                wait = mean_wait(outage)
                 line += [number(own.value_held_up), wait, number(outage.value_failed)]
             lines.append(line)
         return headings, lines
@@ -301,6 +301,14 @@ def wordings(analysis: Analysis) -> list[Wording]:
     units = dict(ChainMap(*(row.money.units for row in analysis.ranking.rows)))
     money = replace(analysis.rows[0].money, units=units)
     return [Wording(analysis.findings, section, money) for section in analysis.findings.sections]
+
+
+def mean_wait(outage: Outage) -> str:
+    """A table's cell on how long an outage's held-up value waited before it settled."""
+    held = outage.hold_up
+    if held is None or not held.value_held_up:
+        return "-"
+    return long_duration(held.mean_wait_us) if held.mean_wait_us else "for good"
 
 
 def _named(outage: Outage) -> str:

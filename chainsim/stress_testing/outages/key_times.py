@@ -7,7 +7,6 @@ from typing import Final, NamedTuple
 
 from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
-from scenarios.timetable import CLOCK_DAY_US
 from scenarios.workload.auction import Auction
 
 _MINUTE_US: Final = 60_000_000
@@ -65,9 +64,8 @@ def with_covering_starts(
         if not covering or any(at_us in covering for at_us in starts_us):
             continue
         start_us = covering[len(covering) // 2]
-        for minute in (start_us // _MINUTE_US + 1, start_us // _MINUTE_US):
-            if minute * _MINUTE_US in covering:  # a whole minute makes a better label
-                start_us = minute * _MINUTE_US
-        midnight_us = time.from_us - time.from_us % CLOCK_DAY_US  # the day before may be closed
-        starts_us.append(max(midnight_us, start_us))
+        # A whole minute makes a better label. The clock's minutes begin with the first opening.
+        earlier_us = start_us - (start_us - regular_us[0]) % _MINUTE_US
+        whole_us = [us for us in (earlier_us, earlier_us + _MINUTE_US) if us in covering]
+        starts_us.append(max(0, whole_us[0] if whole_us else start_us))
     return sorted(starts_us)

@@ -8,10 +8,10 @@ from typing import Final, NamedTuple
 
 from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.values import Outage
-from chainsim.stress_testing.findings.wording import Wording
+from chainsim.stress_testing.findings.wording import Wording, mean_wait
 from chainsim.stress_testing.outages.points import roles_of
 from chainsim.stress_testing.ranking import HELD_UP
-from chainsim.text.quantities import long_duration, plural
+from chainsim.text.quantities import plural
 
 MAX_COLUMNS: Final = 12
 
@@ -26,7 +26,7 @@ class Cell(NamedTuple):
 
 
 class Line(NamedTuple):
-    """One target's cells, and the longest that any of their value waited before it settled."""
+    """One target's cells, and the mean wait in the worst of them."""
 
     name: str
     cells: list[Cell]
@@ -87,10 +87,8 @@ class Grid:
 
     def _line(self, outages: Sequence[Outage], columns: Sequence[Sequence[Outage]]) -> Line:
         name = outages[0].target + (" (whole city)" if outages[0].is_city else "")
-        wait_us = max(
-            (outage.hold_up.duration_us for outage in outages if outage.hold_up), default=0
-        )
-        return Line(name, list(map(self._cell, columns)), long_duration(wait_us) if wait_us else "")
+        worst = max(outages, key=self._badness)
+        return Line(name, list(map(self._cell, columns)), mean_wait(worst))
 
     def _cell(self, outages: Sequence[Outage]) -> Cell:
         if not outages:
@@ -126,7 +124,8 @@ class Grid:
             return ""
         worst = max(others, key=self._badness)
         figure = self._wording.figure(worst) if worst.value or worst.at_least else "zero"
-        words = f"Not shown: {plural(len(targets), 'other target')}, whose worst figure is {figure}"
+        noun = "largest hold-up" if self.shows_waits else "worst figure"
+        words = f"Not shown: {plural(len(targets), 'other target')}, whose {noun} is {figure}"
         if failed := _failed(others):
             return f"{words}, and whose largest failure is {self._wording.amount(failed)}."
         return f"{words}." if worst.value_failed is None else f"{words}, with no failure."

@@ -11,6 +11,7 @@ from chainsim.report.narrative import ASSUMED
 from chainsim.results.story.names import city_name
 from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.labels import Axes, cases, labels, other_settings
+from chainsim.stress_testing.outages.key_times import auction_times
 from chainsim.stress_testing.outages.points import is_city
 from chainsim.stress_testing.ranking import Ranking
 from chainsim.text.moments import clock_of
@@ -26,6 +27,7 @@ def basis(analysis: Analysis) -> str:
     """The main assumptions, for the first sheet."""
     findings = analysis.findings
     has_log = any(isinstance(workload, Log) for workload in analysis.scenario.workload)
+    has_auction = any(auction_times(analysis.scenario))
     business = "a payment log" if has_log else "the scenario's business"
     clauses = [f"the test replays {business}, with outages only at the tested starts"]
     if screened := sum(row.is_screened for row in analysis.rows):
@@ -35,7 +37,8 @@ def basis(analysis: Analysis) -> str:
     if findings.without_outage:
         clauses += [
             "banks have no intraday credit, and don't change their plans",
-            "what fails never settles",
+            "what fails never settles"
+            + (", and unsold bonds count at face value" if has_auction else ""),
             "amounts are gross values, not financial losses",
         ]
     return sentences([*clauses, "details and the method follow on the next sheets"])
@@ -103,7 +106,7 @@ def _either(words: Iterable[str]) -> str:
 def _network(scenarios: Sequence[Scenario]) -> str:
     """Say how many validators there are and where, which explains why a city is critical."""
     sizes = _either(plural(len(seats(scenario)), "server") for scenario in scenarios)
-    places = _either(filter(None, map(_places, scenarios)))
+    places = "; or ".join(first_few(filter(None, map(_places, scenarios))))
     return f"The ledger is kept by validators: {sizes}{places and f' ({places})'}."
 
 

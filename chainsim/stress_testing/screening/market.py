@@ -67,6 +67,7 @@ class Market:
         )
         self._is_periodic: Final = setup.world.settings.has_frequent_empty_blocks
         self._block_room: Final = context.block_room or context.parameters.block_max_txs
+        self._replaced_us = 0
         self._order: Final = count()
         self._events: Final[list[tuple[int, int, Event | Pace]]] = []
         self._waiting: Final[list[_Waiting]] = []
@@ -136,11 +137,23 @@ class Market:
         party = self._setup.clients[client]
         request = self._chain.request(party, number, order.operation, order.cosigners)
         ready_us = now_us + pace.links_us[client] + pace.agreement_us
-        ready_us = max(ready_us, self._schedule.served_from(client, now_us))
+        ready_us = max(
+            ready_us, self._schedule.served_from(client, now_us), self._led_from_us(client, now_us)
+        )
         heappush(self._waiting, _Waiting(ready_us, next(self._order), request))
         self._unanswered += 1
         self._recorder.detail(sent := records.Submitted(now_us, client, number, request.digest))
         drive(self._dispatcher, self, sent)
+
+    def _led_from_us(self, client: NodeId, now_us: int) -> int:
+        """The time from which there is a leader. The first request that reaches the validators
+        while the leader is dead starts its replacement."""
+        dead = self._schedule.dead_leader
+        if dead and not self._replaced_us and dead.from_us <= now_us < dead.until_us:
+            replaced_us = min(now_us + dead.failover_us, dead.until_us)
+            if now_us not in self._schedule.away.get(client, ()):
+                self._replaced_us = replaced_us
+        return self._replaced_us
 
     def _post(self, event: Event | Pace) -> None:
         heappush(self._events, (event.at_us, next(self._order), event))

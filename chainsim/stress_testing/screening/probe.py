@@ -25,7 +25,7 @@ from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import conditions_of
 from chainsim.simulation.dispatch.interface import Conditions
 from chainsim.stopping import checkpoint
-from chainsim.stress_testing.screening.schedule import Pace, Schedule
+from chainsim.stress_testing.screening.schedule import DeadLeader, Pace, Schedule
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record
 from consensus.types import NodeId
@@ -66,6 +66,7 @@ class Probe:
             :STREAM
         ]
         self._measured: Final[dict[tuple[tuple[Fault, ...], int], Schedule]] = {}
+        self._first_waits_us: Final[dict[Fault, int]] = {}
 
     def health(self) -> Health | None:
         """The speed without faults; None if the network leaves requests unanswered."""
@@ -89,7 +90,25 @@ class Probe:
         is_stopped = any(
             all(edge_us - 1 in spans for spans in brief.unserved.values()) for edge_us in edges_us
         )
-        return self._schedule(single, NEVER_US) if is_stopped else brief
+        if is_stopped:
+            return self._schedule(single, NEVER_US)
+        if brief.halts and len(single) == 1:
+            return replace(brief, dead_leader=self._dead_leader(single[0]))
+        return brief
+
+    def _dead_leader(self, fault: Fault) -> DeadLeader | None:
+        """Find out whether the first request pays for the change of leader, however late it comes.
+        It does under PBFT, whereas Raft's heartbeats reveal a dead leader at once."""
+        phase_us = self._phase_us
+        lasting = replace(fault, at=phase_us // 2, until=None)
+        if lasting not in self._first_waits_us:
+            requests, _ = self._run((lasting,), [phase_us] * len(self._senders), 2 * phase_us)
+            waits_us = [row.executed_us - phase_us for row in requests.rows if row.executed_us]
+            self._first_waits_us[lasting] = min(waits_us, default=0)
+        wait_us = self._first_waits_us[lasting]
+        if wait_us <= self._market.measurement.service.late_us:
+            return None
+        return DeadLeader(fault.at or 0, fault.until or NEVER_US, wait_us)
 
     def _schedule(self, faults: Sequence[Fault], longest_us: int) -> Schedule:
         """The schedule from a run in which no phase lasts longer than ``longest_us``."""

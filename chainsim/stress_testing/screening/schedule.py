@@ -24,6 +24,14 @@ class Pace(msgspec.Struct, frozen=True, kw_only=True):
     """For each client: the time from an execution to its result. A request travels as long."""
 
 
+class DeadLeader(msgspec.Struct, frozen=True):
+    """A period in which the leader is down, but is replaced only once a request waits for it."""
+
+    from_us: int
+    until_us: int
+    failover_us: int
+
+
 class Schedule(msgspec.Struct, frozen=True, kw_only=True):
     """The effect of a scenario's faults on the service."""
 
@@ -34,6 +42,7 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True):
     """The times at which clients and validators are down or cut off."""
     halts: Spans = Spans()
     """The times at which the network serves no one."""
+    dead_leader: DeadLeader | None = None
 
     def longest_halt_us(self, duration_us: int) -> int:
         """The length of the longest halt within a run of this duration."""

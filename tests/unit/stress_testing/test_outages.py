@@ -30,6 +30,11 @@ def test_an_outage_is_centred_on_the_close_only_if_none_crosses_it():
     assert times(grid_of(length=121)) == ["10:00", "12:00", "14:00"]
 
 
+def test_an_added_start_is_a_whole_minute_although_the_day_opens_after_time_zero():
+    grid = grid_of(MARKET.replace('start = "0s"', 'start = "100ms"'))
+    assert column(grid, 1)[-1] == "2027-03-11T15:00:00"
+
+
 def test_starts_are_added_for_the_bidding_and_the_settlement_of_an_auction():
     week = grid_of("sovereign-week", length=60, step=480)
     assert times(week, "2021-03-03") == ["09:00", "11:07", "16:30"]  # bids from 11:15 to 12:00
@@ -38,7 +43,7 @@ def test_starts_are_added_for_the_bidding_and_the_settlement_of_an_auction():
 
 def test_an_outage_that_is_shorter_than_the_bidding_just_outlasts_it():
     bidding = KeyTime(600 * MINUTE_US, 660 * MINUTE_US)
-    assert with_covering_starts([], 20 * MINUTE_US, [bidding]) == [641 * MINUTE_US]
+    assert with_covering_starts([0], 20 * MINUTE_US, [bidding]) == [0, 641 * MINUTE_US]
 
 
 def test_without_a_stated_city_only_parties_are_tested():

@@ -57,8 +57,9 @@ def test_page_has_the_remedy_the_findings_the_details_and_the_method_in_this_ord
     for part in (
         "Setting the city of <b>v1's validator to West instead of North helped",
         "North no longer stops the ledger",
-        "Before: North 13,700.00 EUR for up to 2 h",
-        "After: West 10,200.00 EUR for up to 2 h",  # 7,200 EUR wait for the new leader
+        "Before: North 13,700.00 EUR (North, 14:00; mean wait: 1 h 47 min)",
+        # 3,000 EUR wait for two hours, and 7,200 EUR a few seconds for the new leader.
+        "After: West 10,200.00 EUR (North, 14:00; mean wait: 35 min)",
         "Failed and late value is highest in an outage of North: 13,700.00 EUR",
         "Each of 1 city and 1 institution was taken down for 3 h",
         "10:00-16:00",
@@ -117,7 +118,7 @@ def test_screened_rows_are_marked_and_an_error_below_the_rounding_is_shown(rows)
     assert StressTables(ranking, "EUR").worst().figures[-1] == ("run", "full", "screened")
     assert [it.get_xy() for it in figure_of(maps_of(ranking, "EUR")).axes[0].patches] == [(0, 0)]
     head, _, assumptions = text_of(ranking).partition("Details")
-    assert "Screening differs from 1 of 1 full run" in head
+    assert "Full runs corrected 1 of the 1 estimate" in head
     assert "0.01 EUR too low (late)" in assumptions
     assert "Only screened: 1 of 2 runs" in assumptions
     assert {it.tone for it in notes(ranked([replace(full, estimate=full.money)]))} == {"good"}

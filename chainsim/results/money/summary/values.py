@@ -145,10 +145,12 @@ class HoldUp(msgspec.Struct, frozen=True, kw_only=True):
     """The first such moment; None if nothing was held up."""
     duration_us: int = 0
     """The longest that any of this value was held up before it settled; 0 if none of it settled."""
+    mean_wait_us: int = 0
+    """The mean of those waits, weighted by value. The longest may be that of a tiny payment."""
     never_settled: int = 0
     """The part of this value that had not settled when the run ended."""
     day_value: int = 0
-    """The value that settles without the faults on the day of the peak. A hold-up that began on
+    """The value that is due without the faults on the day of the peak. A hold-up that began on
     an earlier day can exceed it."""
 
 

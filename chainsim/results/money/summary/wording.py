@@ -18,6 +18,7 @@ from chainsim.results.money.summary.values import (
     COLUMNS,
     Breach,
     Column,
+    HoldUp,
     Impact,
     Line,
     Part,
@@ -289,3 +290,9 @@ def liquidity(summary: Settlements, it: Usage) -> str:
     if it.baseline_used is None or it.baseline_used == it.used:
         return words
     return f"{words} ({rounded(summary, it.baseline_used, it.currency)} without the faults)"
+
+
+def waits(held: HoldUp) -> str:
+    """For how long value was held up before it settled: ``up to 2 h (40 min on average)``."""
+    longest, mean = map(long_duration, (held.duration_us, held.mean_wait_us))
+    return f"up to {longest}" if mean == longest else f"up to {longest} ({mean} on average)"
