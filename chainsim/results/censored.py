@@ -19,6 +19,7 @@ def censored_in(
     a proposal while one of its validators led; by party and type, in order of first occurrence."""
     is_aimed = fault.clients or fault.transactions
     counts = Counter[tuple[str, str]]()
+    accepted = Counter[tuple[str, str]]()
     for row in requests.rows:
         if row.plan is None or row.sent_us is None or row.sent_us < period.from_us:
             continue
@@ -27,7 +28,8 @@ def censored_in(
         until_us = min(period.until_us or NEVER_US, _proposed_us(row))
         if row.sent_us < until_us and censorship.of(row, 0, until_us).keys() & period.nodes:
             counts[row.plan.party, row.type] += 1
-    return tuple(Censored(party, type_, count) for (party, type_), count in counts.items())
+            accepted[row.plan.party, row.type] += row.succeeded
+    return tuple(Censored(*key, count, accepted[key]) for key, count in counts.items())
 
 
 def _proposed_us(row: RequestRow) -> int:

@@ -6,6 +6,8 @@ from typing import Literal
 
 import msgspec
 
+from chainsim.results.money.summary.obligations import Kind
+
 Completion = Literal["missed", "unknown", "apart", "complete"]
 """The settlement of the days on which service stopped, worst first. ``apart`` means complete,
 apart from rows that the stop did not hold up."""
@@ -17,6 +19,14 @@ class Tally(msgspec.Struct, frozen=True):
     type: str
     code: str
     count: int
+
+
+class Frozen(msgspec.Struct, frozen=True):
+    """The total of the freezes that state an amount of one asset."""
+
+    asset: str
+    unit: str
+    amount: int
 
 
 class Attack(msgspec.Struct, frozen=True):
@@ -45,6 +55,11 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """The results of all but attackers' requests, in the order of their first occurrence."""
     licences: dict[str, tuple[str, ...]] = {}
     """For each state of a licence, the firms that were put into it."""
+    frozen: tuple[Frozen, ...] = ()
+    abandoned: dict[str, int] = {}
+    """The number of trades that were cancelled after a refusal, by the code of their first."""
+    moved: dict[Kind, int] = {}
+    """The number of coupons and of redemptions whose date a new holiday changed."""
     nettings: int = 0
     """The number of times that several queued payments settled together."""
     attacks: tuple[Attack, ...] = ()

@@ -7,10 +7,17 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import get_args
 
-from chainsim.results.highlight_values import Attack, Completion, Highlights, Reconfiguration, Tally
+from chainsim.results.highlight_values import (
+    Attack,
+    Completion,
+    Frozen,
+    Highlights,
+    Reconfiguration,
+    Tally,
+)
 from chainsim.results.history import History
 from chainsim.results.money.movement import Movement
-from chainsim.results.money.summary.obligations import BREACHES
+from chainsim.results.money.summary.obligations import BREACHES, Kind
 from chainsim.results.money.summary.setbacks import Portion, ground_of, portions
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.request_log import RequestRow
@@ -19,8 +26,9 @@ from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.spans import Spans
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import E_DEADLINE, OK
+from nodes.ledger.codes import E_DEADLINE, E_DUP, E_NONCE, OK
 from nodes.ledger.receipts import NETTING
+from scenarios.plan.order import body_of
 from scenarios.plan.probe import user_receipts
 
 
@@ -28,6 +36,7 @@ def highlights_of(result: RunResult) -> Highlights:
     """The highlights of a finished or interrupted run."""
     history = result.measures.history
     requests = result.measures.tables.requests
+    table = result.measures.tables.settlements
     steps = requests.planned
     attacks = tuple(_attacks(result, steps))
     attackers = {attack.client for attack in attacks}
@@ -42,6 +51,9 @@ def highlights_of(result: RunResult) -> Highlights:
     return Highlights(
         receipts=tuple(Tally(*key, count) for key, count in results.items()),
         licences=_licences(steps),
+        frozen=_frozen(steps, table),
+        abandoned=_abandoned(steps),
+        moved=_moved(table),
         nettings=sum(int(dict(receipt.data)["payments"]) > 1 for receipt in nettings),
         attacks=attacks,
         culprits=tuple(dict.fromkeys(culprit for culprit, _ in result.measures.evidence)),
@@ -60,6 +72,36 @@ def _licences(steps: Sequence[RequestRow]) -> dict[str, tuple[str, ...]]:
             if change and isinstance(change.body, tx.LicenceSet):
                 firms.setdefault(change.body.state, []).append(change.body.party)
     return {state: tuple(dict.fromkeys(ids)) for state, ids in firms.items()}
+
+
+def _frozen(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[Frozen, ...]:
+    sums = Counter[str]()
+    for step in steps:
+        if step.plan and step.succeeded and step.type == "FREEZE":
+            order = body_of(step.plan)
+            if isinstance(order, tx.FreezeOrder) and order.amount:
+                sums[order.amount.asset] += order.amount.amount
+    return tuple(Frozen(asset, table.units.get(asset, ""), total) for asset, total in sums.items())
+
+
+def _abandoned(steps: Sequence[RequestRow]) -> dict[str, int]:
+    refusals: dict[str, str] = {}
+    counts = Counter[str]()
+    of_trades = (step for step in steps if step.type in ("DVP_SETTLE", "DVP_CANCEL"))
+    for step in sorted(of_trades, key=lambda step: step.position or ()):
+        match body_of(step.plan) if step.plan else None:
+            case tx.DvpSettle(id=id_) if step.code.startswith("E_"):
+                if step.code not in (E_DUP, E_NONCE):
+                    refusals.setdefault(id_, step.code)
+            case tx.DvpCancel(id=id_) if step.succeeded and id_ in refusals:
+                counts[refusals.pop(id_)] += 1
+    return dict(counts)
+
+
+def _moved(table: SettlementTable) -> dict[Kind, int]:
+    # A coupon that is paid in batches has several rows.
+    moved = {(row.kind, row.series, row.reference) for row in table.rows if row.due.is_moved}
+    return dict(Counter(kind for kind, _, _ in sorted(moved)))
 
 
 def _attacks(result: RunResult, steps: Sequence[RequestRow]) -> Iterator[Attack]:

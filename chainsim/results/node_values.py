@@ -71,6 +71,8 @@ class Censored(msgspec.Struct, frozen=True):
     party: str
     type: str
     count: int
+    accepted: int | None = None
+    """How many of them the ledger accepted later; None up to release 0.7.0."""
 
 
 class FaultLine(msgspec.Struct, frozen=True, kw_only=True):

@@ -45,8 +45,8 @@ def fault_line(targets, protocol):
 def test_summary_counts_only_the_requests_that_waited_while_the_censor_led(protocol):
     line = fault_line('transactions=["TRANSFER"]', protocol)
     assert line.censored == (
-        Censored("dealer-a", "TRANSFER", 1),
-        Censored("dealer-b", "TRANSFER", 1),
+        Censored("dealer-a", "TRANSFER", 1, accepted=1),
+        Censored("dealer-b", "TRANSFER", 1, accepted=1),
     )
     assert line.censorship == "censored 2 requests: 2 TRANSFER of dealer-a, dealer-b"
 

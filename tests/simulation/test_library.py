@@ -6,9 +6,13 @@ from pathlib import Path
 
 import pytest
 
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
 from scenarios import loader
 from tests.cases import sized, slow_if
-from tools.acceptance.scenarios import FAST, play
+from tools.acceptance.scenarios import FAST
 
 SEED = 4
 LONG = ("crash-while-paying-10000", "lossy-100-validators", "national-day")
@@ -57,7 +61,14 @@ def test_each_scenario_skipped_here_appears_in_the_test_file_said_to_cover_it(
 
 
 @pytest.mark.parametrize("name", slow_if(lambda name: name not in QUICK, CASES))
-def test_every_shipped_scenario_meets_its_expectations(name: str) -> None:
-    outcome = play(name, SEED, FAST)
-    assert outcome["exit_code"] == 0, outcome["why"]
-    assert not outcome["missed"]
+def test_every_shipped_scenario_meets_its_expectations_and_attributes_its_losses(name: str) -> None:
+    scenario = loader.load(name, FAST, SEED)
+    result = build(scenario, memoise=True).run()
+    story = " ".join(sentences_of(story_of(summarise(scenario, result, 0), scenario)))
+    assert result.exit_code == 0, story
+    assert not [check for check in result.checks if check.kind == "coverage" and check.findings]
+    assert "expect.beside" not in story, "a scenario with faults and losses must compare"
+
+
+def test_the_national_day_attributes_its_losses() -> None:
+    assert loader.load("national-day").expect.beside

@@ -27,6 +27,7 @@ from chainsim import wall_clock
 from chainsim.explore.sweep.pools import executor_for
 from chainsim.results.figures import percentile
 from chainsim.results.run_result import RunResult
+from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
 from scenarios import loader
 from tools.acceptance.command import CORES, ROOT, Scale, Verdict
@@ -67,7 +68,8 @@ def play(name: str, seed: int, settings: tuple[str, ...] = ()) -> dict[str, Any]
     """One run of a shipped scenario, in this process."""
     start_ns = wall_clock.now_ns()
     try:
-        result = build(loader.load(name, settings, seed), memoise=bool(settings)).run()
+        scenario = loader.load(name, settings, seed)
+        result = build(scenario, memoise=bool(settings), baseline=for_expectations(scenario)).run()
     except Exception as error:  # an internal error fails this seed only
         reason = f"{type(error).__name__}: {error}"
         return msgspec.to_builtins(Outcome(70, "", _ms(start_ns), 0, 0, [reason], [], []))

@@ -71,6 +71,8 @@ class Due(msgspec.Struct, frozen=True, gc=False):
     """For a trade without a settlement date: when it was to be agreed. It is due on that day."""
     overtime: Overtime | None = None
     """Set in the table if the movement is due at a close, and has not ended by then."""
+    is_moved: bool = False
+    """Whether a holiday that was announced during the run changed the date."""
 
 
 class Plan(msgspec.Struct, frozen=True, gc=False):
@@ -84,6 +86,8 @@ class Plan(msgspec.Struct, frozen=True, gc=False):
     """When the scenario planned to settle it."""
     attempt: RequestRow | None = None
     """The step that a limit on issuance refused, or else the first that failed to pay it."""
+    agreement_refusal: str = ""
+    """For a trade that was never agreed: the code with which the ledger refused the agreement."""
 
 
 class Lateness(msgspec.Struct, frozen=True, gc=False):

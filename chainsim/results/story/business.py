@@ -17,10 +17,11 @@ from chainsim.results.story.alarms import has_only_false_receipts
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.text.amounts import OUNCES
-from chainsim.text.prose import listed
+from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import plural
 from chainsim.text.refusals import refusal
-from nodes.ledger.codes import E_DUP, E_NONCE, OK
+from chainsim.text.scales import spoken
+from nodes.ledger.codes import E_DUP, E_NONCE, E_STATE, OK
 
 MAX_REASONS: Final = 5
 
@@ -173,26 +174,54 @@ def rulings(summary: RunSummary, names: Names) -> Iterator[str]:
     done = {tally.type: tally.count for tally in highlights.receipts if tally.code == OK}
     if acts := [counted(done[type_], noun) for type_, noun in _ACTS.items() if type_ in done]:
         yield f"the ledger recorded {listed(acts)}"
+    yield from _effects(summary.money, highlights)
     yield from _refusals(summary.money, highlights)
 
 
-def reversals(summary: RunSummary) -> str:
-    """A clause on the steps that only one of two compared runs refused, if all are on record."""
+def _effects(money: Settlements, highlights: Highlights) -> Iterator[str]:
+    """Yield clauses on the sizes of the authorities' acts, and on why trades were cancelled."""
+    decimals = money.details.decimals
+    frozen = [spoken(each.amount, each.asset, each.unit, decimals) for each in highlights.frozen]
+    if frozen:
+        yield f"orders for stated amounts froze {listed(first_few(frozen))}"
+    seized = Counter[str]()
+    for total in money.details.totals:
+        if total.kind == "seizure" and total.outcome in ("on-time", "late"):
+            seized[total.currency or total.series] += total.amount or total.quantity
+    if seized and not money.details.totals_left_out:
+        amounts = (wording.rounded(money, amount, asset) for asset, amount in seized.items())
+        yield f"the authorities seized {listed(first_few(amounts))}"
+    if moved := [counted(count, NOUNS[kind]) for kind, count in highlights.moved.items()]:
+        yield f"the change of holidays moved {listed(moved)} to another business day"
+    for code, count in list(highlights.abandoned.items())[:MAX_REASONS]:
+        yield (
+            f"{counted(count, 'trade')} could not settle because {refusal(code)}, "
+            f"and {'was' if count == 1 else 'were'} then cancelled"
+        )
+
+
+def reversals(summary: RunSummary) -> Iterator[str]:
+    """Yield clauses on the steps that only one of two compared runs refused, if all are on
+    record."""
     changes = summary.changes
     if not changes or len(changes.receipts) < changes.receipt_count:
-        return ""
-    sides: dict[str, list[str]] = {"with": [], "without": []}
+        return
+    let_through: dict[str, list[str]] = {}
+    blocked: list[str] = []
     for step in changes.receipts:
-        side = "with" if step.undisturbed == OK else "without"
-        codes = {step.disturbed, step.undisturbed} - {E_DUP, E_NONCE}
-        if OK in codes and any(code.startswith("E_") for code in codes):
-            sides[side].append(step.type)
-    words = [
-        f"{counted(len(types), noun_of(types))} only {side} the faults"
-        for side, types in sides.items()
-        if types
-    ]
-    return f"the ledger refused {', and '.join(words)}" if words else ""
+        if {step.disturbed, step.undisturbed} & {E_DUP, E_NONCE}:
+            continue
+        if step.disturbed == OK and step.undisturbed.startswith("E_"):
+            let_through.setdefault(step.undisturbed, []).append(step.type)
+        elif step.undisturbed == OK and step.disturbed.startswith("E_"):
+            blocked.append(step.type)
+    for code, types in list(let_through.items())[:MAX_REASONS]:
+        what = counted(len(types), noun_of(types))
+        them = "it" if len(types) == 1 else "them"
+        yield f"the faults let {what} slip through"
+        yield f"without the faults, the ledger refused {them} because {refusal(code)}"
+    if blocked:
+        yield f"the ledger refused {counted(len(blocked), noun_of(blocked))} only with the faults"
 
 
 def _refusals(money: Settlements, highlights: Highlights) -> Iterator[str]:
@@ -205,6 +234,9 @@ def _refusals(money: Settlements, highlights: Highlights) -> Iterator[str]:
     ranked = sorted(by_code.items(), key=lambda entry: -entry[1].total())
     for number, (code, steps) in enumerate(ranked[:MAX_REASONS]):
         what = counted(steps.total(), next(iter(steps)) if len(steps) == 1 else "step")
-        yield f"{'it' if number else 'the ledger'} refused {what} because {refusal(code)}"
+        why = refusal(code)
+        if code == E_STATE and set(steps) <= {_STEPS["DVP_SETTLE"], _STEPS["AUCTION_SETTLE"]}:
+            why = "the deal was not ready to settle, or was already over"
+        yield f"{'it' if number else 'the ledger'} refused {what} because {why}"
     if rest := sum(steps.total() for _, steps in ranked[MAX_REASONS:]):
         yield f"it refused {plural(rest, 'more step')} on other grounds"

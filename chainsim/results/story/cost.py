@@ -104,8 +104,8 @@ def added_by_faults(story: Story) -> Iterator[str]:
     if not money.details.count("unsold"):
         yield wording.missed_bids(money)
     if extra := wording.extra(money):
+        yield from story.reversals  # first, or else what settled would read as a benefit
         yield extra
-        yield story.reversals
     yield from _bearers(story)
 
 

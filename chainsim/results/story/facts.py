@@ -38,7 +38,7 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     business: tuple[str, ...]
     rulings: tuple[str, ...]
     """The acts of authorities, and the steps that the ledger refused."""
-    reversals: str
+    reversals: tuple[str, ...]
     """The steps that the ledger refused only with the faults, or only without them."""
     faults: tuple[str, ...]
     """The faults that had an effect, each with its time."""
@@ -91,7 +91,7 @@ def story_of(
         is_cut_short=summary.is_cut_short,
         business=tuple(settled(summary, outcome)),
         rulings=tuple(rulings(summary, names)),
-        reversals=reversals(summary),
+        reversals=tuple(reversals(summary)),
         faults=tuple(fault_clauses(summary, names, scenario)),
         links=unreliable_links(scenario),
         defences=tuple(defences(summary, outcome, names)),

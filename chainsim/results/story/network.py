@@ -7,6 +7,7 @@ from typing import Final
 
 from chainsim.results.highlight_values import Highlights, Reconfiguration
 from chainsim.results.outcome import Outcome
+from chainsim.results.story.business import noun_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
@@ -66,6 +67,7 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
     if "safety" in outcome.violated:  # little else of the record could be relied on
         yield _agreement(summary)
         return
+    yield _fate_of_censored(summary)
     for event, template in _REPAIRS.items():
         if nodes := highlights.repairs.get(event):
             yield template.format(who=names.of(nodes))
@@ -78,6 +80,19 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
     if not (summary.clock.is_real and summary.money.totals):
         yield from _pace(summary)
         yield _agreement(summary)
+
+
+def _fate_of_censored(summary: RunSummary) -> str:
+    """Say whether the censored requests got in. Several leaders may have censored the same
+    request, so the clause has no numbers."""
+    entries = [entry for fault in summary.effective_faults for entry in fault.censored or ()]
+    if not entries or any(entry.accepted is None for entry in entries):
+        return ""
+    noun = noun_of(entry.type for entry in entries)
+    if all(entry.accepted == entry.count for entry in entries):
+        return f"the ledger accepted every censored {noun} in the end"
+    share = "only some" if any(entry.accepted for entry in entries) else "none"
+    return f"by the end of the run, the ledger had accepted {share} of the censored {noun}s"
 
 
 def _membership(

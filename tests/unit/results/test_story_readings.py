@@ -6,6 +6,9 @@ from msgspec.structs import replace
 import chainsim
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from scenarios.loader import load
 
 
 def told(summary):
@@ -16,18 +19,54 @@ def told(summary):
 @pytest.mark.parametrize(
     ("name", "wanted", "unwanted"),
     [
-        ("cap-race", "expect.beside=undisturbed. 150.82 billion PKR", "Because"),
-        ("freeze-races-transfer", "a freeze only with the faults, and a transfer", "ends with"),
+        ("cap-race", "With or without the faults, 150.82 billion PKR", "Because"),
+        (
+            "freeze-races-transfer",
+            "refused it because the holdings were frozen. The ledger refused a freeze only with",
+            "ends with",
+        ),
+        (
+            "court-order",
+            "froze 5.00 million PKR of PIB-5Y-05MAR2024. The authorities seized",
+            "moved",
+        ),
+        ("explore-base", "refused it because the payer had too little cash", "did not fit"),
+        ("revoked-mid-settlement", "a licence was missing, and was then cancelled", "seized"),
+        ("upgrade-and-new-holiday", "moved a coupon and a redemption", "froze"),
         ("hostile-clients", "original requests of repeater and no duplicate", "distinct"),
         ("explore-money", "(a coupon of SUKUK)", "at first refused"),
         ("cascading-primary-crashes", "Of 3 attempts to install a new leader, 1", "replaced"),
-        ("ministry-censors-bids", "censored 2 bids", "2 requests"),
     ],
 )
 def test_a_shipped_story_gives_the_context_of_its_facts(name, wanted, unwanted):
     story = told(chainsim.run(name).summary)
     assert wanted in story
     assert unwanted not in story
+
+
+@pytest.mark.slow
+def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():
+    scenario = load("cap-race")
+    result = build(scenario, memoise=True, baseline="unread").run()
+    story = told(summarise(scenario, result, 0))
+    assert "expect.beside=undisturbed. 150.82 billion PKR" in story
+    assert "Because" not in story
+
+
+@pytest.mark.slow
+def test_the_story_says_whether_censored_bids_got_in():
+    summary = chainsim.run("ministry-censors-bids").summary
+    assert "censored 2 bids" in told(summary)
+    assert "accepted every censored bid" in told(summary)
+
+    def told_with(accepted):
+        (fault,) = summary.faults
+        censored = (replace(fault.censored[0], accepted=accepted),)
+        return told(replace(summary, faults=(replace(fault, censored=censored),)))
+
+    assert "only some of the censored bids" in told_with(1)
+    assert "none of the censored bids" in told_with(0)
+    assert "accepted" not in told_with(None)
 
 
 def test_the_ledger_is_called_intact_only_if_lies_to_users_explain_every_failure():

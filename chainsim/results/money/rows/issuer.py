@@ -77,8 +77,13 @@ def _obligation(
     books: Books, security: Security, number: int, amounts: Mapping[str, int | None], payout: Payout
 ) -> Movement:
     """The coupon of this number or, for 0, the redemption."""
-    series, closed = security.terms, books.closed
-    day = schedule(series, closed)[number - 1].payment_date if number else None
+    series = security.terms
+    day, original_day = (
+        schedule(series, closed)[number - 1].payment_date
+        if number
+        else redemption_day(series, closed)
+        for closed in (books.closed, books.genesis.closed)
+    )
     return Movement(
         kind="coupon" if number else "redemption",
         series=series.id,
@@ -87,7 +92,7 @@ def _obligation(
         amounts=amounts,
         currency=series.currency,
         payout=payout,
-        due=Due(day or redemption_day(series, closed)),
+        due=Due(day, is_moved=day != original_day),
     )
 
 

@@ -125,6 +125,8 @@ def ground_of(row: Movement, table: SettlementTable) -> tuple[Ground, str]:
         if ending.kind == "expired" and _has_queued(row, table):
             return "queued", ""
         return cast(Ground, ending.kind), ending.code
+    if row.plan.agreement_refusal:  # any attempt to settle failed only as a result
+        return "refused", row.plan.agreement_refusal
     attempt = row.plan.attempt
     if attempt and attempt.code.startswith("E_") and attempt.code != E_DUP:
         # An attempt that came after the settlement explains nothing.
