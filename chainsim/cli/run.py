@@ -24,8 +24,21 @@ if TYPE_CHECKING:
 
 LEVELS = ("off", "milestones", "messages")
 
+OPTION_GROUPS = {
+    "Change the scenario": ["--set", "--seed", "--seeds", "--exec"],
+    "Choose the output": ["--verbose", "--json", "--junit", "--out", "--trace", "--help"],
+    "Choose how it runs": ["--live", "--speed", "--spec", "--real", "--skip-faults"],
+    "Compare settings": ["--vary", "--rank", "--screen", "--csv", "--chart", "--strict", "--jobs"],
+    "Find capacity": ["--limit", "--burst", "--time"],
+}
+"""The options of each purpose, in the order of ``--help``."""
+
+# The decorator option_panel would be simpler, but needs rich-click 1.9.
+_PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROUPS.items()]
+
 
 @click.command("run")
+@click.rich_config({"option_groups": {"*": _PANELS}})
 @click.argument(
     "scenario", metavar="NAME|FILE...", nargs=-1, required=True, shell_complete=complete
 )
@@ -57,8 +70,9 @@ LEVELS = ("off", "milestones", "messages")
     metavar="PATH=A,B,C",
     multiple=True,
     help="Run once for each value, or for each combination, and print a table. LOW..HIGH: search "
-    "for the highest value at which --limit holds. A stress test: faults[0].node=every:party (or "
-    "validator, city, owner) and faults[0].at=every:2h (or FROM..TO/2h).",
+    "for the highest value at which --limit holds. To find the worst outage, use chainsim "
+    "stress. To move a fault of your own, vary faults[0].node=every:party and "
+    "faults[0].at=every:2h.",
 )
 @click.option(
     "--screen",

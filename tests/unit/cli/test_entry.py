@@ -188,6 +188,14 @@ def test_help_groups_commands_by_task_with_run_first(chainsim: Chainsim) -> None
     assert "─ Commands ─" not in text
 
 
+def test_help_of_run_puts_every_option_into_a_group(chainsim: Chainsim) -> None:
+    text = chainsim("run", "--help", COLUMNS="80").stdout
+    order = ("─ Change the scenario", "│ --set ", "─ Compare settings", "│ --vary ", "│ --burst ")
+    places = [text.index(words) for words in order]
+    assert places == sorted(places)
+    assert "─ Options ─" not in text
+
+
 def imported_by(folder: Path, *arguments: str) -> set[str]:
     """The names of the modules that a command imports in a new process."""
     program = (
