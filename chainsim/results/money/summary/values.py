@@ -111,7 +111,7 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
     value_failed_or_late: int = 0
     """The value that failed or settled late, and would not have without the faults."""
     value_on_others: int = 0
-    """The part of that value which no target of the responsible faults was to pay or deliver."""
+    """The part of that value that is "harm on others" in docs/reference/settlements.md."""
     extra_liquidity: int = 0
     """The sum of the rises in the parties' largest net debits, on the day when it is highest."""
     still_open: int = 0
