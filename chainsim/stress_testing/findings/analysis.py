@@ -147,6 +147,7 @@ class Analysis:
             days=len({start.date() for row in samples[0] if (start := self._start(row))}),
             samples=len(samples),
             length_us=lengths_us.pop() if is_uniform else None,
+            moves_outage=all(targets) or bool(roles_of(rows[0].point).start),
             hours=str(hours) if hours else None,
             has_real_days=self.clock(rows[0].point).is_real,
         )

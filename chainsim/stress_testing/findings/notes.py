@@ -116,13 +116,13 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
     runs = plural(len(confirmed), "full run")
     if differing := [it for it in confirmed if it[1]]:
         misranked = sum(_is_misranked(ranking, row) for row in rows)
-        yield Note(
-            "warning" if misranked else "good",
-            f"Full runs corrected {misranked:,} of the "
-            f"{plural(len(confirmed), 'estimate')} that they checked, so other estimates may be wrong too."
-            if misranked
-            else f"{runs} confirmed the estimate that ranks each, and corrected other amounts.",
-        )
+        if misranked:
+            checked = plural(len(confirmed), "estimate")
+            text = f"Full runs corrected {misranked:,} of the {checked} that they checked"
+            yield Note("warning", f"{text}, so other estimates may be wrong too.")
+        else:
+            text = f"{runs} confirmed the estimate that ranks each, and corrected other amounts."
+            yield Note("good", text)
         for label, errors in differing[:MAX_DIFFERENCES]:
             yield Note("good", f"For {label}, the estimate was {errors}.")
     elif confirmed:

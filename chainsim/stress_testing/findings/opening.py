@@ -24,13 +24,14 @@ def tested(findings: Findings) -> str:
     who = listed(targets)
     if scope.cities + scope.institutions > 1:
         who = f"each of {who}"
-    when = plural(scope.starts, "time")
-    when += f" on {scope.days:,} days" if scope.days > 1 else " of day"
+    when = f", at {scope.starts:,} different times" if scope.starts > 1 else ""
+    if scope.days > 1:
+        when += f" on {scope.days:,} days"
     if scope.samples > 1:
         when += f", in {scope.samples:,} samples"
     length = long_duration(scope.length_us)
     return sentences(
-        [f"{who} was taken down for {length}, at {when}: {plural(scope.outages, 'outage')}"]
+        [f"{who} was taken down for {length}{when}: {plural(scope.outages, 'outage')}"]
     )
 
 

@@ -115,6 +115,8 @@ class Scope(msgspec.Struct, frozen=True, kw_only=True):
     """The number of combinations of a varied day and a seed."""
     length_us: int | None
     """None unless all runs take a varied target down for the same time."""
+    moves_outage: bool
+    """False if ``run --vary --rank`` varies neither a fault's target nor its start."""
     hours: str | None
     has_real_days: bool
 

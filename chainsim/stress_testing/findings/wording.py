@@ -67,26 +67,29 @@ class Wording:
 
     def title(self) -> str:
         """The main finding, and the largest failure if there is one."""
-        worst, failure = self.section.worst, self.section.failure
-        if self._findings.ranked_by != HELD_UP:
-            if worst is None:
-                return sentences([f"{self._no_outage} causes any {self.figure_name}"])
-            figure = f"{self.figure_name} is {self._extreme} in an outage of {worst.target}"
-            return sentences([f"{figure}: {self.figure(worst)}"])
-        if worst is None or worst.hold_up is None:
-            return sentences([f"{self._no_outage} holds up any {self.section.asset}"])
-        clauses = [f"an outage of {worst.target} holds up {self._share(worst.hold_up)}"]
-        held = worst.hold_up
-        if not held.never_settled:  # otherwise no one length describes it; the finding has both
-            clauses[0] += f", for {long_duration(held.mean_wait_us)} on average"
-        if failure:
+        worst = self.section.worst
+        if self._findings.ranked_by == HELD_UP:
+            nothing = f"{self._no_outage} holds up any {self.section.asset}"
+            return sentences(self._harms()) or sentences([nothing])
+        if worst is None:  # this alone would read as if no outage mattered
+            return sentences([f"{self._no_outage} causes any {self.figure_name}", *self._harms()])
+        if not self._findings.scope.moves_outage:
+            return f"The {self._extreme} {self.figure_name} is {self.figure(worst)}."
+        figure = f"{self.figure_name} is {self._extreme} in an outage of {worst.target}"
+        return sentences([f"{figure}: {self.figure(worst)}"])
+
+    def _harms(self) -> Iterator[str]:
+        largest = self.section.hold_up.outage if self.section.hold_up else None
+        if largest and (held := largest.hold_up):
+            words = f"an outage of {largest.target} holds up {self._share(held)}"
+            if not held.never_settled:  # otherwise no one length describes it
+                words += f", for {long_duration(held.mean_wait_us)} on average"
+            yield words
+        if failure := self.section.failure:
             subject = f"an outage of {failure.outage.target}"
-            if failure.outage.target == worst.target:
-                subject = "it" if failure.outage == worst else "at another time, it"
-            clauses.append(
-                f"{subject} makes {self.amount(failure.outage.value_failed)} fail to settle"
-            )
-        return sentences(clauses)
+            if largest and failure.outage.target == largest.target:
+                subject = "it" if failure.outage == largest else "at another time, it"
+            yield f"{subject} makes {self.amount(failure.outage.value_failed)} fail to settle"
 
     def _share(self, held: HoldUp) -> str:
         if not held.value_held_up <= held.day_value <= 100 * held.value_held_up:

@@ -86,7 +86,8 @@ def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
         clock = analysis.clock(outage.point)
         curve = curve_figure(story.money, section.asset, clock, f"{outage.target} down")
     lines = GRID_LINES_BELOW_REMEDIES if analysis.findings.remedies else GRID_LINES
-    return Sheet(wording, curve, Grid(analysis, wording, lines) if section.worst else None)
+    has_grid = section.worst and analysis.findings.scope.moves_outage
+    return Sheet(wording, curve, Grid(analysis, wording, lines) if has_grid else None)
 
 
 def _cases(analysis: Analysis) -> Iterator[Case]:

@@ -148,3 +148,8 @@ def test_a_violation_leads_the_page_and_an_unmet_expectation_is_only_a_note(rows
     assert "An alarm" not in unmet
     assert "expectations, which 1 run missed" in unmet
     assert re.search("safety is violated in 1 run.*An alarm", unsafe)
+
+
+def test_a_title_that_finds_nothing_late_still_tells_of_the_hold_up(rows):
+    text = text_of(ranked([costing(rows[0])]))
+    assert "causes any failed and late value. An outage of North holds up 96 %" in text

@@ -1,0 +1,67 @@
+"""The largest failure, the latest finish, and what the first sheet says of them."""
+
+import re
+from datetime import datetime
+from html import unescape
+
+import pytest
+
+import chainsim
+from tests.unit.cli.stress_market import MARKET, RATE
+
+pytestmark = pytest.mark.slow
+MINUTE_US = 60_000_000
+
+
+@pytest.fixture
+def stress(tmp_path):
+    """Runs a test of Alder, and returns its first section and the text of its first sheet."""
+
+    def run(*settings, market=MARKET, **options):
+        options = {"targets": ["alder.desk"], "every": "6h"} | options
+        test = chainsim.stress(market, [RATE, *settings], out=tmp_path, **options)
+        sheet = test.page.read_text("utf-8").partition("<main>")[2].partition("</section>")[0]
+        return test.findings.sections[0], " ".join(unescape(re.sub("<[^>]*>", " ", sheet)).split())
+
+    return run
+
+
+def test_a_failure_names_the_payee_and_the_bank_that_lacked_the_cash(stress):
+    deadline = "workload[1].steps[4].body.deadline=2027-03-11T15:45:00"
+    section, sheet = stress(deadline)
+    assert (section.failure.outage.value_failed, section.failure.failing_outages) == (3500_00, 1)
+    assert re.search("did not receive 3,500.00 EUR.*for birch to have the cash", sheet)
+
+
+def test_what_fails_anyway_is_stated_once_and_is_no_finding(stress):
+    section, sheet = stress("workload[1].steps[4].body.amount=9000.00 EUR")
+    assert section.failure is None
+    assert "Even without an outage, 9,000.00 EUR fails" in sheet
+    assert sheet.count("9,000.00") == 1
+
+
+def test_an_extension_makes_nothing_late_but_does_not_hide_the_latest_finish(stress):
+    section, _ = stress("calendar.extension=2h")
+    assert (section.finish.late_us, section.finish.value) == (61 * MINUTE_US, 6500_00)
+    assert section.finish.outage.value_late == 0
+
+
+def test_a_finish_on_the_next_day_names_that_day(stress):
+    section, sheet = stress(for_="16h")
+    assert section.finish.finish == datetime(2027, 3, 12, 2, 1)
+    assert "by 02:01 on Friday 12 March" in sheet
+
+
+def test_a_payment_that_is_as_late_without_the_outage_is_no_late_finish(stress):
+    section, _ = stress("workload[1].steps[2].at=19h", targets=["cb"])
+    assert section.finish is None
+
+
+def test_more_starts_than_columns_share_them_and_keep_the_worst(stress):
+    _, sheet = stress(every="15m", for_="40m")
+    assert re.search("worst of 2 starts.* 10:00 10:30 .*6,500.00", sheet)
+
+
+def test_seeds_get_no_winner(stress):
+    _, sheet = stress(seeds=2)
+    assert "the same in all samples: alder's own system (seed 1; seed 2)" in sheet
