@@ -1,7 +1,6 @@
 """The largest failure, the latest finish, and what the first sheet says of them."""
 
 import re
-from datetime import datetime
 from html import unescape
 
 import pytest
@@ -48,7 +47,7 @@ def test_an_extension_makes_nothing_late_but_does_not_hide_the_latest_finish(str
 
 def test_a_finish_on_the_next_day_names_that_day(stress):
     section, sheet = stress(for_="16h")
-    assert section.finish.finish == datetime(2027, 3, 12, 2, 1)
+    assert section.finish.finish.isoformat() == "2027-03-12T02:01:00"
     assert "by 02:01 on Friday 12 March" in sheet
 
 

@@ -1,0 +1,25 @@
+"""The first sheet of a stress test fits a phone's width and one sheet of A4."""
+
+import re
+
+import pytest
+
+import chainsim
+from tests.browser.visit import CHROMIUM, chromium
+from tests.unit.cli.stress_market import MARKET
+
+pytest.importorskip("playwright.sync_api", reason="Playwright is in the extra `browser-test`")
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(CHROMIUM is None, reason="no Chromium here")
+def test_the_first_sheet_with_a_remedy_and_two_currencies_fits_a_phone_and_a4(tmp_path):
+    remedy = {"validators[1].city": ["north", "west"]}
+    test = chainsim.stress(MARKET, targets=["city"], every="6h", vary=remedy, out=tmp_path)
+    with chromium() as browser:
+        page = browser.new_page(viewport={"width": 360, "height": 800}, offline=True)
+        page.goto(test.page.as_uri())
+        assert page.evaluate("document.documentElement.scrollWidth") == 360
+        page.evaluate("document.querySelectorAll('.sheet + .sheet').forEach(s => s.remove())")
+        printed = page.pdf(prefer_css_page_size=True)
+    assert len(re.findall(rb"/Type /Page\b", printed)) == 1
