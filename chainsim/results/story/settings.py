@@ -109,6 +109,19 @@ class Settings:
                 fields = []
         return " of ".join(filter(None, (" ".join(map(noun, fields)), *owners)))
 
+    def change(self, path: str) -> str:
+        """The subject of a sentence on a new value: ``moving Alder's server``."""
+        match parse_path(path):
+            case "validators", int(index), "city":
+                ids = [seat["id"] for seat in named_tables(self._document, "validators")]
+                if index < len(ids):
+                    return f"moving {self.node(ids[index])}'s server"
+            case "cities", int():
+                return "moving a site of the ledger's servers"
+            case "calendar", "extension":
+                return "changing how long the market may stay open late"
+        return f"changing the {self.name(path)}"
+
     def entry(self, path: str) -> str:
         """Describes an entry of a top-level array: ``fault 1 (crash of Alder at 5 s for 2 s)``."""
         array, _, position = path.removesuffix("]").partition("[")

@@ -43,14 +43,15 @@ def without_outage(findings: Findings, money: Money) -> str:
             due.append(money.spoken(harm.value_due, harm.asset))
         for value, fate in ((harm.value_unsettled, "fails"), (harm.value_settled_late, "is late")):
             if value:
-                losses.append(f"{money.spoken(value, harm.asset)} {fate}")
+                losses.append(f"{money.spoken(value, harm.asset)} of {due[-1]} {fate}")
     if not due:
         return ""
-    total = listed(first_few(due)) + (" on average" if findings.scope.samples > 1 else "")
+    average = " on average" if findings.scope.samples > 1 else ""
+    total = listed(first_few(due)) + average
     if losses:
         return (
-            f"Even without an outage, {listed(first_few(losses))}, out of {total}. "
-            "The findings count only what an outage adds."
+            f"Even without an outage, {listed(first_few(losses))}{average}. "
+            "The findings below count only what an outage adds."
         )
     if any(harm.at_least for harm in findings.without_outage):
         return f"Without an outage, none of {total} is late, but some still waits at the end."

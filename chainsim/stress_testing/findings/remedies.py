@@ -7,7 +7,7 @@ favour a market in which so much fails anyway that little is left to lose.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 import msgspec
@@ -16,14 +16,24 @@ from chainsim.planning.money import Money
 from chainsim.planning.variation import Point, Row
 from chainsim.results.money import remedy
 from chainsim.results.money.remedy import Harm, Judgement
-from chainsim.stress_testing.findings.labels import cases
-from chainsim.stress_testing.outages.points import roles_of
+from chainsim.stress_testing.findings.labels import Case, cases
+from chainsim.stress_testing.findings.labels import labels as value_labels
+from chainsim.stress_testing.outages.points import path_of, roles_of
 from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.selection import by_sample
 from chainsim.text.prose import first_few, listed, sentences
 
 HALT_US: Final = 60_000_000
 """The shortest stop of the network that counts as a halt. Replacing a leader takes seconds."""
+
+
+class Rise(msgspec.Struct, frozen=True):
+    """An outage that leaves more of the home currency unsettled than under the first setting."""
+
+    target: str
+    start: str
+    asset: str
+    value: int
 
 
 class Setting(msgspec.Struct, frozen=True, kw_only=True):
@@ -34,6 +44,8 @@ class Setting(msgspec.Struct, frozen=True, kw_only=True):
     """``the calendar extension to 3 h``."""
     value: str
     """``3 h``."""
+    change: str
+    """The difference from the first setting: ``moving Alder's server from North to West``."""
     outages: int
     """The number of outages over which ``mean`` is taken; it is the same for all settings."""
     mean: Harm
@@ -42,6 +54,7 @@ class Setting(msgspec.Struct, frozen=True, kw_only=True):
     """The targets whose outage halts the network."""
     judgement: Judgement | None
     """The verdict against the first setting, which has none itself."""
+    largest_rise: Rise | None
 
 
 class _Occasion(NamedTuple):
@@ -73,11 +86,13 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
     for place, (overrides, own) in enumerate(runs.items()):
         rows = [row for by_target in own.values() for row in by_target.values()]
         halting = (labels[row.point].target for row in rows if row.halt_us >= HALT_US)
-        mean = remedy.average([harms[place] for harms in outages])
+        mean = remedy.average([harms[place] for _, harms in outages])
         setting = Setting(
             overrides=overrides,
             name=labels[rows[0].point].remedy,
             value=labels[rows[0].point].remedy_value,
+            change=_change(ranking, ranking.rows[0].point, rows[0].point),
+            largest_rise=_largest_rise(outages, place, labels),
             outages=len(outages),
             mean=mean,
             without_outage=without_outage(rows),
@@ -86,6 +101,28 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
         )
         settings.append(setting)
     return settings
+
+
+def _change(ranking: Ranking, before: Point, after: Point) -> str:
+    values = value_labels(ranking)
+    phrases = []
+    for setting, old, new in zip(after, values[before], values[after], strict=True):
+        if setting in roles_of(after).remedy and setting not in before:
+            phrases.append(f"{ranking.settings.change(path_of(setting))} from {old} to {new}")
+    return listed(phrases)
+
+
+def _largest_rise(
+    outages: Sequence[tuple[Point, list[Harm]]], place: int, labels: Mapping[Point, Case]
+) -> Rise | None:
+    rises = []
+    for point, harms in outages:
+        if harms[0] and harms[place]:
+            before, after = harms[0][0], harms[place][0]
+            value = after.value_unsettled - before.value_unsettled
+            if value > 0 and labels[point].target:
+                rises.append(Rise(labels[point].target, labels[point].start, after.asset, value))
+    return max(rises, key=lambda rise: rise.value, default=None)
 
 
 def without_outage(rows: Sequence[Row]) -> Harm:
@@ -97,8 +134,8 @@ def without_outage(rows: Sequence[Row]) -> Harm:
     return remedy.average(baselines)
 
 
-def _same_outages(settings: Sequence[_Runs]) -> Iterator[list[Harm]]:
-    """Yield the harm of each outage under each setting, for the starts that all settings have."""
+def _same_outages(settings: Sequence[_Runs]) -> Iterator[tuple[Point, list[Harm]]]:
+    """Yield each outage and its harm under each setting, for the starts that all settings have."""
     for occasion in settings[0]:
         if not all(occasion in runs for runs in settings):
             continue
@@ -107,7 +144,7 @@ def _same_outages(settings: Sequence[_Runs]) -> Iterator[list[Harm]]:
             rows = [side[target] for side in sides if target in side]
             # An estimate is compared with estimates, so that its error isn't taken for an effect.
             is_estimate = any(row.is_screened for row in rows)
-            yield [_harm(side, target, is_estimate=is_estimate) for side in sides]
+            yield rows[0].point, [_harm(side, target, is_estimate=is_estimate) for side in sides]
 
 
 def _harm(runs: dict[Point, Row], target: Point, *, is_estimate: bool) -> Harm:
@@ -124,15 +161,28 @@ def _harm(runs: dict[Point, Row], target: Point, *, is_estimate: bool) -> Harm:
 def verdict_on(setting: Setting, first: Setting, money: Money) -> tuple[str, str]:
     """A sentence with the verdict on a setting, and those with its reasons. ``money`` is that of
     any run, and formats the amounts."""
-    assert setting.judgement is not None
-    verdict, *shifts = remedy.clauses(
-        setting.judgement, money.spoken, f"setting {setting.name} instead of {first.value}"
-    )
+    judgement = setting.judgement
+    assert judgement is not None
+    verdict, *reasons = remedy.clauses(judgement, money.spoken, setting.change)
     if not setting.outages:
         return sentences([verdict]), "The settings have no complete set of outages in common."
-    if setting.judgement.verdict in ("helps", "worse", "trade-off") and setting.outages > 1:
-        shifts[0] = f"on average over the same outages, {shifts[0]}"
-    reasons = [*shifts, *_halts(first, setting), *_other_business(first, setting, money)]
+
+    # "Helped" alone would let a reader believe that the failures are gone.
+    if judgement.verdict == "helps" and any(harm.value_unsettled for harm in setting.mean):
+        fails_less = any(shift.figure == "value_unsettled" for shift in judgement.improved)
+        verdict += ", but some money still fails" if fails_less else ", but as much money fails"
+    if judgement.verdict in ("helps", "worse", "trade-off") and setting.outages > 1:
+        scope = "on average over the same outages"
+        if any(harm.value_unsettled for harm in (*first.without_outage, *setting.without_outage)):
+            scope += ", and counting what fails anyway"
+        reasons[0] = f"{scope}, {reasons[0]}"
+    reasons += _halts(first, setting)
+    # An average can hide that one outage has become worse, and it doesn't say which.
+    if rise := setting.largest_rise:
+        outage = " from ".join(filter(None, (rise.target, rise.start)))
+        amount = money.spoken(rise.value, rise.asset)
+        reasons.append(f"an outage of {outage} now leaves {amount} more unsettled")
+    reasons += _other_business(first, setting, money)
     return sentences([verdict]), sentences(reasons)
 
 

@@ -2,23 +2,20 @@
 
 from __future__ import annotations
 
-from collections import ChainMap, Counter
-from collections.abc import Iterator, Sequence
+from collections import ChainMap
+from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
 from chainsim.planning.money import Money
 from chainsim.results.measured import FORMATS
-from chainsim.results.money.summary.obligations import Kind
-from chainsim.results.money.summary.setback_values import Setback
 from chainsim.results.money.summary.values import HoldUp
 from chainsim.results.money.summary.wording import waits
-from chainsim.results.story.business import NOUNS, counted
-from chainsim.results.story.cost import ledger_reason
+from chainsim.stress_testing.findings import reasons
 from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.remedies import HALT_US
-from chainsim.stress_testing.findings.values import Findings, LargestHoldUp, Outage, Remedy, Section
+from chainsim.stress_testing.findings.values import Findings, Outage, Remedy, Section
 from chainsim.stress_testing.outages.variants import MINUTE_US
 from chainsim.stress_testing.ranking import HELD_UP
 from chainsim.text.prose import first_few, listed, sentences
@@ -103,7 +100,9 @@ class Wording:
         worst = self.section.worst
         if worst and self._findings.ranked_by not in (HELD_UP, "value_failed"):
             heading = f"Worst by {self.figure_name}"
-            yield Statement(heading, self.figure(worst), _named(worst), sentences([_stop(worst)]))
+            yield Statement(
+                heading, self.figure(worst), _named(worst), sentences([reasons.stop(worst)])
+            )
         if self._findings.without_outage:
             yield self._hold_up()
             yield self._failure()
@@ -121,8 +120,8 @@ class Wording:
         if finding is None or (held := finding.outage.hold_up) is None:
             return self._empty(heading, "delays a settlement", self._other_halts(None))
         outage = finding.outage
-        reason = [_cause(finding), self._wait(outage, held)]
-        context = [self._main_business(finding.setbacks)]
+        reason = [reasons.of_hold_up(finding), self._wait(outage, held)]
+        context = [reasons.main_business(finding.setbacks)]
         # A halt is never left to the page alone, however little it holds up.
         has_others = any(name != outage.target for name in self._findings.halted_by)
         (reason if has_others else context).append(self._other_halts(outage))
@@ -143,19 +142,6 @@ class Wording:
         if outage.value_late:
             return f"the money {wait}, and {self.amount(outage.value_late)} settles late"
         return f"the money {wait}, and then all of it settles"
-
-    def _main_business(self, setbacks: Sequence[Setback]) -> str:
-        """Name a business in securities that makes up most of the affected value."""
-        values = Counter[tuple[Kind, str]]()
-        for setback in setbacks:
-            for business in setback.business:
-                values[business.kind, business.series] += business.value
-        if len({setback.asset for setback in setbacks}) != 1 or not values:
-            return ""
-        (kind, series), value = values.most_common(1)[0]
-        if not series or 2 * value <= values.total():
-            return ""
-        return f"most of the affected value is in {NOUNS[kind]}s of {series}"
 
     def _other_halts(self, told: Outage | None) -> str:
         findings = self._findings
@@ -183,14 +169,14 @@ class Wording:
         finding = self.section.failure
         if finding is None:
             return self._empty(heading, "makes a settlement fail")
-        reason = [_stop(finding.outage)] if finding.outage.halt_us >= HALT_US else []
+        reason = [reasons.stop(finding.outage)] if finding.outage.halt_us >= HALT_US else []
         main = [
             part
             for part in finding.setbacks[:MAX_REASONS]
             if 10 * part.value >= finding.setbacks[0].value
         ]
         for setback in main:
-            reason += self._failed(setback)
+            reason += reasons.of_failure(setback, self.money)
         if rest := sum(setback.count for setback in finding.setbacks[len(main) :]):
             reason.append(f"the rest is in {plural(rest, 'further settlement')}")
         outages = plural(self._findings.scope.outages, "outage")
@@ -201,28 +187,6 @@ class Wording:
         return Statement(
             heading, amount, _named(finding.outage), sentences(reason), sentences(context), True
         )
-
-    def _failed(self, setback: Setback) -> list[str]:
-        amount = self.money.spoken(setback.value, setback.asset)
-        business = listed(
-            first_few(
-                counted(part.count, NOUNS[part.kind])
-                + (f" of {part.series}" if part.series else "")
-                for part in setback.business
-            )
-        )
-        payees = list(setback.payees.largest)
-        if others := setback.payees.count - len(payees):
-            payees.append(plural(others, "other"))
-        if setback.result == "unsold":
-            what = f"a face value of {amount} stayed unsold in {business}"
-        elif payees:
-            what = f"{listed(payees)} did not receive {amount} from {business}"
-        else:
-            what = f"{business} for {amount} did not settle"
-        if setback.ground == "winners-missing":
-            return [what, "bids that would have won did not arrive in time"]
-        return [what, ledger_reason(self.money.settlements, setback)]
 
     def _finish(self) -> Statement:
         heading = "Latest finish"
@@ -249,10 +213,8 @@ class Wording:
         """Phrases for a setting's largest hold-up and its largest failure."""
         hold_up = failure = "none" if remedy.setting.without_outage else "unknown"
         if (outage := remedy.hold_up) and (held := outage.hold_up):
-            hold_up = (
-                f"{self.amount(held.value_held_up)} ({outage.target}, {outage.when}; mean "
-                f"wait: {mean_wait(outage)})"
-            )
+            case = f"{outage.target}, {outage.when}; average wait: {mean_wait(outage)}"
+            hold_up = f"{self.amount(held.value_held_up)} ({case})"
         if outage := remedy.failure:
             failure = f"{self.amount(outage.value_failed)} ({outage.target}, {outage.when})"
         return hold_up, failure
@@ -271,7 +233,7 @@ class Wording:
         if has_own_figure:
             headings.append(self._metric.heading or self.figure_name)
         if held:
-            headings += ["held up", "mean wait", "failed"]
+            headings += ["held up", "average wait", "failed"]
         lines = []
         for outage in outages:
             line = [outage.target, outage.when if outage.value else "-"]
@@ -311,29 +273,9 @@ def mean_wait(outage: Outage) -> str:
     held = outage.hold_up
     if held is None or not held.value_held_up:
         return "-"
-    return long_duration(held.mean_wait_us) if held.mean_wait_us else "for good"
+    return long_duration(held.mean_wait_us) if held.mean_wait_us else "never settles"
 
 
 def _named(outage: Outage) -> str:
     words = f"{outage.target}, from {outage.when}" if outage.when else outage.target
     return f"{words}." if outage.is_confirmed else f"{words} (an estimate)."
-
-
-def _stop(outage: Outage) -> str:
-    if not outage.halt_us:
-        return "the ledger keeps running"
-    return f"the ledger stops for {long_duration(outage.halt_us)}"
-
-
-def _cause(finding: LargestHoldUp) -> str:
-    outage, quorum = finding.outage, finding.quorum
-    if outage.halt_us and quorum.total - quorum.lost < quorum.needed:
-        verb = "is" if quorum.lost == 1 else "are"
-        where = f"in {outage.target}" if outage.is_city else "down"
-        need = f"it needs {quorum.needed} of its {quorum.total} servers"
-        return f"{_stop(outage)}: {need}, and {quorum.lost} {verb} {where}"
-    causes = [setback.cause for setback in finding.setbacks if setback.cause]
-    absent = [party for cause in causes if cause.kind == "absent" for party in cause.parties]
-    if outage.halt_us < HALT_US and absent:
-        return f"the ledger works, but {listed(first_few(absent))} can't send instructions"
-    return _stop(outage)

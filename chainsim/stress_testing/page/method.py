@@ -31,7 +31,10 @@ def basis(analysis: Analysis) -> str:
     business = "a payment log" if has_log else "the scenario's business"
     clauses = [f"the test replays {business}, with outages only at the tested starts"]
     if screened := sum(row.is_screened for row in analysis.rows):
-        clauses.append(f"{screened:,} of the outages are estimates from a simpler simulation")
+        others = plural(screened, "outage")
+        if findings.is_complete:
+            others = "the three findings come from full simulations, and most other amounts"
+        clauses.append(f"{others} are estimates from a simpler simulation")
     if not findings.remedies:
         clauses.append("no remedy was tested")
     if findings.without_outage:

@@ -84,7 +84,8 @@ def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
     curve = Markup()
     if story := analysis.row(outage).money.story:
         clock = analysis.clock(outage.point)
-        curve = curve_figure(story.money, section.asset, clock, f"{outage.target} down")
+        when = ", before the change" if analysis.findings.remedies else ""
+        curve = curve_figure(story.money, section.asset, clock, f"{outage.target} down{when}")
     lines = GRID_LINES_BELOW_REMEDIES if analysis.findings.remedies else GRID_LINES
     has_grid = section.worst and analysis.findings.scope.moves_outage
     return Sheet(wording, curve, Grid(analysis, wording, lines) if has_grid else None)
@@ -106,6 +107,8 @@ def _cases(analysis: Analysis) -> Iterator[Case]:
             if row.verdict == "unmet":
                 # The expectations were written for the scenario's own fault. A note counts them.
                 story = replace(story, alarms=())
+            if row.works:  # this page shows no amber mark that the story would have to explain
+                story = replace(story, outcome=replace(story.outcome, tone="good"))
             yield Case(analysis.outage(row, ""), row, story)
 
 

@@ -30,12 +30,13 @@ def test_a_failure_names_the_payee_and_the_bank_that_lacked_the_cash(stress):
     section, sheet = stress(deadline)
     assert (section.failure.outage.value_failed, section.failure.failing_outages) == (3500_00, 1)
     assert re.search("did not receive 3,500.00 EUR.*for birch to have the cash", sheet)
+    assert "knock-on effect of what alder could not send" in sheet
 
 
 def test_what_fails_anyway_is_stated_once_and_is_no_finding(stress):
     section, sheet = stress("workload[1].steps[4].body.amount=9000.00 EUR")
     assert section.failure is None
-    assert "Even without an outage, 9,000.00 EUR fails" in sheet
+    assert "Even without an outage, 9,000.00 EUR of 19,700.00 EUR fails" in sheet
     assert sheet.count("9,000.00") == 1
 
 

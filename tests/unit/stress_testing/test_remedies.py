@@ -17,8 +17,10 @@ from tests.unit.cli.stress_market import MARKET, RATE
 HOUR_US = 3_600_000_000
 
 
-def outage(setting, city, *, late=0, delay_us=0, halt_us=0, start="10h"):
-    harm = TotalHarm(asset="EUR", value_settled_late=late, mean_delay_us=delay_us)
+def outage(setting, city, *, failed=0, late=0, delay_us=0, halt_us=0, start="10h"):
+    harm = TotalHarm(
+        asset="EUR", value_unsettled=failed, value_settled_late=late, mean_delay_us=delay_us
+    )
     money = Money(
         totals=(Line(asset="EUR"),),
         total_harm=(harm,),
@@ -80,3 +82,12 @@ def test_the_logs_of_two_days_are_no_remedies():
     row = outage(4, "north")
     days = [replace(row, point=(f"workload[1].rows={day}.csv",)) for day in ("monday", "tuesday")]
     assert compare_settings(Ranking("mean_delay", days)) == []
+
+
+def test_a_remedy_that_helps_on_average_names_what_still_fails_and_what_got_worse():
+    rows = [outage(4, "north", failed=900), outage(4, "hill")]
+    rows += [outage(5, "north"), outage(5, "hill", failed=200)]
+    first, second = compare_settings(Ranking("mean_delay", rows))
+    verdict, reasons = verdict_on(second, first, rows[0].money)
+    assert verdict == "Changing the validators from 4 to 5 helped, but some money still fails."
+    assert "An outage of Hill from 10h now leaves 2.00 EUR more unsettled." in reasons
