@@ -143,6 +143,11 @@ def _completion(result: RunResult) -> Completion:
     days = Spans.merged((start, table.clock.end_of_day_at(end - 1) + 1) for start, end in stopped)
     verdicts: set[Completion] = {"complete"}
     for row in table.rows:
+        if row.due.at_us is None and row.plan.at_us is not None and row.settled_us:
+            # Without opening hours or business days a payment is never late, but its day ends.
+            midnight_us = table.clock.cut_off(row.plan.at_us)
+            if row.settled_us > midnight_us and midnight_us - 1 in stopped:
+                verdicts.add("missed")
         if row.outcome not in (*BREACHES, "open") or _decided_us(row) not in days:
             continue
         if row.outcome == "open":

@@ -42,7 +42,7 @@ class JournalFile:
 
     def restart(self, header: msgspec.Struct) -> None:
         """Drop all lines, and write the header."""
-        self.path.write_bytes(b"")
+        self._opened().truncate(0)
         self.append(header)
 
     def resume(self) -> None:
@@ -57,7 +57,11 @@ class JournalFile:
             self._file.close()
 
     def _write(self, line: bytes) -> None:
+        file = self._opened()
+        file.write(line + b"\n")
+        file.flush()
+
+    def _opened(self) -> BinaryIO:
         if self._file is None:
             self._file = self.path.open("ab")
-        self._file.write(line + b"\n")
-        self._file.flush()
+        return self._file

@@ -57,6 +57,8 @@ def overruns(table: SettlementTable, valuation: Valuation) -> tuple[Overrun, ...
 def _missed_close_us(row: Movement, table: SettlementTable) -> int | None:
     if row.due.overtime:  # also if an extension of the day keeps the row on time
         return row.due.overtime.close_us
-    if table.clock.hours is None and row.outcome == "late" and row.lateness.us:
-        return row.due.at_us
-    return None
+    if table.clock.hours or row.plan.at_us is None:
+        return None
+    # Midnight counts even if the scenario opens no business days, so that nothing is ever late.
+    midnight_us = table.clock.cut_off(row.plan.at_us)
+    return midnight_us if (row.settled_us or 0) > midnight_us else None

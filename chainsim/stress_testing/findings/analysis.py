@@ -25,7 +25,7 @@ from chainsim.stress_testing.findings.values import (
 from chainsim.stress_testing.outages.key_times import auction_times
 from chainsim.stress_testing.outages.points import is_city, roles_of
 from chainsim.stress_testing.outages.variants import MINUTE_US, market_settings
-from chainsim.stress_testing.ranking import MAX_ASSETS, Ranking
+from chainsim.stress_testing.ranking import HELD_UP, MAX_ASSETS, Ranking
 from chainsim.stress_testing.selection import by_sample, by_setting, quoted, whole_minutes
 from chainsim.text.moments import Clock, clock_of
 from chainsim.text.prose import first_few, listed
@@ -184,7 +184,14 @@ class Analysis:
         validators = seats(scenario)
         lost = [seat for seat in validators if hit & {seat.id, f"city:{seat.city}"}]
         needed = quorum_size(len(validators), declared(scenario).fault_model)
+        largest = row.money.amount(asset, HELD_UP) or 0
+        equals = {}
+        for other in self.rows:
+            if 100 * (other.money.amount(asset, HELD_UP) or 0) >= 99 * largest:
+                equals[self._target(other)] = other
+        del equals[self._target(row)]
         return LargestHoldUp(
+            equals=tuple(equals),
             outage=self.outage(row, asset),
             quorum=Quorum(len(validators), needed, len(lost)),
             setbacks=_setbacks(row, asset),

@@ -52,6 +52,8 @@ class LargestHoldUp(msgspec.Struct, frozen=True, kw_only=True):
     quorum: Quorum
     setbacks: tuple[Setback, ...]
     """All that the outage delayed or made fail; empty unless it is confirmed."""
+    equals: tuple[str, ...]
+    """The other targets whose outage holds up as much, to within 1 %."""
     institution: Outage | None
     """If the target is a city, the largest hold-up by a single institution."""
 

@@ -121,6 +121,8 @@ class Wording:
             return self._empty(heading, "delays a settlement", self._other_halts(None))
         outage = finding.outage
         reason = [reasons.of_hold_up(finding), self._wait(outage, held)]
+        if finding.equals:
+            reason.append(f"an outage of {' or '.join(first_few(finding.equals))} holds up as much")
         context = [reasons.main_business(finding.setbacks)]
         # A halt is never left to the page alone, however little it holds up.
         has_others = any(name != outage.target for name in self._findings.halted_by)

@@ -35,7 +35,7 @@ LONG_MINUTES: Final = 5
 TRANSACTION_US: Final = 600
 """The CPU time of a transaction for each validator, on the machine of the manual's benchmarks."""
 
-_NOT_OF_THE_MARKET: Final = re.compile(r"(faults|expect)\b")
+_NOT_OF_THE_MARKET: Final = re.compile(r"(faults|expect)\b.*", re.DOTALL)
 """Matches the paths that leave the run without faults as it is."""
 WITHOUT_FAULTS: Final = ("faults=[]", "expect={}")
 """The overrides under which ranges are read, since the fault may still lack a target or start."""
@@ -148,7 +148,7 @@ class Variants:
 
 def market_settings(point: Point) -> Point:
     """The overrides of a combination that also change the run without faults."""
-    return tuple(setting for setting in point if not _NOT_OF_THE_MARKET.match(setting))
+    return tuple(setting for setting in point if not _NOT_OF_THE_MARKET.fullmatch(setting))
 
 
 def _loading_key(point: Point) -> tuple[Point, bool]:
@@ -174,7 +174,7 @@ def _has_range(path: str, values: Sequence[str]) -> bool:
 def _points(load: Callable[[Point], Scenario], varied: Varied) -> Iterator[Point]:
     """Yield all combinations. Other settings may change what a range stands for, as the number of
     validators does, so it is spelled out for each of their combinations."""
-    others = [it for it in varied if not _NOT_OF_THE_MARKET.match(it[0])]
+    others = [it for it in varied if not _NOT_OF_THE_MARKET.fullmatch(it[0])]
     require_small_grid(len(values) for _, values in others)
     count = 0
     for chosen in product(*(values for _, values in others)):

@@ -42,6 +42,10 @@ class Grid:
         self.shows_waits: Final = analysis.ranking.figure == HELD_UP
         asset = wording.section.asset
         worst = wording.section.targets[0]
+        self.day = ""
+        """The name of the worst day, if the test has several."""
+        if analysis.findings.scope.days > 1 and worst.start:
+            self.day = f"{worst.start:%A} {worst.start.day} {worst.start:%B}"
         runs = [(row, analysis.outage(row, asset)) for row in analysis.rows]
         runs = [(row, outage) for row, outage in runs if _day(outage) == _day(worst)]
 
@@ -65,11 +69,6 @@ class Grid:
         self.lines: Final = [self._line(outages[name], columns[name]) for name in shown]
         self.rest: Final = self._rest([outages[name] for name in outages if name not in shown])
         self.caption: Final = self._caption(width)
-        self.day: Final = (
-            ""
-            if analysis.findings.scope.days < 2 or not worst.start
-            else f"{worst.start:%A} {worst.start.day} {worst.start:%B}"
-        )
 
     def _badness(self, outage: Outage) -> int:
         return -1 if outage.value is None else abs(outage.value - self._best)
@@ -87,7 +86,7 @@ class Grid:
 
     def _line(self, outages: Sequence[Outage], columns: Sequence[Sequence[Outage]]) -> Line:
         name = outages[0].target + (" (whole city)" if outages[0].is_city else "")
-        worst = max(outages, key=self._badness)
+        worst = max(outages, key=lambda outage: (self._badness(outage), _wait_us(outage)))
         return Line(name, list(map(self._cell, columns)), mean_wait(worst))
 
     def _cell(self, outages: Sequence[Outage]) -> Cell:
@@ -125,6 +124,8 @@ class Grid:
         worst = max(others, key=self._badness)
         figure = self._wording.figure(worst) if worst.value or worst.at_least else "zero"
         noun = "largest hold-up" if self.shows_waits else "worst figure"
+        if self.day or self._wording.section.critical:
+            noun += " on this day"
         words = f"Not shown: {plural(len(targets), 'other target')}, whose {noun} is {figure}"
         if failed := _failed(others):
             return f"{words}, and whose largest failure is {self._wording.amount(failed)}."
@@ -134,6 +135,10 @@ class Grid:
 def _day(outage: Outage) -> object:
     """Equal for the outages that start on one date of one sample."""
     return roles_of(outage.point).day, outage.seed, outage.start and outage.start.date()
+
+
+def _wait_us(outage: Outage) -> int:
+    return outage.hold_up.mean_wait_us if outage.hold_up else 0
 
 
 def _failed(outages: Sequence[Outage]) -> int:

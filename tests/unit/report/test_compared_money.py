@@ -1,6 +1,7 @@
 """The opening of ``compare``: the money in each run, and whether the change helped."""
 
 import pytest
+from msgspec import UNSET
 from msgspec.structs import replace
 
 import chainsim as api
@@ -21,7 +22,9 @@ def run():
 
     def with_values(**values):
         line = Line(asset="EUR", **{column: Sum(1, it) for column, it in values.items()})
-        money = replace(summary.money, totals=(line,), total_harm=(), baseline_harm=())
+        money = replace(
+            summary.money, totals=(line,), total_harm=(), baseline_harm=(), setbacks=UNSET
+        )
         return replace(summary, settlements=money)
 
     return with_values

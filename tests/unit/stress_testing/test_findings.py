@@ -65,3 +65,17 @@ def test_more_starts_than_columns_share_them_and_keep_the_worst(stress):
 def test_seeds_get_no_winner(stress):
     _, sheet = stress(seeds=2)
     assert "the same in all samples: alder's own system (seed 1; seed 2)" in sheet
+
+
+def test_a_target_that_holds_up_as_much_is_named(stress):
+    _, sheet = stress(targets=["cedar", "city:west"])
+    assert re.search("An outage of (West|cedar) holds up as much", sheet)
+
+
+def test_a_market_without_hours_or_business_days_still_finishes_after_midnight(tmp_path):
+    market = MARKET.replace(', hours = "10:00-16:00"', "")
+    market = market.replace('[[workload]]\nkind = "days"\nstart = "0s"', "")
+    options = {"targets": ["city:north"], "for_": "11h", "every": "14h", "out": tmp_path}
+    test = chainsim.stress(market, **options)
+    assert test.findings.sections[0].finish.finish.isoformat() == "2027-03-12T01:01:00"
+    assert test.rows[0].money.story.recovery.completed is False
