@@ -114,20 +114,24 @@ def measure(seed: int) -> dict[str, Any]:
     """The screened and the full value of each row that is harmed in either run."""
     scenario, varied = stress_test(seed)
     screened = chainsim.vary(scenario, varied, screen=True).rows
-    full = {
-        row.point: row.money.impact("PKR").figure(FIGURE)
-        for row in chainsim.vary(scenario, varied).rows
-    }
+    full_rows = chainsim.vary(scenario, varied).rows
+    full = {row.point: row.money.impact("PKR").figure(FIGURE) for row in full_rows}
     pairs = {
         row.title: [(row.estimate or row.money).impact("PKR").figure(FIGURE), full[row.point]]
         for row in screened
     }
+    held = {row.point: row.money.amount("PKR", "value_held_up") for row in full_rows}
+    hold_ups = [
+        [(row.estimate or row.money).amount("PKR", "value_held_up"), held[row.point]]
+        for row in screened
+    ]
     confirmed = [full[row.point] for row in screened if not row.is_screened]
     return {
         "network": list(NETWORKS)[seed % len(NETWORKS)],
         "is_tight": _is_tight(seed),
         "harmed": sum(map(any, pairs.values())),
         "different": {title: pair for title, pair in pairs.items() if pair[0] != pair[1]},
+        "hold_ups": list(filter(any, hold_ups)),
         "confirms_worst": max(full.values()) in confirmed,
     }
 

@@ -229,7 +229,7 @@ def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
     if shift.figure == "mean_delay":
         if names_asset:
             noun += f" in {shift.asset}"
-        before, after = map(long_duration, (shift.before, shift.after))
+        before, after = map(_delay, (shift.before, shift.after))
         if before == after:  # both were rounded to the same minute
             before, after = map(seconds, (shift.before, shift.after))
     else:
@@ -238,6 +238,14 @@ def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
     verb = "fell" if shift.after < shift.before else "rose"
     before = _bounded(before, shift.before_at_least)
     return f"the {noun} {verb} from {before} to {_bounded(after, shift.after_at_least)}"
+
+
+def _delay(us: int) -> str:
+    """Like ``long_duration``, but a fall from 5 min to 181 s would look like a rise."""
+    minutes, rest = divmod((us + 500_000) // 1_000_000, 60)
+    if not 1 <= minutes < 5:
+        return long_duration(us)
+    return f"{minutes} min {rest} s" if rest else f"{minutes} min"
 
 
 def _bounded(text: str, at_least: bool) -> str:
@@ -256,7 +264,7 @@ def losses(harm: Harm, show: ShowAmount) -> str:
             if value:
                 words.append(f"{_bounded(show(value, part.asset), part.at_least)} {state}")
         if part.mean_delay_us and part.mean_delay_us > DELAY_TOLERANCE_US:
-            delay = _bounded(long_duration(part.mean_delay_us), part.delay_at_least)
+            delay = _bounded(_delay(part.mean_delay_us), part.delay_at_least)
             asset = f" in {part.asset}" if len(harm) > 1 else ""
             words.append(f"a mean delay of {delay}{asset}")
     return listed(words)

@@ -159,7 +159,7 @@ class Settings:
     def value(self, path: str, text: str) -> str:
         """A setting's value as people say it. Different values may be rounded alike."""
         field, decimals = _field(path), self.units.decimals
-        if field == "city" or text.startswith("city:"):
+        if field == "city" or path.startswith("cities[") or text.startswith("city:"):
             return city_name(text.removeprefix("city:"))
         if field in ("node", "nodes"):
             return self.node(text)

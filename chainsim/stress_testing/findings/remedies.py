@@ -25,6 +25,12 @@ from chainsim.text.prose import first_few, listed, sentences
 
 HALT_US: Final = 60_000_000
 """The shortest stop of the network that counts as a halt. Replacing a leader takes seconds."""
+GAINS: Final[dict[remedy.Figure, str]] = {
+    "value_unsettled": "less money fails",
+    "value_settled_late": "less money misses its deadline",
+    "mean_delay": "money waits less on average",
+}
+"""The phrase for each improved figure, the most important first."""
 
 
 class Rise(msgspec.Struct, frozen=True):
@@ -167,10 +173,12 @@ def verdict_on(setting: Setting, first: Setting, money: Money) -> tuple[str, str
     if not setting.outages:
         return sentences([verdict]), "The settings have no complete set of outages in common."
 
-    # "Helped" alone would let a reader believe that the failures are gone.
-    if judgement.verdict == "helps" and any(harm.value_unsettled for harm in setting.mean):
-        fails_less = any(shift.figure == "value_unsettled" for shift in judgement.improved)
-        verdict += ", but some money still fails" if fails_less else ", but as much money fails"
+    # "Helped" alone would let a reader believe that all harm is gone.
+    if judgement.verdict == "helps":
+        improved = {shift.figure for shift in judgement.improved}
+        verdict += ": " + next(GAINS[figure] for figure in GAINS if figure in improved)
+        if "value_unsettled" not in improved and any(part.value_unsettled for part in setting.mean):
+            verdict += ", but as much fails"
     if judgement.verdict in ("helps", "worse", "trade-off") and setting.outages > 1:
         scope = "on average over the same outages"
         if any(harm.value_unsettled for harm in (*first.without_outage, *setting.without_outage)):

@@ -160,11 +160,9 @@ class Wording:
             )
         if not findings.is_complete:
             return ""
-        return (
-            "no other tested target stops the ledger"
-            if is_told
-            else "no tested outage stops the ledger for as long as a minute"
-        )
+        if told and is_told:
+            return f"of the tested outages, only those of {told.target} stop the ledger"
+        return "no tested outage stops the ledger for as long as a minute"
 
     def _failure(self) -> Statement:
         heading = "Largest failure"

@@ -129,7 +129,9 @@ class Grid:
         words = f"Not shown: {plural(len(targets), 'other target')}, whose {noun} is {figure}"
         if failed := _failed(others):
             return f"{words}, and whose largest failure is {self._wording.amount(failed)}."
-        return f"{words}." if worst.value_failed is None else f"{words}, with no failure."
+        return (
+            f"{words}." if worst.value_failed is None or self.day else f"{words}, with no failure."
+        )
 
 
 def _day(outage: Outage) -> object:

@@ -63,7 +63,7 @@ def stress_page(
         tested=opening.tested(findings) or method.trial(ranking, analysis.scenarios),
         without_outage=opening.without_outage(findings, money),
         verdicts=list(opening.verdicts(findings, money)),
-        losses=lambda harm: remedy.losses(harm, money.spoken) or ("none" if harm else "unknown"),
+        losses=lambda harm: remedy.losses(harm, money.spoken) or ("no harm" if harm else "unknown"),
         notes=list(notes(ranking)),
         gaps=[*gaps, *method.assumed_cities(analysis)],
         auctions=method.auctions(analysis),

@@ -55,11 +55,13 @@ def text_of(ranking):
 def test_page_has_the_remedy_the_findings_the_details_and_the_method_in_this_order(rows):
     text = text_of(ranked(rows))
     for part in (
-        "Moving <b>v1's server from North to West helped.",
+        "Moving <b>v1's server from North to West helped: less money misses its deadline.",
         "North no longer stops the ledger",
-        "Before: North 13,700.00 EUR (North, 14:00; average wait: 1 h 47 min)",
+        "Before: North 8,600.00 EUR late",
+        "13,700.00 EUR (North, 14:00; average wait: 1 h 47 min)",
         # 3,000 EUR wait for two hours, and 7,200 EUR a few seconds for the new leader.
-        "After: West 10,200.00 EUR (North, 14:00; average wait: 35 min)",
+        "After: West 5,000.00 EUR late",
+        "10,200.00 EUR (North, 14:00; average wait: 35 min)",
         "Failed and late value is highest in an outage of North: 13,700.00 EUR",
         "Each of 1 city and 1 institution was taken down for 3 h",
         "10:00-16:00",

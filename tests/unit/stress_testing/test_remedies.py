@@ -84,10 +84,10 @@ def test_the_logs_of_two_days_are_no_remedies():
     assert compare_settings(Ranking("mean_delay", days)) == []
 
 
-def test_a_remedy_that_helps_on_average_names_what_still_fails_and_what_got_worse():
+def test_a_remedy_that_helps_on_average_names_what_improved_and_what_got_worse():
     rows = [outage(4, "north", failed=900), outage(4, "hill")]
     rows += [outage(5, "north"), outage(5, "hill", failed=200)]
     first, second = compare_settings(Ranking("mean_delay", rows))
     verdict, reasons = verdict_on(second, first, rows[0].money)
-    assert verdict == "Changing the validators from 4 to 5 helped, but some money still fails."
+    assert verdict == "Changing the validators from 4 to 5 helped: less money fails."
     assert "An outage of Hill from 10h now leaves 2.00 EUR more unsettled." in reasons
