@@ -58,6 +58,8 @@ def _attacks(summary: RunSummary, highlights: Highlights, names: Names) -> Itera
         once = " and no duplicate" if is_once else ""
         executed = plural(attack.accepted, "original request" if is_once else "request")
         yield f"the ledger executed {executed} of {who}{once}{refused}"
+    if summary.money.totals and any(attack.accepted for attack in highlights.attacks):
+        yield "the amounts above cover the planned business, and not what an attacker moved"
 
 
 def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
@@ -65,7 +67,7 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
     highlights = summary.highlights or Highlights()
     yield from _membership(summary, highlights.reconfigurations, names)
     if "safety" in outcome.violated:  # little else of the record could be relied on
-        yield _agreement(summary)
+        yield _agreement(summary, names)
         return
     yield _fate_of_censored(summary)
     for event, template in _REPAIRS.items():
@@ -79,7 +81,7 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
     # In real days, the money says what users noticed, and seconds don't matter.
     if not (summary.clock.is_real and summary.money.totals):
         yield from _pace(summary)
-        yield _agreement(summary)
+        yield _agreement(summary, names)
 
 
 def _fate_of_censored(summary: RunSummary) -> str:
@@ -126,7 +128,7 @@ def _pace(summary: RunSummary) -> Iterator[str]:
         yield f"the faults cut throughput to {summary.throughput_ratio}"
 
 
-def _agreement(summary: RunSummary) -> str:
+def _agreement(summary: RunSummary, names: Names) -> str:
     members = [node for node in summary.nodes if not node.removed]
     checks = [check for check in summary.checks if check.name in ("agreement", "equal-state-roots")]
     is_checked = any(check.judged for check in checks) and all(check.ok for check in checks)
@@ -141,5 +143,12 @@ def _agreement(summary: RunSummary) -> str:
     kind = "validators" if len(sound) == len(members) else "reliable validators"
     if len(running) < len(sound):
         return f"the {len(running)} {kind} that were still running ended with the same ledger"
+    # A validator that only lost its disk or its time is no cheat, and may be back in step.
+    cheats = {node for fault in summary.faults if fault.behaviour for node in fault.nodes}
+    others = [node for node in members if node.id in faulty]
+    are_back = all(node.up and node.height == running[0].height for node in others)
+    if others and are_back and not cheats:
+        back = names.of(node.id for node in others)
+        return f"in the end, {back} had as many blocks as the other validators, whose ledgers agree"
     who = "both" if len(running) == 2 else f"all {len(running)}"
     return f"{who} {kind} ended with the same ledger"

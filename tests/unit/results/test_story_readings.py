@@ -33,6 +33,8 @@ def told(summary):
         ("explore-base", "refused it because the payer had too little cash", "did not fit"),
         ("revoked-mid-settlement", "a licence was missing, and was then cancelled", "seized"),
         ("upgrade-and-new-holiday", "moved a coupon and a redemption", "froze"),
+        ("double-spender", "not what an attacker moved", "distinct"),
+        ("key-rotation", "had as many blocks as the other", "reliable"),
         ("hostile-clients", "original requests of repeater and no duplicate", "distinct"),
         ("explore-money", "(a coupon of SUKUK)", "at first refused"),
         ("cascading-primary-crashes", "Of 3 attempts to install a new leader, 1", "replaced"),
