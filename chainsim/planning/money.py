@@ -80,11 +80,11 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     baseline_harm: tuple[TotalHarm, ...] = ()
     """The same for the run without faults; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
-    """What the faults held up, the home currency first; empty if that is unknown."""
+    """The hold-up in each asset, the home currency first; empty if that is unknown."""
     has_queue: bool = False
     """Whether the plan has payments or trades that wait in the queue if cash is short."""
     overruns: tuple[Overrun, ...] = ()
-    """What the faults delayed until after a close."""
+    """The value that the faults delayed until after a close."""
 
     @property
     def settlements(self) -> Settlements:

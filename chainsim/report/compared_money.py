@@ -21,7 +21,7 @@ HARMS: Final[tuple[Column, ...]] = ("failed", "late", "open")
 
 
 class Effect(msgspec.Struct, frozen=True, kw_only=True):
-    """What a change of settings did. Each pair has the run before it, and the run after it."""
+    """The effect of new settings. Each pair has the run before it, and the run after it."""
 
     judgement: Judgement
     harm: tuple[Harm, Harm]

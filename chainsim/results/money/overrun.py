@@ -15,7 +15,7 @@ from chainsim.results.money.valuation import Valuation
 
 
 class Overrun(msgspec.Struct, frozen=True, kw_only=True):
-    """What the faults delayed until after a close, in one unit of valuation."""
+    """The value that the faults delayed until after a close, in one unit of valuation."""
 
     asset: str
     value: int

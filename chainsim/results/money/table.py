@@ -65,7 +65,7 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     baseline_harm: tuple[TotalHarm, ...] = ()
     """The same for the run without faults; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
-    """What the faults held up, the home currency first; empty if that is unknown."""
+    """The hold-up in each asset, the home currency first; empty if that is unknown."""
     curves: tuple[Curve, ...] = ()
     """The value settled during one day, in the assets of ``hold_ups``; only for real days."""
 

@@ -244,7 +244,7 @@ class Analysis:
 
 
 def _setbacks(row: Row, asset: str) -> tuple[Setback, ...]:
-    """What a confirmed outage did in the assets that count towards ``asset``."""
+    """The setbacks of a confirmed outage in the assets that count towards ``asset``."""
     story = row.money.story
     if not story:
         return ()

@@ -63,7 +63,7 @@ class LargestFailure(msgspec.Struct, frozen=True, kw_only=True):
 
     outage: Outage
     setbacks: tuple[Setback, ...]
-    """What failed and why, the largest value first; empty unless the outage is confirmed."""
+    """The failed settlements, the largest value first; empty unless the outage is confirmed."""
     failing_outages: int
     are_all_at_auctions: bool
     """Whether each failing outage overlaps an auction's bidding or settlement."""
@@ -105,7 +105,7 @@ class Remedy(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Scope(msgspec.Struct, frozen=True, kw_only=True):
-    """What was tested under the first setting."""
+    """The targets and starts that were tested under the first setting."""
 
     outages: int
     cities: int

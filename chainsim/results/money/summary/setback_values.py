@@ -60,7 +60,7 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     unknown: int = 0
     """The number of rows whose value is unknown."""
     business: tuple[Business, ...] = ()
-    """What the rows were for, the largest value first."""
+    """The kinds of business of the rows, the largest value first."""
     payers: Parties = Parties()
     payees: Parties = Parties()
     longest_us: int = 0

@@ -136,7 +136,7 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class HoldUp(msgspec.Struct, frozen=True, kw_only=True):
-    """What the faults held up, in the home currency or in another asset that has no rate to it."""
+    """The largest hold-up, in the home currency or in another asset that has no rate to it."""
 
     asset: str
     value_held_up: int = 0
@@ -233,7 +233,7 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     baseline_harm: tuple[TotalHarm, ...] = ()
     """The same for the run without faults; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
-    """What the faults held up, the home currency first; empty if that is unknown."""
+    """The hold-up in each asset, the home currency first; empty if that is unknown."""
     setbacks: tuple[Setback, ...] | msgspec.UnsetType = msgspec.UNSET
     """What failed, was late or was delayed, by origin and reason; unset up to release 0.7.0."""
     curves: tuple[Curve, ...] | msgspec.UnsetType = msgspec.UNSET
@@ -248,7 +248,7 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
         return next((it for it in self.impacts if it.asset == asset), Impact(asset=asset))
 
     def hold_up(self, asset: str = "") -> HoldUp | None:
-        """What the faults held up in one asset, by default the home currency; None if unknown."""
+        """The largest hold-up in one asset, by default the home currency; None if unknown."""
         for hold_up in self.hold_ups:
             if asset in ("", hold_up.asset):
                 return hold_up
