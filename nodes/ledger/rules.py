@@ -76,3 +76,6 @@ class RuleSet:
     cash_accounts = Rule(5)  # Genesis can direct an account's income to another account.
 
     coupon_terms = Rule(6)  # A series may state the terms in ``terms.COUPON_TERMS``.
+
+    intraday_credit = Rule(7)  # Banks can borrow from the central bank against securities.
+    urgent_payments = Rule(7)  # An urgent queued payment goes before its payer's ordinary ones.

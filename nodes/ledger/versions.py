@@ -1,6 +1,6 @@
 """The versions of the ledger's rules. A chain starts with that of its genesis.
 
-All of these versions are released, so a change to how blocks execute needs a new one. The
+A released version never changes, so a change to how blocks execute needs a later one. The
 package's README says what each version changed.
 """
 
@@ -20,5 +20,7 @@ RULES_V5: Final = 5
 """The rules of release 0.6.0."""
 RULES_V6: Final = 6
 """The rules of release 0.7.0."""
-LATEST_RULES: Final = RULES_V6
+RULES_V7: Final = 7
+"""The rules of release 0.8.0."""
+LATEST_RULES: Final = RULES_V7
 """The highest version that this release executes."""
