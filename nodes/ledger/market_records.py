@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from typing import Literal
+from typing import Literal, TypeAlias
 
 import msgspec
 
@@ -86,6 +86,10 @@ class QueueCount(msgspec.Struct, frozen=True, array_like=True):
     waiting: int = 0
 
 
+Turn: TypeAlias = tuple[bool, int]
+"""A queued payment's sort key: (whether it is ordinary, its number of arrival)."""
+
+
 class Payment(msgspec.Struct, frozen=True, kw_only=True):
     """The ledger's record of a cash payment submitted by PAYMENT_QUEUE, which waits for funds until
     it settles, is cancelled or expires."""
@@ -98,6 +102,13 @@ class Payment(msgspec.Struct, frozen=True, kw_only=True):
     stopped_us: int | msgspec.UnsetType = msgspec.UNSET
     """Total paused time when the payment was queued; see ``TxContext.stopped_us``."""
     status: Literal["QUEUED", "SETTLED", "CANCELLED", "EXPIRED"] = "QUEUED"
+    urgent: bool | msgspec.UnsetType = msgspec.UNSET
+    """Unset for an ordinary payment, which so has the same bytes under all rules."""
+
+    @property
+    def turn(self) -> Turn:
+        """The payment's place in its payer's queue: urgent ones first, then the oldest first."""
+        return not self.urgent, self.arrival.number
 
     @property
     def clock_us(self) -> int | None:

@@ -341,13 +341,13 @@ class Books:
         self.payments[id_], payment.place = payment, next(self._places)
         self.payment_ids.add(id_)
         target, money = payment.order.target, payment.order.amount
-        self.lines.join(payment.holding, (target, money.asset), payment.place, id_, money.amount)
+        self.lines.join(payment.holding, (target, money.asset), payment.position, id_, money.amount)
         if payment.deadline_us is not None:
             self.payment_deadlines.add((payment.deadline_us, id_))
 
     def end_payment(self, id_: str) -> None:
         payment = self.payments.pop(id_)
-        self.lines.leave(payment.holding, payment.place)
+        self.lines.leave(payment.holding, payment.position)
         if payment.deadline_us is not None:
             self.payment_deadlines.remove((payment.deadline_us, id_))
         self.waiting[payment.payer] -= 1

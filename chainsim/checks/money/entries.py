@@ -14,7 +14,7 @@ from msgspec import field
 from sortedcontainers import SortedDict, SortedSet
 
 from chainsim.checks.money import terms
-from chainsim.checks.money.wakeups import Holding
+from chainsim.checks.money.wakeups import Holding, Position
 from chainsim.checks.results import Numbers
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Series
@@ -104,6 +104,10 @@ class QueuedPayment(msgspec.Struct):
     """The payment's deadline, on the clock of ``Books.clock_us``."""
     place: int = 0
     """The payment's position in the order of arrival."""
+
+    @property
+    def position(self) -> Position:
+        return 0 if self.order.urgent else 1, self.place
 
     @property
     def holding(self) -> Holding:

@@ -172,7 +172,11 @@ def _trades(books: Books, entries: Entries) -> None:
     for it in sorted(queued, key=lambda it: it.arrival):
         leg = _leg(it.lot)
         order = PaymentQueue(
-            source=leg.source, target=leg.target, amount=leg.amount, deadline_us=it.deadline_us
+            source=leg.source,
+            target=leg.target,
+            amount=leg.amount,
+            deadline_us=it.deadline_us,
+            urgent=it.urgent,
         )
         books.queue_payment(it.id, QueuedPayment(it.payer, order, it.arrival.time_us, it.clock_us))
     for key, count in entries["queue"].items():

@@ -1,9 +1,9 @@
 """Queued payments and matched trades: their transactions, and the ledger's cycle after a block.
 
-A netting settles exactly the largest set of payments that overdraws no payer, overtakes none of a
-payer's earlier payments, and that no freeze, bar, licence or pause forbids. A matched trade settles
-only if it could be accepted and settled at that moment. Nothing that could settle is left waiting,
-unless the ledger has used all its passes (nodes/ledger/README.md, "Queues").
+A netting settles exactly the largest set of payments that overdraws no payer, keeps each payer's
+order (urgent ones first, then by age), and that no freeze, bar, licence or pause forbids. A matched
+trade settles only if it could be accepted and settled at that moment. Nothing that could settle is
+left waiting, unless the ledger has used all its passes (nodes/ledger/README.md, "Queues").
 
 An item that can't settle sleeps until a receipt changes what it waits for (``wake``).
 """
@@ -127,6 +127,8 @@ def _queue(step: Step, body: PaymentQueue) -> Objections:
             yield Objection(ELIGIBILITY, "the travel-rule hash is missing")
     yield from _take_place(step)
     step.results["payment"] = id_
+    if body.urgent:
+        step.results["urgent"] = "true"
     if step.succeeded:
         deadline_us = None if body.deadline_us is None else books.clock_us(body.deadline_us)
         books.queue_payment(id_, QueuedPayment(step.sender, body, books.now_us, deadline_us))
@@ -146,6 +148,8 @@ def _remove(step: Step, id_: str) -> QueuedPayment:
     step.results.update(payment=id_, source=order.source, target=order.target)
     amount = Amount(order.amount.amount, order.amount.asset)
     step.results.update(asset=amount.asset, amount=amount, queued_us=queued_us)
+    if order.urgent:
+        step.results["urgent"] = "true"
     if step.succeeded:
         books.end_payment(id_)
     return payment
@@ -178,11 +182,11 @@ def _match(step: Step, body: DvpMatch) -> Objections:
 
 
 def _settleable(books: Books) -> list[str]:
-    """The ids of the largest set of payments that can settle now, oldest first."""
+    """The ids of the largest set of payments that can settle now, sorted by position."""
     lines, alarms = books.lines, books.payment_alarms
     while alarms.awake:
         if payment := books.payments.get(alarms.awake.pop()):
-            lines.wake(payment.holding, payment.place)
+            lines.wake(payment.holding, payment.position)
     if not lines.changed or books.paused_since_us is not None:
         return []
     found = _largest_set(books, lines.hopeful(books.balances))

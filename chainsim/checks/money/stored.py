@@ -59,7 +59,9 @@ _FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "minter": lambda it: dict(it.limits),
     "offer": attrgetter("status", "demand", "served"),
     "placement": astuple,
-    "payment": lambda it: (it.status, it.clock_us) if it.status == "QUEUED" else "ended",
+    "payment": lambda it: (
+        (it.status, it.clock_us, bool(it.urgent)) if it.status == "QUEUED" else "ended"
+    ),
     "queue": attrgetter("entered", "waiting"),
     "price": attrgetter("price_e4"),
     "reference": attrgetter("code", "height", "index"),
@@ -154,8 +156,10 @@ def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
         yield ("offer", id_), (offer.status, offer.demand, offer.served)
         yield from ((("placement", id_, at), astuple(it)) for at, it in offer.orders.items())
     for id_ in books.payment_ids:
-        payment = books.payments.get(id_)
-        yield ("payment", id_), ("QUEUED", payment.deadline_us) if payment else "ended"
+        if payment := books.payments.get(id_):
+            yield ("payment", id_), ("QUEUED", payment.deadline_us, bool(payment.order.urgent))
+        else:
+            yield ("payment", id_), "ended"
     yield from ((("queue", id_), (it, books.waiting[id_])) for id_, it in books.entered.items())
     yield ("queue",), books.entered and (books.entered.total(), books.waiting.total())
     for id_, it in books.auctions.items():

@@ -15,12 +15,13 @@ from nodes.ledger.transactions import (
     Body,
     FxFixing,
     OfferOpen,
+    PaymentQueue,
     RulesUpgrade,
     SeriesDefine,
     Transaction,
     decode,
 )
-from nodes.ledger.versions import RULES_V1, RULES_V2, RULES_V3, RULES_V4, RULES_V6
+from nodes.ledger.versions import RULES_V1, RULES_V2, RULES_V3, RULES_V4, RULES_V6, RULES_V7
 
 MAX_PRICE_E4: Final = 10**9
 """The highest price in an offer of debt, and under earlier rules in any offer."""
@@ -79,6 +80,8 @@ def _version_of_fields(body: Body) -> int:
     match body:
         case RulesUpgrade():
             return body.version
+        case PaymentQueue(urgent=bool()):
+            return RULES_V7
         case SeriesDefine(
             terms=Terms(equal_coupons=bool())
             | Terms(last_period_yield=str())

@@ -5,17 +5,20 @@ Everything here follows the audit's own books. Waking too much only costs time.
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, insort
 from collections import defaultdict, deque
 from collections.abc import Hashable, Iterable, Mapping
 from heapq import heappop, heappush
 from itertools import chain, islice
+from operator import itemgetter
 from typing import Final, TypeAlias
 
 from chainsim.checks.context import BalanceKey
 
 Holding: TypeAlias = tuple[str, str]
 """(account, asset)."""
+Position: TypeAlias = tuple[int, int]
+"""A payment's position in its queue: (0 if it is urgent or else 1, its place by arrival)."""
 
 
 class Alarms:
@@ -50,8 +53,8 @@ class _Debtor:
 
     def __init__(self, holding: Holding) -> None:
         self.free: Final = (*holding, "free")
-        self.debts: Final[list[tuple[int, str, int, _Debtor]]] = []
-        """(place in the order of arrival, id, amount, payee), oldest first."""
+        self.debts: Final[list[tuple[Position, str, int, _Debtor]]] = []
+        """(position, id, amount, payee), sorted."""
         self.surplus = 0
         """The net amount that the holding would gain if all queued payments settled."""
 
@@ -64,31 +67,31 @@ class Lines:
     """
 
     def __init__(self) -> None:
-        self.changed: Final[dict[Holding, int]] = {}
+        self.changed: Final[dict[Holding, Position]] = {}
         self._debtors: Final[dict[Holding, _Debtor]] = {}
 
-    def join(self, payer: Holding, payee: Holding, place: int, id_: str, amount: int) -> None:
+    def join(self, payer: Holding, payee: Holding, place: Position, id_: str, amount: int) -> None:
         debtor, creditor = (self._debtors.setdefault(it, _Debtor(it)) for it in (payer, payee))
-        debtor.debts.append((place, id_, amount, creditor))
+        insort(debtor.debts, (place, id_, amount, creditor))
         debtor.surplus -= amount
         creditor.surplus += amount
         self.wake(payer, place)
 
-    def leave(self, payer: Holding, place: int) -> None:
+    def leave(self, payer: Holding, place: Position) -> None:
         debtor = self._debtors[payer]
         _, _, amount, creditor = debtor.debts.pop(bisect_left(debtor.debts, (place,)))
         debtor.surplus += amount
         creditor.surplus -= amount
         self.wake(payer, place)
 
-    def wake(self, payer: Holding, place: int = 0) -> None:
+    def wake(self, payer: Holding, place: Position = (0, 0)) -> None:
         if payer in self._debtors:
             self.changed[payer] = min(place, self.changed.get(payer, place))
 
     def hopeful(self, balances: Mapping[BalanceKey, int]) -> list[str]:
-        """The ids of the queued payments that might settle now, oldest first."""
+        """The ids of the queued payments that might settle now, sorted by position."""
         trial = _Trial(balances)
-        for payer, place in sorted(self.changed.items(), key=lambda it: -it[1]):
+        for payer, place in sorted(self.changed.items(), key=itemgetter(1), reverse=True):
             trial.found.update(trial.downstream(self._debtors[payer], place))
         fronts = (debtor.debts[: trial.lengths[debtor]] for debtor in trial.found)
         return [debt[1] for debt in sorted(chain.from_iterable(fronts))]
@@ -105,7 +108,7 @@ class _Trial:
         self.lengths: Final[dict[_Debtor, int]] = {}
         self.found: Final[set[_Debtor]] = set()
 
-    def downstream(self, start: _Debtor, place: int) -> set[_Debtor]:
+    def downstream(self, start: _Debtor, place: Position) -> set[_Debtor]:
         """The balances that ``start`` pays, directly or indirectly, including itself. Empty if
         ``start`` can't fund its queued payments up to position ``place``."""
         lengths, reached = self.lengths, set[_Debtor]()

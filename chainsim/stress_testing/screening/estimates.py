@@ -129,9 +129,9 @@ def _state(market: Market) -> object:
         return None
     ledger, reader = market.ledger, market.ledger.reader()
     queued = [reader.existing((kinds.PAYMENT, id_)) for id_ in reader.group("queued")]
-    queued.sort(key=lambda payment: (payment.payer, payment.arrival))
+    queued.sort(key=lambda payment: (payment.payer, payment.turn))
     return (
         market.settlements.liquidity.positions(),
-        [(payment.lot, payment.clock_us) for payment in queued],
+        [(payment.lot, payment.clock_us, payment.urgent) for payment in queued],
         {key: entry for key, entry in ledger.entries().items() if key[0] not in _HISTORY},
     )

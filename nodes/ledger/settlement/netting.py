@@ -26,7 +26,7 @@ def net_positions(lots: Sequence[Lot]) -> Counter[Holding]:
 
 def resolve(lots: Sequence[Lot], free: Mapping[Holding, int]) -> list[int]:
     """The sorted indexes of the payments that can settle together by netting, without overdraft.
-    ``lots`` are the payments in order of arrival; ``free`` has each payer's balance."""
+    ``lots`` are the payments sorted by their turn; ``free`` has each payer's balance."""
     queues: dict[Holding, list[int]] = {}
     for index, lot in enumerate(lots):
         queues.setdefault((lot.source, lot.asset), []).append(index)

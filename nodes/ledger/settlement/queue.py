@@ -48,6 +48,11 @@ class PaymentQueue(Body, frozen=True, kw_only=True, tag="PAYMENT_QUEUE"):
     deadline_us: TimeUs | None = None
     """Last block time at which the payment can settle; None: it waits until it is cancelled."""
     travel_hash: Digest | None = None
+    urgent: bool | msgspec.UnsetType = msgspec.UNSET
+    """Whether the payment goes before the ordinary ones that wait to be paid from ``source``."""
+
+    def rules_needed(self) -> int:
+        return self.SINCE if self.urgent is msgspec.UNSET else RuleSet.urgent_payments.since
 
 
 def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
@@ -74,6 +79,7 @@ def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
         arrival=arrival,
         deadline_us=body.deadline_us,
         stopped_us=ctx.stopped_us or msgspec.UNSET,
+        urgent=body.urgent or msgspec.UNSET,
     )
     ctx.put((PAYMENT, id_), payment)
     _describe(ctx, payment)
@@ -152,3 +158,5 @@ def _describe(ctx: TxContext, payment: Payment) -> None:
     ctx.note("payment", payment.id)
     for name in ("source", "target", "asset", "amount"):
         ctx.note(name, getattr(payment.lot, name))
+    if payment.urgent:
+        ctx.note("urgent", "true")
