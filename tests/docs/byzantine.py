@@ -8,7 +8,7 @@ from nodes.byzantine import BEHAVIOURS, Behaviour, Twins
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.schema import Scenario
 from tests.docs.pages import library
-from tests.simulation.test_byzantine import DAMAGE, ELSEWHERE, PROVEN
+from tests.simulation.byzantine_cases import DAMAGE, ELSEWHERE, PROVEN
 
 KINDS: dict[str, type[Behaviour | Twins]] = {**BEHAVIOURS, "twins": Twins}
 

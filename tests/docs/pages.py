@@ -190,3 +190,26 @@ def replayed(page: str, folder: Path, skipped: tuple[str, ...] = ()) -> str:
         result += page[done : block.start] + text
         done = block.end
     return result + page[done:]
+
+
+def shell_lines(page: Path) -> list[str]:
+    """Returns the commands of a page's ``sh`` and ``console`` blocks."""
+    lines = []
+    for block in blocks(page.read_text("utf-8")):
+        if block.language == "sh":
+            lines += listed(block.text)
+        elif block.language == "console":
+            lines += [step.command for step in steps(block.text)]
+    return [line for line in lines if line and not line.startswith("#")]
+
+
+def rows(page: str, heading: str) -> list[str]:
+    """First cells of the table under ``heading``, without backticks."""
+    section = (ROOT / page).read_text("utf-8").split(f"{heading}\n", 1)[1].split("\n#", 1)[0]
+    cells = re.findall(r"^\| ([^|]+?) \|", section, re.MULTILINE)
+    return [cell.strip("`") for cell in cells[1:] if not cell.startswith("---")]
+
+
+def patterns(text: str) -> list[str]:
+    """Convert documented output to glob patterns, in which "…" matches any text."""
+    return ["*" + line.replace("[", "[[]").replace("…", "*") for line in text.splitlines()]

@@ -11,7 +11,7 @@ from consensus.encoding import encode
 from nodes import wal
 from tests.docs.generated import example_log
 from tests.docs.pages import ROOT, blocks
-from tests.unit.nodes.test_wal import real_logs
+from tests.unit.nodes.vote_logs import real_logs
 
 PAGE = (ROOT / "docs/internals/disk.md").read_text("utf-8")
 

@@ -29,9 +29,9 @@ from tests.docs.pages import (
     blocks,
     comparable,
     excerpt,
-    listed,
     replayed,
-    steps,
+    rows,
+    shell_lines,
 )
 
 IDS = [str(page.relative_to(ROOT)) for page in PAGES]
@@ -82,17 +82,6 @@ def code(page: Path) -> list[str]:
     """Returns the inline code spans of a page."""
     prose = re.sub(r"^```.*?^```$", "", page.read_text("utf-8"), flags=re.MULTILINE | re.DOTALL)
     return re.findall(r"`([^`\n]+)`", prose)
-
-
-def shell_lines(page: Path) -> list[str]:
-    """Returns the commands of a page's ``sh`` and ``console`` blocks."""
-    lines = []
-    for block in blocks(page.read_text("utf-8")):
-        if block.language == "sh":
-            lines += listed(block.text)
-        elif block.language == "console":
-            lines += [step.command for step in steps(block.text)]
-    return [line for line in lines if line and not line.startswith("#")]
 
 
 @every_page_marked
@@ -206,13 +195,6 @@ def test_complete_scenarios_in_pages_load(tmp_path: Path, monkeypatch: pytest.Mo
     assert whole
     for text in whole:
         loader.load_text(text)
-
-
-def rows(page: str, heading: str) -> list[str]:
-    """First cells of the table under ``heading``, without backticks."""
-    section = (ROOT / page).read_text("utf-8").split(f"{heading}\n", 1)[1].split("\n#", 1)[0]
-    cells = re.findall(r"^\| ([^|]+?) \|", section, re.MULTILINE)
-    return [cell.strip("`") for cell in cells[1:] if not cell.startswith("---")]
 
 
 def test_commands_page_lists_every_exit_code() -> None:

@@ -12,8 +12,7 @@ import pytest
 
 from scenarios.loader import shipped
 from tests.cases import sized
-from tests.docs.pages import ROOT, Session, blocks
-from tests.docs.test_pages import shell_lines
+from tests.docs.pages import ROOT, Session, blocks, shell_lines
 from tests.live.person import Person
 from tests.unit.cli.conftest import SMALL
 from tests.unit.cli.stress_market import MARKET

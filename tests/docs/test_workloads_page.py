@@ -8,7 +8,7 @@ from typing import Any
 from scenarios.files.options import FileTable
 from scenarios.json_schema import json_schema
 from scenarios.workload import WORKLOADS
-from tests.docs.test_pages import rows
+from tests.docs.pages import rows
 
 
 def paths(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> Iterator[str]:

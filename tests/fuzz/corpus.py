@@ -7,7 +7,7 @@ from pathlib import Path
 
 from consensus.encoding import encode
 from tests.fuzz.program import ACTS, STEPS
-from tests.unit.pbft.test_bounds import captured
+from tests.unit.pbft.captured import captured
 
 
 def write(folder: Path) -> None:

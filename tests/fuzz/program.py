@@ -42,7 +42,7 @@ from consensus.types import ScheduledChange
 from nodes.client import Client
 from nodes.host import Disk, Host
 from nodes.validator import Validator
-from tests.unit.nodes.test_validator_under_attack import NAMES, World
+from tests.unit.nodes.validator_bench import NAMES, World
 from tests.unit.pbft.tables import over
 
 STEPS: Final = 64

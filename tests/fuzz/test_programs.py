@@ -10,7 +10,7 @@ from consensus.encoding import encode
 from tests.cases import sized
 from tests.fuzz.corpus import program
 from tests.fuzz.program import ACTS, STEPS, play, read
-from tests.unit.pbft.test_bounds import MESSAGES
+from tests.unit.pbft.captured import MESSAGES
 
 FOUND: dict[str, bytes] = {
     "a stable state whose committee is empty": bytes.fromhex(

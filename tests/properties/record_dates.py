@@ -22,6 +22,7 @@ from tests.unit.ledger.support import money
 
 UNIT = 10_000_000
 HOLDERS = ("exchange-a", "exchange-b", "dealer-1", "dealer-2")
+JUDGES = ("entitlements", "coupons", "delivery-versus-payment", "conservation", "restraints")
 
 
 def _series(month: int, day: int, years: int, **more: Any) -> Series:
@@ -229,3 +230,14 @@ RecordDates.kinds = (
     *("bid",) * 7, *("close",) * 4, *("allot",) * 5, *("settle",) * 3, *("coupon",) * 12,
     *("next day",) * 2, *("rates",) * 3, *("whole",) * 2, *("redeem",) * 3, "pause", "cancel",
 )  # fmt: skip
+
+
+def walk(seed: int, count: int) -> RecordDates:
+    """Run ``count`` random transactions, one per block, and then check the trace."""
+    both, stream = RecordDates(), Stream(seed, "walk")
+    for _ in range(count):
+        both.block([both.act(stream)], 1 + stream.below(2_000))
+    for check in JUDGES:
+        result = both.traced.verdict(check)
+        assert result.ok, result.detail
+    return both

@@ -12,7 +12,7 @@ from consensus.types import Committee, Member
 from nodes.chain_spec import Clients
 from scenarios.faults.byzantine import ByzantineFault
 from tests.cases import sized
-from tests.simulation.test_service import run
+from tests.simulation.service_runs import run
 
 CLIENTS = ("a", "b", "c")
 SILENT = ByzantineFault(node="v0", behaviour="silent")

@@ -16,7 +16,7 @@ from chainsim.cli import entry
 from scenarios.loader import ScenarioErrors, load, shipped, shipped_text
 from scenarios.rng import Stream
 from scenarios.syntax.toml_writer import to_toml
-from tests.properties.test_scenario_files import places
+from tests.properties.documents import places
 
 OTHER_TYPES: tuple[Any, ...] = ("x", 7, Decimal("0.5"), True, ["x"], {"x": 1})
 Change = tuple[tuple[str | int, ...], Any]

@@ -13,8 +13,8 @@ from scenarios.files.options import answered, merged
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.syntax.toml_writer import inline
 from tests.cases import sized
+from tests.unit.scenarios.imported_tables import CITIES, LOG, WORD, meaning
 from tests.unit.scenarios.registers import AUCTION, BOND, MARKET, proposal
-from tests.unit.scenarios.test_unused_columns import CITIES, LOG, WORD, meaning
 
 SCRIPT = '[[workload]]\nkind = "script"\n'
 REGISTER = """owner,custodian,currency,partition,amount

@@ -9,22 +9,8 @@ import pytest
 from chainsim.simulation.swaps import swapped
 from nodes.ledger.servicing import days
 from nodes.ledger.settlement import entitlement, restraint
-from scenarios.rng import Stream
-from tests.properties.record_dates import RecordDates
+from tests.properties.record_dates import walk
 from tests.simulation.broken_guards import Patch, claims_forgotten, late_issues_lose
-
-JUDGES = ("entitlements", "coupons", "delivery-versus-payment", "conservation", "restraints")
-
-
-def walk(seed: int, count: int) -> RecordDates:
-    """Run ``count`` random transactions, one per block, and then check the trace."""
-    both, stream = RecordDates(), Stream(seed, "walk")
-    for _ in range(count):
-        both.block([both.act(stream)], 1 + stream.below(2_000))
-    for check in JUDGES:
-        result = both.traced.verdict(check)
-        assert result.ok, result.detail
-    return both
 
 
 @pytest.mark.slow

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from contextlib import chdir, redirect_stderr, redirect_stdout
 from datetime import date, datetime
 from decimal import Decimal
@@ -25,6 +24,7 @@ from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import to_document, to_toml
 from scenarios.workload import WORKLOADS
 from tests.cases import sized
+from tests.properties.documents import places
 
 
 @cache
@@ -190,17 +190,6 @@ DAMAGE: tuple[Any, ...] = (
     Decimal("-0.5"), True, [], {}, ["PD 1"], [{}], [[]], date(1, 1, 1), date(9999, 12, 31),
     datetime(2021, 3, 3, 1, 1),  # noqa: DTZ001 - a file may say so
 )  # fmt: skip
-
-
-def places(value: Any, path: tuple[str | int, ...] = ()) -> Iterator[tuple[str | int, ...]]:
-    """Yield the path of every value in a document."""
-    if path:
-        yield path
-    if not isinstance(value, dict | list):
-        return
-    inside = value.items() if isinstance(value, dict) else enumerate(value)
-    for key, item in inside:
-        yield from places(item, (*path, key))
 
 
 @pytest.mark.slow

@@ -10,7 +10,7 @@ from hypothesis.stateful import RuleBasedStateMachine, rule
 from nodes.ledger.execution import Ledger
 from scenarios.rng import Stream
 from tests.cases import sized
-from tests.properties.two_ledgers import START, TwoLedgers
+from tests.properties.two_ledgers import START, TwoLedgers, walk
 
 
 class Machine(RuleBasedStateMachine):
@@ -29,14 +29,6 @@ class Machine(RuleBasedStateMachine):
 
 TestMachine = Machine.TestCase
 TestMachine.settings = settings(max_examples=sized(10, 25), stateful_step_count=30, deadline=None)
-
-
-def walk(seed: int, count: int) -> TwoLedgers:
-    """Run ``count`` random transactions on both ledgers, one per block."""
-    both, stream = TwoLedgers(), Stream(seed, "walk")
-    for _ in range(count):
-        both.block([both.act(stream)], 1 + stream.below(2_000))
-    return both
 
 
 @pytest.mark.slow

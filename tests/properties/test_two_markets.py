@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, rule
 
 from scenarios.rng import Stream
-from tests.properties.two_markets import TwoMarkets
+from tests.properties.two_markets import TwoMarkets, walk
 from tests.simulation import broken_guards
 from tests.simulation.broken_guards import Patch
 
@@ -29,14 +29,6 @@ class Machine(RuleBasedStateMachine):
 
 TestMachine = Machine.TestCase
 TestMachine.settings = settings(max_examples=10, stateful_step_count=30, deadline=None)
-
-
-def walk(seed: int, count: int) -> TwoMarkets:
-    """Run ``count`` random transactions on both ledgers, one per block."""
-    both, stream = TwoMarkets(), Stream(seed, "walk")
-    for _ in range(count):
-        both.block([both.act(stream)], 1 + stream.below(2_000))
-    return both
 
 
 @pytest.mark.slow

@@ -441,3 +441,11 @@ KINDS: tuple[str, ...] = (
     "bar", "recover",
 )  # fmt: skip
 TwoLedgers.kinds, TwoLedgers.makers = KINDS, MAKERS
+
+
+def walk(seed: int, count: int) -> TwoLedgers:
+    """Run ``count`` random transactions on both ledgers, one per block."""
+    both, stream = TwoLedgers(), Stream(seed, "walk")
+    for _ in range(count):
+        both.block([both.act(stream)], 1 + stream.below(2_000))
+    return both

@@ -257,3 +257,11 @@ TwoMarkets.kinds = (
     *("validators",) * 2, *("next day",) * 3, *("rates",) * 4, "transfer", "propose", "go on",
     "go on", "freeze", "force", "cash", "redeem", "revoke", "revoke", "stranger",
 )  # fmt: skip
+
+
+def walk(seed: int, count: int) -> TwoMarkets:
+    """Run ``count`` random transactions on both ledgers, one per block."""
+    both, stream = TwoMarkets(), Stream(seed, "walk")
+    for _ in range(count):
+        both.block([both.act(stream)], 1 + stream.below(2_000))
+    return both

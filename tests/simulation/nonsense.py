@@ -19,7 +19,7 @@ from typing import Any
 
 import msgspec
 
-from tests.unit.test_prose import PACKAGES, PARSERS, SOURCE
+from tests.unit.prose_rules import PACKAGES, PARSERS, SOURCE
 
 SCRAMBLED = [SOURCE / package for package in (*PACKAGES, "text")]
 NUMBERS = count()

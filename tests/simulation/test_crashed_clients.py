@@ -5,7 +5,7 @@ import pytest
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from tests.simulation.market_day import pay, scenario, script
-from tests.simulation.test_service import SECOND
+from tests.simulation.service_runs import SECOND
 
 OTHERS = ("treasury", "cb", "vault", "b", "c")
 NO_REQUESTS = '{ kind = "mangle", type = "request", drop = true, at = "5s", until = "60s" }'

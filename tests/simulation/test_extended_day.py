@@ -12,7 +12,7 @@ from chainsim.results.money.summary.values import Settlements
 from chainsim.results.outcome import outcome_of
 from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors
-from tests.simulation.test_opening_hours import market
+from tests.simulation.opening_hours_market import market
 
 MINUTE = 60_000_000
 HOUR = 60 * MINUTE

@@ -7,14 +7,12 @@ from itertools import combinations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckResult
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.shrink.passes import fewer_validators
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.results.coalitions import to_halt
-from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
 from chainsim.trace.quorums import taking_part
@@ -22,30 +20,10 @@ from consensus.types import max_faulty, quorum_size, weak_quorum_size
 from scenarios.loader import ScenarioErrors, load, load_text
 from scenarios.schema import Scenario, seats
 from tests.cases import sized
+from tests.simulation.elections import SCENARIO, check, named, scenario
 from tests.simulation.raft import Raft
 
 OPAQUE_PBFT = "tests.simulation.opaque_bft:OpaquePbft"
-SCENARIO = """
-schema = 1
-name = "elections"
-duration = "8s"
-validators = {n}
-[consensus]
-protocol = "{protocol}"
-request_timeout = "300ms"
-view_change_timeout = "300ms"
-signatures = "fast"
-status_interval = "5s"
-[network]
-latency = {{ kind = "constant", value = "{latency}" }}
-[genesis]
-include = "cash"
-[[workload]]
-kind = "transfers"
-rate = "2/s"
-start = "1s"
-stop = "5s"
-"""
 
 
 class GivesUpAfterOneTerm(Raft):
@@ -63,16 +41,6 @@ class OnlyRetransmits(Raft):
         self.wait()
 
 
-def named(protocol: str) -> str:
-    return protocol if ":" in protocol else f"tests.simulation.raft:{protocol}"
-
-
-def scenario(*faults: str, protocol: str = "Raft", n: int = 3, latency: str = "5ms") -> Scenario:
-    text = SCENARIO.format(n=n, protocol=named(protocol), latency=latency)
-    tables = ("\n[[faults]]\n" + fault.replace("; ", "\n") for fault in faults)
-    return load_text(text + "".join(tables))
-
-
 def base(protocol: str) -> Scenario:
     return load("explore-base", (f"consensus.protocol={named(protocol)}",))
 
@@ -80,10 +48,6 @@ def base(protocol: str) -> Scenario:
 def draws(protocol: str, strategy: str, count: int) -> list[Scenario]:
     loaded = base(protocol)
     return [drawn(loaded, strategy, model_of(loaded), seed) for seed in range(count)]
-
-
-def check(result: RunResult, name: str) -> CheckResult:
-    return next(it for it in result.checks if it.name == name)
 
 
 def crash(nodes: str) -> str:

@@ -5,7 +5,7 @@ import pytest
 import chainsim
 from chainsim.results.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
-from tests.simulation.test_settlements import AUCTION, MARKET, OFFER, QUORUM, TRADE, pay, step
+from tests.simulation.euro_market import AUCTION, MARKET, OFFER, QUORUM, TRADE, pay, step
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ from chainsim.results.money.summary import wording
 from chainsim.results.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
 from tests.cases import sized
-from tests.simulation import test_settlements
+from tests.simulation import euro_market
 from tests.unit.cli.stress_market import MARKET, RATE
 
 NODES = ["alder", "v1", "v2", "v3", "cb", "alder.desk", "birch", "cedar"]
@@ -143,7 +143,7 @@ def test_a_failure_that_the_fault_only_enlarges_counts_with_the_difference():
         "workload[1].bids[1].amount=2500.00 EUR",
         'faults=[{kind="crash",node="alder",at="9h",for="3h"}]',
     ]
-    summary = chainsim.run(test_settlements.MARKET + test_settlements.AUCTION, settings).summary
+    summary = chainsim.run(euro_market.MARKET + euro_market.AUCTION, settings).summary
     [line], [impact] = summary.money.totals, summary.money.impacts
     assert (line.failed.value, line.failed_anyway.value) == (4000_00, 2000_00)
     assert impact.value_failed_or_late == 2000_00

@@ -5,7 +5,7 @@ import pytest
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from tests.simulation.market_day import pay, scenario, script
-from tests.simulation.test_service import SECOND, impaired, run
+from tests.simulation.service_runs import SECOND, impaired, run
 
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 DROP = 'kind = "mangle", from = "a", drop = true'

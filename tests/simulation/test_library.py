@@ -12,12 +12,10 @@ from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios import loader
 from tests.cases import sized, slow_if
+from tests.simulation.library import NAMES
 from tools.acceptance.scenarios import FAST
 
 SEED = 4
-LONG = ("crash-while-paying-10000", "lossy-100-validators", "national-day")
-"""The longest scenarios, which ``make scenarios`` runs."""
-NAMES = [name for name in loader.shipped() if name not in LONG]
 RUN_ELSEWHERE = {
     "add-and-remove-validator": "test_membership.py",
     "chaotic-start": "test_classics.py",

@@ -8,7 +8,7 @@ from chainsim.runs.build import build
 from scenarios import loader
 from tests.cases import sized, slow_if
 from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
-from tests.simulation.test_library import NAMES
+from tests.simulation.library import NAMES
 from tools.acceptance.scenarios import FAST
 
 QUICK = ("primary-crash", "equivocating-primary", "add-and-remove-validator")

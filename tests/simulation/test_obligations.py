@@ -15,31 +15,18 @@ from chainsim.export.tables import write_tables
 from chainsim.report.narrative import narrative
 from chainsim.results import run_folder
 from chainsim.results.money.summary.wording import failed
-from chainsim.results.run_result import RunResult, receipts_of
+from chainsim.results.run_result import receipts_of
 from chainsim.results.summary import from_json, to_json
 from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded
 from nodes.ledger.execution import Ledger
-from scenarios.loader import load, load_text
-from scenarios.schema import Scenario
+from scenarios.loader import load
 from tests.cases import slow_if
+from tests.simulation.obligations_market import OVERDRAWN, scenario, totals
 from tests.unit.dashboard.support import live, screen, until
-from tests.unit.report.test_narrative import banner
+from tests.unit.report.summaries import banner
 
-MARKET = """
-name = "market"
-duration = "30s"
-validators = 4
-calendar = { start = 2021-03-03, day = "5s" }
-consensus.signatures = "fast"
-genesis.include = "market"
-
-[[workload]]
-kind = "days"
-start = "200ms"
-count = 5
-"""
 SERVICED = """
 [[workload]]
 kind = "script"
@@ -50,27 +37,9 @@ steps = [
   { at = "17700ms", from = "sbp", tx = "COUPON_PAY", body = { series = "PIB-5Y-05MAR2024", number = 4 } },
 ]
 """  # noqa: E501
-OVERDRAWN = """
-[[workload]]
-kind = "script"
-
-[[workload.steps]]
-at = "1s"
-from = "bank-a"
-tx = "TRANSFER"
-body = { source = "bank-a/cash", target = "bank-b/cash", amount = "900000000000.00 PKR" }
-"""
 MILLION = 100_000_000
 DUE = date(2021, 3, 5)
 DEFAULTED = [("coupon", "unpaid", 7, 166 * MILLION), ("redemption", "unpaid", 4, 1000 * MILLION)]
-
-
-def scenario(*settings: str, more: str = "") -> Scenario:
-    return load_text(MARKET + more, "market", settings)
-
-
-def totals(result: RunResult) -> list[tuple[str, str, int, int | None]]:
-    return [(it.kind, it.outcome, it.count, it.amount) for it in result.obligations.totals]
 
 
 def test_unpaid_coupon_appears_in_every_output_even_if_it_was_never_declared(

@@ -11,12 +11,10 @@ from fractions import Fraction
 from math import floor
 from pathlib import Path
 
+from tests.simulation.rounding import half_up
+
 STORY = Path(__file__).parents[2] / "scenarios" / "library" / "overseas-investors.toml"
 TAX_RATES = {"investor-ae/main": Fraction(10, 100), "investor-gb/main": Fraction(15, 100)}
-
-
-def half_up(amount: Fraction) -> Fraction:
-    return Fraction(floor(amount * 100 + Fraction(1, 2)), 100)
 
 
 def test_expected_balances_follow_from_the_prices_and_tax_rates() -> None:

@@ -11,7 +11,7 @@ from chainsim.terminal.auction import auction_sections
 from chainsim.terminal.timeline import loads
 from chainsim.terminal.timeline_chart import timeline
 from scenarios.loader import load_text
-from tests.unit.scenarios.test_programmes import TEXT
+from tests.unit.scenarios.bill_programme import TEXT
 
 
 @pytest.fixture(scope="module")

@@ -12,7 +12,7 @@ from chainsim.results.summary import from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load
-from tests.simulation.test_obligations import OVERDRAWN, scenario, totals
+from tests.simulation.obligations_market import OVERDRAWN, scenario, totals
 
 QUEUED = OVERDRAWN.replace("TRANSFER", "PAYMENT_QUEUE")
 

@@ -13,7 +13,7 @@ from chainsim.results.verdict import full_verdict, verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load, load_text
-from tests.simulation.test_service import SECOND, impaired, run
+from tests.simulation.service_runs import SECOND, impaired, run
 
 MINUTE = 60 * SECOND
 local = datetime.datetime.fromisoformat

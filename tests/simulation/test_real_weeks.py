@@ -18,7 +18,7 @@ from scenarios.plan.submissions import submissions
 from scenarios.real_weeks import RealWeeks
 from scenarios.timetable import timetable_of
 from scenarios.validation.genesis import cheap_keys
-from tests.simulation.test_settlements import AUCTION, MARKET
+from tests.simulation.euro_market import AUCTION, MARKET
 
 HOUR_US = 3_600_000_000
 FRIDAY = date(2027, 3, 12)

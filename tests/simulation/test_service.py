@@ -8,31 +8,10 @@ import pytest
 from chainsim.results.service.periods import Period, Service, overlay
 from chainsim.results.service.reasons import Reason
 from chainsim.results.verdict import verdict
-from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
 from chainsim.text.quantities import seconds
-from scenarios.loader import load_text
+from tests.simulation.service_runs import SECOND, impaired, run
 
-SECOND = 1_000_000
 HOUR = 3600 * SECOND
-
-
-def run(faults="", *settings, rate="5/s", stop="20s", duration="1m", n=4):
-    text = f"""
-    schema = 1
-    name = "case"
-    duration = "{duration}"
-    validators = {n}
-    consensus.signatures = "fast"
-    workload = [{{ kind = "transfers", rate = "{rate}", stop = "{stop}" }}]
-    faults = [{faults}]
-    """ + "\n".join(settings)
-    scenario = load_text(text, "case")
-    return summarise(scenario, build(scenario, memoise=True).run(), 0)
-
-
-def impaired(summary):
-    return [period for period in summary.service.periods if period.state != "serving"]
 
 
 @pytest.mark.slow

@@ -7,7 +7,7 @@ from fractions import Fraction
 import pytest
 
 import chainsim
-from tests.simulation.test_overseas_investors import half_up
+from tests.simulation.rounding import half_up
 
 M = 1_000_000
 END = date(2024, 4, 30)

@@ -14,7 +14,7 @@ from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
 from tests.simulation.nonsense import facts_of
-from tests.unit.test_source_rules import ROOT
+from tests.sources import ROOT
 
 NO_QUORUM = """
 schema = 3

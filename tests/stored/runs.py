@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -47,3 +49,21 @@ def copied(name: str, tmp_path: Path) -> str:
 
 def summary_of(name: str) -> Any:
     return json.loads((RUNS[name] / "summary.json").read_text("utf-8"))
+
+
+def flat(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
+    """Yields the dotted path and value of each scalar."""
+    if not isinstance(value, dict | list | tuple):
+        yield path, value
+        return
+    for key, inner in value.items() if isinstance(value, dict) else enumerate(value):
+        yield from flat(inner, f"{path}.{key}" if path else key)
+
+
+def assert_recorded_figures(page: str, summary: Any) -> None:
+    recorded = dict(flat(summary))
+    found = re.findall(r'value="([^"]*)" data-(?:path|settled)="([^"]*)"', page)
+    shown = [(path, value.replace(",", "")) for value, path in found]
+    assert dict(shown).keys() >= {"digest", "height", "messages.sent", "finality_us.p50"}
+    numbers = [it for it in shown if type(recorded.get(it[0])) is int or it[0] == "digest"]
+    assert numbers == [(path, str(recorded[path])) for path, _ in numbers]

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import json
-import re
 import sqlite3
 from collections import Counter
-from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -16,7 +14,7 @@ import pytest
 
 import chainsim as api
 from chainsim.text.quantities import seconds
-from tests.stored.runs import GRIDLOCK, RUNS, copied, summary_of
+from tests.stored.runs import GRIDLOCK, RUNS, assert_recorded_figures, copied, flat, summary_of
 
 RECOUNTED, DIVERGING = "recounted", "diverging"
 CASES = [*RUNS, RECOUNTED, DIVERGING]
@@ -57,15 +55,6 @@ def prepared(case: str, tmp_path: Path) -> tuple[Path, Any]:
     return folder, summary
 
 
-def flat(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Yields the dotted path and value of each scalar."""
-    if not isinstance(value, dict | list | tuple):
-        yield path, value
-        return
-    for key, inner in value.items() if isinstance(value, dict) else enumerate(value):
-        yield from flat(inner, f"{path}.{key}" if path else key)
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("case", [RECOUNTED, DIVERGING])
 def test_each_figure_in_a_report_is_the_recorded_one(chainsim, tmp_path: Path, case: str) -> None:
@@ -77,15 +66,6 @@ def test_each_figure_in_a_report_is_the_recorded_one(chainsim, tmp_path: Path, c
     page = (folder / "report.html").read_text("utf-8")
     assert "drawn from the recording" in page or case != DIVERGING
     assert_recorded_figures(page, summary)
-
-
-def assert_recorded_figures(page: str, summary: Any) -> None:
-    recorded = dict(flat(summary))
-    found = re.findall(r'value="([^"]*)" data-(?:path|settled)="([^"]*)"', page)
-    shown = [(path, value.replace(",", "")) for value, path in found]
-    assert dict(shown).keys() >= {"digest", "height", "messages.sent", "finality_us.p50"}
-    numbers = [it for it in shown if type(recorded.get(it[0])) is int or it[0] == "digest"]
-    assert numbers == [(path, str(recorded[path])) for path, _ in numbers]
 
 
 @pytest.mark.parametrize("case", CASES)

@@ -50,10 +50,10 @@ from tests.stored.runs import (
     RUNS,
     TENDERMINT,
     TRADES,
+    assert_recorded_figures,
     copied,
     summary_of,
 )
-from tests.stored.test_stored_figures import assert_recorded_figures
 from tests.unit.cli.conftest import Chainsim
 
 DIVERGING = (FORK, COUPON)

@@ -13,8 +13,7 @@ from chainsim.runs import build
 from consensus.external import Packet
 from consensus.protocol import PROTOCOLS, declaration_of
 from scenarios.loader import load_text
-from tests.unit.test_import_cycles import imported
-from tests.unit.test_source_rules import ROOT
+from tests.sources import ROOT, imported
 
 PAGE = (ROOT / "docs/internals/architecture.md").read_text("utf-8")
 SETUP = configparser.ConfigParser()

@@ -3,8 +3,6 @@
 import errno
 import os
 import re
-import resource
-from contextlib import contextmanager
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -12,21 +10,7 @@ import pytest
 
 import chainsim
 from chainsim.output_files import replacing, write_file, write_new, write_private
-
-
-@contextmanager
-def size_limit(size):
-    """Makes writes beyond ``size`` bytes of a file fail, as on a full disk."""
-    before = resource.getrlimit(resource.RLIMIT_FSIZE)
-    resource.setrlimit(resource.RLIMIT_FSIZE, (size, before[1]))
-    try:
-        yield
-    finally:
-        resource.setrlimit(resource.RLIMIT_FSIZE, before)
-
-
-def contents(folder):
-    return {path.name: path.read_text() for path in folder.iterdir()}
+from tests.unit.folders import contents, size_limit
 
 
 @pytest.fixture

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).parents[2]
+from tests.sources import ROOT
+
 PAGE = ROOT / "consensus" / "pbft" / "README.md"
 RULES = range(1, 35)
 

@@ -5,11 +5,8 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Iterator
-from pathlib import Path
 
-ROOT = Path(__file__).parents[2]
-PACKAGES = ("consensus", "nodes", "scenarios", "chainsim")
-SOURCES = sorted(path for package in PACKAGES for path in (ROOT / package).rglob("*.py"))
+from tests.sources import PACKAGES, ROOT, SOURCES
 
 
 def parameters(function: ast.FunctionDef) -> set[str]:
@@ -78,3 +75,20 @@ def test_no_test_folder_is_named_like_a_package() -> None:
     assert not [name for name in PACKAGES if (tests / name).exists()]
     folders = {path.parent for path in tests.rglob("*.py")}
     assert not [folder for folder in sorted(folders) if not (folder / "__init__.py").exists()]
+
+
+def imports_a_test_module(source: str) -> bool:
+    # Only import statements are parsed, because parsing all tests would take seconds.
+    statements = re.findall(r"(?m)^ *((?:from \S+ )?import (?:\([^)]*\)|.*))", source)
+    nodes = (node for text in statements if "test_" in text for node in ast.parse(text).body)
+    return any(re.search(r"\btest_", ast.unparse(node)) for node in nodes)
+
+
+def test_no_test_or_tool_imports_a_test_module() -> None:
+    assert imports_a_test_module("def f():\n    from tests.test_a import b")
+    assert imports_a_test_module("from tests import (\n    a,\n    test_b,\n)")
+    assert imports_a_test_module("import tests.test_a")
+    assert not imports_a_test_module("import pytest_trio  # for test_a")
+    paths = [path for folder in ("tests", "tools") for path in (ROOT / folder).rglob("*.py")]
+    found = [path for path in paths if imports_a_test_module(path.read_text("utf-8"))]
+    assert found == [], "move the shared code to a support module"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.test_source_rules import ROOT
+from tests.sources import ROOT
 
 SKIPPING = """
 import pytest

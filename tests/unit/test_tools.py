@@ -15,8 +15,8 @@ import pytest
 from chainsim._packages import PACKAGES
 from chainsim.cli import installation
 from chainsim.exit_codes import Refused
+from tests.sources import ROOT
 
-ROOT = Path(__file__).parents[2]
 PROGRAMS = ("acceptance.generated", "acceptance.published", "acceptance.scenarios", "mutation")
 """The manual of a release runs each of these as ``python -m tests.NAME``."""
 MODULES = (*PROGRAMS, "acceptance.tcp", "campaigns", "goals", "growth.rows")

@@ -104,7 +104,7 @@ def _sizes(scale: Scale) -> tuple[int, ...]:
 
 
 def _walk(seed: int) -> dict[str, Any]:
-    from tests.properties.test_two_ledgers import walk
+    from tests.properties.two_ledgers import walk
 
     try:
         return {"acts": walk(seed, ACTS).acts, "differs": ""}
@@ -113,7 +113,7 @@ def _walk(seed: int) -> dict[str, Any]:
 
 
 def _market(seed: int) -> dict[str, Any]:
-    from tests.properties.test_two_markets import walk
+    from tests.properties.two_markets import walk
 
     try:
         return {"acts": walk(seed, ACTS).acts, "differs": ""}
@@ -122,7 +122,7 @@ def _market(seed: int) -> dict[str, Any]:
 
 
 def _dates(seed: int) -> dict[str, Any]:
-    from tests.properties.test_record_dates import walk
+    from tests.properties.record_dates import walk
 
     try:
         return {"acts": walk(seed, ACTS).acts, "differs": ""}

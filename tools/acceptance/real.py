@@ -20,7 +20,7 @@ from typing import Any, Final
 
 from scenarios.rng import Stream
 from tests.live.leftovers import left
-from tests.live.test_deployment import free_ports
+from tests.live.ports import free_ports
 from tools.acceptance.command import ROOT, Scale, Verdict, chainsim, chainsim_json
 from tools.journal import Journal, Step
 

@@ -17,7 +17,7 @@ from typing import Any
 import psutil
 
 from tests.live.pilot.commands import SCENARIO, Command, Done, eventually, file_size_limit
-from tests.live.test_deployment import free_ports
+from tests.live.ports import free_ports
 
 FOUNDERS = ("mof", "exchange-a", "sbp", "pvara")
 

@@ -9,8 +9,8 @@ import pandas as pd
 import pytest
 
 import chainsim
+from tests.unit.scenarios.imported_tables import CLEAN, loaded, meaning
 from tests.unit.scenarios.registers import holdings
-from tests.unit.scenarios.test_unused_columns import CLEAN, loaded, meaning
 
 REGISTER = pd.DataFrame(
     {"Konto": ["bank-a/x", "bank-b/y"], "Amount": [0.1 + 0.2, 2], "Status": ["open", "shut"]}

@@ -20,7 +20,7 @@ import pytest
 import chainsim
 from chainsim.external import commands
 from tests.unit.cli.conftest import SMALL, environment
-from tests.unit.external.test_runs import SCENARIO, command
+from tests.unit.external.support import SCENARIO, command
 
 
 @pytest.mark.slow

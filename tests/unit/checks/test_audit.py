@@ -33,6 +33,7 @@ from tests.properties import record_dates, two_ledgers, two_markets
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.checks.story import judge
 from tests.unit.ledger import samples as s
+from tests.unit.ledger.geneses import BILLS
 from tests.unit.ledger.support import (
     AUCTION_DAY,
     BILL,
@@ -45,7 +46,6 @@ from tests.unit.ledger.support import (
     money,
     with_policies,
 )
-from tests.unit.ledger.test_redemption import BILLS
 
 Script = Callable[[], TracedDesk]
 Action = Callable[[Desk], object]

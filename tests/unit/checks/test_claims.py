@@ -6,21 +6,13 @@ from typing import Any
 
 import pytest
 
-from chainsim.checks import CheckResult, CheckSuite
+from chainsim.checks import CheckSuite
 from chainsim.checks.safety import claims
-from chainsim.trace.records import Claimed, Record, VotesLost
+from chainsim.trace.records import VotesLost
 from consensus.effects import Claim
 from consensus.errors import IncomparableClaims, InvalidClaim
-from tests.unit.checks.story import Story, judge
-
-
-def claimed(second: int, node: str, *claim: Any) -> Claimed:
-    return Claimed(second * 1_000_000, node, Claim(*claim))
-
-
-def verdict(*records: Record, **context: Any) -> CheckResult:
-    story = Story()
-    return judge("claims", story.context(**context), records, story.end(9_000_000))
+from tests.unit.checks.claims_story import claimed, verdict
+from tests.unit.checks.story import Story
 
 
 @pytest.mark.parametrize(

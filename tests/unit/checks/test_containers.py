@@ -23,8 +23,7 @@ from nodes.client_log import ClientLog
 from nodes.mempool import Mempool
 from scenarios.loader import load
 from tests.mutants.edits import Edit, table
-from tests.unit.pbft.test_state_transfer import behind
-from tests.unit.pbft.transfer_bench import TransferBench
+from tests.unit.pbft.transfer_bench import TransferBench, behind
 
 EXEMPT = {
     "node.ledger": "the ledger's permanent records",

@@ -21,18 +21,17 @@ from nodes.ledger.records import Licence
 from nodes.ledger.transactions import body_of
 from tests.unit.checks.ledger_story import TracedDesk, changed, with_postings
 from tests.unit.checks.story import hear
+from tests.unit.ledger.geneses import BILLS, SIX
 from tests.unit.ledger.samples import (
     ALL,
     Sample,
     dvp_body,
+    envelope,
     first_day_of,
     recover_key,
     settle_auction,
 )
 from tests.unit.ledger.support import BILL, GENESIS, MILLION, Desk, key, money, with_policies
-from tests.unit.ledger.test_access import envelope
-from tests.unit.ledger.test_redemption import BILLS
-from tests.unit.ledger.test_revoked_seat import SIX
 
 
 def traced(make: Callable[[Desk], Sample], genesis: Genesis = GENESIS) -> TracedDesk:

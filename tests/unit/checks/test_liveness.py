@@ -26,33 +26,12 @@ from chainsim.trace.records import (
     TimerExpired,
 )
 from consensus.protocol import Parameters
+from tests.unit.checks.liveness_story import ACT, LATER, told, verdict
 from tests.unit.checks.story import NAMES, SECOND, Act, Story, executed, judge, stall_cause
 
-ACT = Act("alice", 1)
-LATER = Act("alice", 2)
 BOUND_S = 20
 """2^2 x 2 s, 4 status intervals of 1 s and 2 client retries of 4 s: no leader fails."""
 ONE_FAILS_S = 28
-
-
-def told(final_us: int | None, submitted_us: int = SECOND) -> Story:
-    """One request, executed by everybody and confirmed at ``final_us``."""
-    story = Story()
-    story.submit(submitted_us, ACT)
-    if final_us is not None:
-        block = story.block(final_us - 100, [ACT])
-        story.decide(final_us - 50, block)
-        story.final(final_us, ACT, block)
-    return story
-
-
-def verdict(story: Story, end_us: int, **changes: Any) -> CheckResult:
-    """Changes named like a node go to the end's status, others to the context."""
-    nodes = {name: status for name, status in changes.items() if name in NAMES}
-    context = {name: value for name, value in changes.items() if name not in NAMES}
-    up = [NodeChanged(0, name, "up") for name in (*NAMES, "alice", "v1.desk")]
-    records = sorted([*up, *story.records], key=lambda record: record.at_us)
-    return judge("liveness", story.context(**context), records, story.end(end_us, **nodes))
 
 
 def impaired(at_s: int, *lines: tuple[str, str], **changes: Any) -> Hindered:

@@ -11,8 +11,8 @@ from chainsim.trace.records import Claimed, NodeChanged, VotesLost
 from consensus.effects import Claim
 from consensus.errors import IncomparableClaims, InvalidClaim
 from nodes.ledger.receipts import EPOCH_END
+from tests.unit.checks.claims_story import claimed, verdict
 from tests.unit.checks.story import Act, Story, executed, hear
-from tests.unit.checks.test_claims import claimed, verdict
 
 
 def votes(*values, key="vote/1", rule="same"):

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from tests.unit.checks.liveness_story import LATER, told, verdict
 from tests.unit.checks.story import SECOND, Act
-from tests.unit.checks.test_liveness import LATER, told, verdict
 
 
 def test_further_requests_of_a_starved_client_are_diagnosed_as_starvation_not_deadlock() -> None:

@@ -2,24 +2,15 @@
 
 from __future__ import annotations
 
-import io
-
 import pytest
 from msgspec.structs import replace
-from rich.console import Console
 
 from chainsim.cli import output
 from chainsim.results.money.summary.obligations import Obligations, Total
-from chainsim.results.summary import CheckLine, ExpectationLine, FaultLine, RunSummary
-from chainsim.terminal.summary import print_summary
-from tests.golden.test_summary import GOOD
+from chainsim.results.summary import CheckLine, ExpectationLine, FaultLine
+from tests.golden.sample_summary import GOOD
 from tests.unit.cli.conftest import Chainsim
-
-
-def brief(summary: RunSummary) -> str:
-    stream = io.StringIO()
-    print_summary(Console(file=stream, width=80, color_system=None), summary, brief=True)
-    return stream.getvalue()
+from tests.unit.cli.printed import brief
 
 
 @pytest.mark.slow

@@ -10,9 +10,8 @@ import pytest
 
 from chainsim._packages import PACKAGES, misplaced
 from chainsim.cli import installation
+from tests.sources import ROOT
 from tests.unit.cli.conftest import environment
-
-ROOT = Path(__file__).parents[3]
 
 pytestmark = pytest.mark.usefixtures("children_without_coverage")
 

@@ -12,7 +12,7 @@ import chainsim
 from chainsim.exit_codes import Refused
 from chainsim.terminal.data_files import Preview
 from scenarios.loader import load_text
-from tests.unit.cli.test_scenario_commands import invoke
+from tests.unit.cli.printed import invoke
 from tests.unit.scenarios.registers import AUCTION, BOND, MARKET
 
 LOG = '[[workload]]\nkind = "log"\noutside = "skip"\n'

@@ -12,11 +12,7 @@ from click.testing import CliRunner
 from chainsim.cli.group import cli
 from chainsim.results.coalitions import Coalition, smallest, to_fork, to_halt
 from scenarios import loader
-
-
-def invoke(*arguments: str) -> tuple[int, str]:
-    result = CliRunner().invoke(cli, list(arguments))
-    return result.exit_code, result.output
+from tests.unit.cli.printed import invoke
 
 
 def test_new_writes_a_valid_scenario_and_never_overwrites(tmp_path: Path) -> None:

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
+from tests.sources import ROOT
 from tests.unit.cli.stress_market import MARKET, RATE
-from tests.unit.test_source_rules import ROOT
 
 MINUTE_US = 60_000_000
 STRESS = ("stress", "market.toml", "--jobs", "1", "--set", RATE)

@@ -15,9 +15,9 @@ from chainsim.stress_testing import runs
 from chainsim.stress_testing.outages.ranges import expanded
 from chainsim.stress_testing.outages.variants import Variants
 from scenarios.loader import load, load_text
-from tests.simulation import test_settlements
+from tests.simulation import euro_market
 from tests.unit.cli.stress_market import MARKET, RATE
-from tests.unit.results.test_story import AUCTION
+from tests.unit.results.auction_market import AUCTION
 
 PARTIES = ("--vary", "faults[0].node=every:party")
 STARTS = ("--vary", "faults[0].at=every:4h")
@@ -293,7 +293,7 @@ def test_a_figure_of_money_needs_assets_and_an_asset_with_its_own_total(tmp_path
 
 def test_the_worst_attack_on_money_censors_the_last_bids(tmp_path):
     late = ["faults=[]", "expect={}", "workload[1].first_bid=10h59m59s"]
-    text = test_settlements.MARKET + test_settlements.AUCTION
+    text = euro_market.MARKET + euro_market.AUCTION
     found = api.sweep(text, late, worst="value_failed_or_late", seeds=2, shrink=False, out=tmp_path)
     worst = found.report.worst
     assert (worst.baseline.text, worst.attacks[0].effect.text) == ("0.00 EUR", "2,000.00 EUR")

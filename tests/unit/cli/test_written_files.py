@@ -11,7 +11,7 @@ from chainsim.results import run_folder
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import SMALL
-from tests.unit.test_output_files import contents, size_limit
+from tests.unit.folders import contents, size_limit
 
 LEAKS_SCRATCH_FILES = pytest.mark.filterwarnings("ignore::ResourceWarning")
 

@@ -21,7 +21,7 @@ from consensus.messages import (
 from consensus.misbehaviour import Misbehaviour
 from consensus.pbft.evidence import KINDS
 from tests.unit.pbft.bench import CHAIN, Bench
-from tests.unit.pbft.test_view_change import certificate, new_view, view_change
+from tests.unit.pbft.view_messages import certificate, new_view, view_change
 
 WINDOW = 20
 A, B = b"a" * 32, b"b" * 32

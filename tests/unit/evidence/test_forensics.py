@@ -18,7 +18,7 @@ from consensus.pbft.declaration import PBFT
 from consensus.records import NewViewRecord
 from tests.unit.evidence.cases import rules
 from tests.unit.pbft.bench import CHAIN, Bench
-from tests.unit.pbft.test_view_change import certificate, new_view, view_change
+from tests.unit.pbft.view_messages import certificate, new_view, view_change
 
 
 def decision(

@@ -41,7 +41,7 @@ from tests.unit.evidence.cases import (
     voters,
 )
 from tests.unit.pbft.bench import Bench
-from tests.unit.pbft.test_view_change import certificate, new_view, view_change
+from tests.unit.pbft.view_messages import certificate, new_view, view_change
 
 
 class Shared:

@@ -15,6 +15,33 @@ from chainsim.simulation import world
 from scenarios.schema import Scenario
 from tests.unit.explore.support import shipped_base
 
+BUSY = """
+schema = 1
+name = "busy"
+title = "CPUs that can hardly keep up"
+seed = {seed}
+duration = "30s"
+validators = {n}
+
+[consensus]
+signatures = "fast"
+checkpoint_interval = 4
+window = 8
+
+[cpu]
+verify = "{verify}"
+sign = "1ms"
+
+[genesis]
+include = "cash"
+
+[[workload]]
+kind = "transfers"
+rate = "40/s"
+start = "1s"
+stop = "2s"
+"""
+
 
 def came_to(scenario: Scenario, *, plain: bool) -> tuple[Any, ...]:
     """Return a run's comparable results, and whether it used CPU lookahead."""

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from concurrent.futures import Future
 from functools import cache
+from typing import Any
 
 from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.pools import Here
+from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import STRATEGIES
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
@@ -38,6 +42,8 @@ rate = "20/s"
 start = "10ms"
 stop = "260ms"
 """
+COMMIT_BUG = 3
+"""Votes counted per message: found within a few seeds."""
 
 
 @cache
@@ -64,3 +70,31 @@ def a_job(strategy: str = "swarm", mutant: int | None = None, **changes: object)
         "mutant": None if mutant is None else Planted("tests.mutants", mutant),
     }
     return Job(**{**fields, **changes})  # type: ignore[arg-type]
+
+
+@cache
+def job(protocol, name="explore-protocol", strategy="aimed", **model):
+    base = load(name, overrides=[f"consensus.protocol={protocol}"])
+    return Job(base=base, strategy=strategy, model=FaultModel(**model) if model else model_of(base))
+
+
+def facts(found: Sweep) -> tuple[object, ...]:
+    return found.runs, found.failures, found.digest, found.coverage, found.findings.groups
+
+
+class Backwards(Here):
+    """An executor that completes tasks in reverse order."""
+
+    WAITS = 3
+
+    def __init__(self) -> None:
+        self.waiting: list[tuple[Future[Any], Any, Any]] = []
+
+    def submit(self, fn: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
+        future: Future[Any] = Future()
+        self.waiting.append((future, fn, args))
+        if len(self.waiting) == self.WAITS:
+            for each, call, given in reversed(self.waiting):
+                each.set_result(call(*given))
+            self.waiting.clear()
+        return future

@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from functools import cache
 
 import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.generate.aimed import BLINK_US, Aimer, Sending, short_run
-from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.sweep import aimed_run
 from chainsim.explore.sweep.chunks import run_chunk
-from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.shares import parts_of
 from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Signed
@@ -20,6 +17,7 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
 from tests.mutants.published import BUGS
 from tests.mutants.published_bugs import planted
+from tests.unit.explore.support import job
 
 PBFT_SHARES = {
     "swarm": 320,
@@ -30,12 +28,6 @@ PBFT_SHARES = {
     "stages": 1,
     "stale": 8,
 }
-
-
-@cache
-def job(protocol, name="explore-protocol", strategy="aimed", **model):
-    base = load(name, overrides=[f"consensus.protocol={protocol}"])
-    return Job(base=base, strategy=strategy, model=FaultModel(**model) if model else model_of(base))
 
 
 def aimers(**model):

@@ -28,8 +28,7 @@ from scenarios.faults.membership import RemoveValidator
 from scenarios.loader import load_text, resolved_toml
 from scenarios.rng import Stream
 from tests.cases import sized
-from tests.unit.explore.support import a_job, quick_base, shipped_base
-from tests.unit.explore.test_runner import COMMIT_BUG, Backwards, facts
+from tests.unit.explore.support import COMMIT_BUG, Backwards, a_job, facts, quick_base, shipped_base
 
 COVERAGE = "coverage"
 CHUNK = sized(4, 8)

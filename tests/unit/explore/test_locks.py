@@ -14,7 +14,7 @@ from chainsim.explore.sweep.aimed_run import aim
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.trace.records import Reached
 from scenarios.loader import load_text, resolved_toml
-from tests.unit.explore.test_aimed import job
+from tests.unit.explore.support import job
 
 
 def split(seed, **model):

@@ -21,21 +21,15 @@ from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.strategies import run_seed
 from chainsim.runs.recorded import run_recorded
-from tests.unit.explore.support import a_job
+from tests.unit.explore.support import COMMIT_BUG, Backwards, a_job, facts
 
 CHUNK = 4
 SEEDS = 2 * CHUNK
-COMMIT_BUG = 3
-"""Votes counted per message: found within a few seeds."""
 
 
 @pytest.fixture(autouse=True)
 def _small_chunks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(runner, "CHUNK", CHUNK)
-
-
-def facts(found: Sweep) -> tuple[object, ...]:
-    return found.runs, found.failures, found.digest, found.coverage, found.findings.groups
 
 
 @cache
@@ -51,24 +45,6 @@ def test_a_sweep_has_the_same_result_with_one_or_two_jobs() -> None:
         together = sweep(job, 0, SEEDS, executor, jobs=2)
     assert facts(alone) == facts(together)
     assert alone.failures, "the planted bug reached the workers"
-
-
-class Backwards(Here):
-    """An executor that completes tasks in reverse order."""
-
-    WAITS = 3
-
-    def __init__(self) -> None:
-        self.waiting: list[tuple[Future[Any], Any, Any]] = []
-
-    def submit(self, fn: Any, /, *args: Any, **kwargs: Any) -> Future[Any]:
-        future: Future[Any] = Future()
-        self.waiting.append((future, fn, args))
-        if len(self.waiting) == self.WAITS:
-            for each, call, given in reversed(self.waiting):
-                each.set_result(call(*given))
-            self.waiting.clear()
-        return future
 
 
 @pytest.mark.slow

@@ -20,34 +20,7 @@ from consensus.pbft.tally import Tally
 from consensus.qbft.copies import Copies
 from scenarios.loader import load_text
 from tests.cases import sized
-from tests.unit.explore.both_ways import came_to, compared, drawn_foreseen, went_ahead
-
-BUSY = """
-schema = 1
-name = "busy"
-title = "CPUs that can hardly keep up"
-seed = {seed}
-duration = "30s"
-validators = {n}
-
-[consensus]
-signatures = "fast"
-checkpoint_interval = 4
-window = 8
-
-[cpu]
-verify = "{verify}"
-sign = "1ms"
-
-[genesis]
-include = "cash"
-
-[[workload]]
-kind = "transfers"
-rate = "40/s"
-start = "1s"
-stop = "2s"
-"""
+from tests.unit.explore.both_ways import BUSY, came_to, compared, drawn_foreseen, went_ahead
 
 
 @pytest.fixture(autouse=True)

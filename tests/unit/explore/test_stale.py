@@ -11,7 +11,7 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.trace.records import MessageMoved
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
-from tests.unit.explore.test_aimed import job
+from tests.unit.explore.support import job
 
 LEADER_CRASH = '{kind="crash", node="n1", at="500ms"}'
 

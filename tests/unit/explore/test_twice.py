@@ -20,8 +20,7 @@ from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from tests.cases import sized
 from tests.unit.cli.conftest import Chainsim
-from tests.unit.explore.support import QUICK, a_job
-from tests.unit.explore.test_runner import COMMIT_BUG, facts
+from tests.unit.explore.support import COMMIT_BUG, QUICK, a_job, facts
 
 MODULE = "tests.unit.explore.nondeterministic"
 MORE_SEEDS = CHUNK // 2

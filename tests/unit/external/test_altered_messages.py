@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import json
-import shlex
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
@@ -12,11 +10,10 @@ from typing import Any
 
 import pytest
 
-from chainsim.examples import tendermint
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.strategies import drawn
-from chainsim.external import commands, setting
+from chainsim.external import commands
 from chainsim.external.session import Session
 from chainsim.timeline import view
 from chainsim.timeline.collector import Collector
@@ -28,36 +25,13 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
 from scenarios.rng import Stream
 from tests.mutants.published import BUGS
-
-SCENARIO = """
-schema = 2
-name = "altered"
-duration = "60s"
-validators = [{ id = "n1" }, { id = "n2" }, { id = "n3" }, { id = "n4" }]
-consensus = { signatures = "fast", request_timeout = "300ms", view_change_timeout = "300ms" }
-network.latency = { kind = "constant", value = "5ms" }
-workload = [{ kind = "requests", rate = "5/s", start = "1ms", stop = "600ms" }]
-[[faults]]
-kind = "byzantine"
-behaviour = "alter-messages"
-for = "1s"
-"""
+from tests.unit.external.altered_example import SCENARIO, example
 
 
 @pytest.fixture(autouse=True)
 def _no_permission() -> Iterator[None]:
     yield
     commands.revoke()
-
-
-def example(folder: Path, *edits: tuple[str, str]) -> str:
-    source = Path(tendermint.__file__).read_text("utf-8")
-    for right, wrong in edits:
-        assert source.count(right) == 1
-        source = source.replace(right, wrong)
-    copy = folder / f"edited-{len(edits)}.py"  # an idle child is reused for an equal command
-    copy.write_text(source, "utf-8")
-    return setting(shlex.join([sys.executable, "-S", str(copy)]))
 
 
 def run(protocol: str, fields: str, seed: int = 1) -> tuple[Outcome, list[Packet]]:

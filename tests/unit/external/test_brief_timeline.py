@@ -16,8 +16,8 @@ from chainsim.timeline import causes, stored, view
 from chainsim.timeline.steps import Item, Step
 from scenarios.loader import load_text
 from tests.stored.releases import STORED
-from tests.unit.external import test_claims
-from tests.unit.external.test_runs import cli
+from tests.unit.external import claimant
+from tests.unit.external.support import cli
 
 PAXOS = STORED / "835668c/explore-protocol-0-b79b9ab4"
 """A fork in format 1. The second leader ignores the accepted values in its promises."""
@@ -100,9 +100,9 @@ def test_contradicting_claims_are_both_marked_with_the_crash_between_them(
     shown: Shown, tmp_path: Path
 ) -> None:
     child = tmp_path / "child.py"
-    child.write_text(test_claims.CHILD, "utf-8")
+    child.write_text(claimant.CHILD, "utf-8")
     command = shlex.join([sys.executable, "-S", str(child), "timer", "{}"])
-    loaded = load_text(test_claims.SCENARIO, overrides=[setting(command)])
+    loaded = load_text(claimant.SCENARIO, overrides=[setting(command)])
     text = shown(run_recorded(loaded, tmp_path, "off").run_dir)
     assert "✗·· v0 timer name=promise → write 1; sync → claim promised = 1 (grows)" in text
     assert re.search(

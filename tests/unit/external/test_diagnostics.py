@@ -26,7 +26,7 @@ from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Final, MessageMoved
 from consensus.external import MAX_SHOWN, Packet
 from scenarios.loader import load, load_text
-from tests.unit.external.test_runs import RESTART, SCENARIO, cli, command, scenario
+from tests.unit.external.support import RESTART, SCENARIO, cli, command, scenario
 
 FORK = """faults = [
   { kind = "restart", node = "a", at = "1s", downtime = "100ms" },

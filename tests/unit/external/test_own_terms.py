@@ -11,7 +11,7 @@ from chainsim.external import commands, setting
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load_text
-from tests.unit.external.test_runs import RESTART, SCENARIO, command, scenario
+from tests.unit.external.support import RESTART, SCENARIO, command, scenario
 
 SHORT = 'workload=[{kind="transfers",rate="10/s",start="100ms",stop="400ms"}]'
 

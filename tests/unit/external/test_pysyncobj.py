@@ -14,8 +14,8 @@ from chainsim.examples.pysyncobj.files import Disk, Mapping
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.external import commands, setting
 from scenarios.loader import load_text
+from tests.sources import ROOT
 
-ROOT = Path(__file__).parents[3]
 ADAPTER = (sys.executable, "-m", "chainsim.examples.pysyncobj")
 SEND = {"type": "send", "to": "b", "data": 1}
 

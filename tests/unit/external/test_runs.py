@@ -15,7 +15,6 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from chainsim.cli import main
 from chainsim.dashboard.app import App
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.pools import Workers
@@ -26,22 +25,8 @@ from chainsim.testing import cluster
 from chainsim.testing.strategies import schedules
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
-from scenarios.schema import Scenario
 from tests.unit.dashboard.support import finish, live, screen, until
-
-SCENARIO = """
-schema = 1
-name = "piped"
-title = "An external protocol"
-description = "A few transfers."
-duration = "10s"
-validators = [{ id = "a" }, { id = "b" }, { id = "c" }, { id = "d" }]
-consensus = { signatures = "fast", request_timeout = "500ms" }
-network.latency = { kind = "constant", value = "5ms" }
-genesis.include = "cash"
-workload = [{ kind = "transfers", rate = "10/s", start = "100ms", stop = "2s" }]
-"""
-RESTART = 'faults = [{ kind = "restart", node = "a", at = "1s", downtime = "100ms" }]'
+from tests.unit.external.support import RESTART, SCENARIO, cli, command, scenario
 
 
 @pytest.fixture(autouse=True)
@@ -50,23 +35,8 @@ def _no_permission() -> Iterator[None]:
     commands.revoke()
 
 
-def command(*arguments: str) -> str:
-    script = str(Path(__file__).with_name("sequencer.py"))
-    return shlex.join([sys.executable, "-S", script, *arguments])
-
-
-def scenario(bug: str = "", more: str = "") -> Scenario:
-    return load_text(SCENARIO + more, overrides=[setting(command(bug))])
-
-
 def checks(outcome: Outcome) -> set[str]:
     return {found.check for found in outcome.found}
-
-
-def cli(*arguments: str) -> object:
-    with pytest.raises(SystemExit) as end:
-        main(arguments)
-    return end.value.code
 
 
 @pytest.mark.slow

@@ -8,7 +8,7 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.external import commands
 from chainsim.trace.records import MessageMoved
 from scenarios.loader import load_text
-from tests.unit.external.test_altered_messages import SCENARIO, example
+from tests.unit.external.altered_example import SCENARIO, example
 
 LEARNS = 'self.learn(data["signed"])'
 RESTARTS_TIMER = f"""{LEARNS}

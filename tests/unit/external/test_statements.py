@@ -17,9 +17,9 @@ from chainsim.trace.recorder import Recorder
 from consensus.types import Committee, Member
 from scenarios.faults.byzantine import ALTER, ON_OPAQUE
 from scenarios.schema import declared
-from tests.simulation import test_fault_models as raft
+from tests.simulation import elections as raft
 from tests.unit.dashboard.support import live, screen
-from tests.unit.external.test_runs import SCENARIO, cli, command, scenario
+from tests.unit.external.support import SCENARIO, cli, command, scenario
 
 ISOLATED = 'faults = [{ kind = "isolate", node = "d", at = "1s", until = "3s" }]'
 """Cuts a follower off until the workload is over."""

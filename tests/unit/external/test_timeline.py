@@ -26,7 +26,7 @@ from chainsim.timeline.steps import Item, Step
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
-from tests.unit.external.test_runs import SCENARIO, cli, command
+from tests.unit.external.support import SCENARIO, cli, command
 
 SHORT = 'workload=[{kind="transfers",rate="10/s",start="100ms",stop="300ms"}]'
 LONG = 'workload=[{kind="transfers",rate="20/s",start="100ms",stop="1s"}]'

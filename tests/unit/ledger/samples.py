@@ -523,3 +523,12 @@ SAMPLES: dict[str, tuple[Callable[[Desk], Sample], ...]] = {
 }
 
 ALL = [(type_name, make) for type_name, makers in SAMPLES.items() for make in makers]
+
+
+def envelope(type_name: str, body: Any, cosigners: tuple[str, ...]) -> dict[str, Any]:
+    """Extra request fields for a sample: KEY_ROTATE needs the new key's co-signature."""
+    if type_name != "KEY_ROTATE" or not cosigners:
+        return {}
+    from consensus.messages import CoSignature
+
+    return {"cosignatures": (CoSignature(cosigners[0], body.new_public_key, b""),)}

@@ -31,6 +31,8 @@ RECORD_DAY = date(2021, 8, 19)
 COUPON_DAY = date(2021, 8, 20)
 """A Friday on which coupon 2 of ``PIB`` is paid to Thursday's closing holders."""
 BIDS_CSV = Path(__file__).parents[3] / "scenarios" / "data" / "pib-51-3y-bids.csv"
+REAL_LEI = "506700GE1G29325QX363"
+"""The LEI of the Global LEI Foundation."""
 
 
 def key(name: str) -> bytes:

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 import nodes.ledger
 from nodes.ledger.records import Licence, Role
-from tests.unit.ledger.samples import ALL, Sample
+from tests.unit.ledger.samples import ALL, Sample, envelope
 from tests.unit.ledger.support import GENESIS, Desk, party
 
 SPECIFICATION = Path(nodes.ledger.__file__).with_name("roles.csv")
@@ -72,15 +72,6 @@ def test_sample_transaction_succeeds_for_an_authorised_sender(
     assert (receipt.type, receipt.code) == (type_name, "OK"), receipt
     is_idle = type_name in ("NOOP", "RULES_UPGRADE")  # the sample upgrade is in force already
     assert (desk.ledger.state_root == before) == is_idle
-
-
-def envelope(type_name: str, body: Any, cosigners: tuple[str, ...]) -> dict[str, Any]:
-    """Extra request fields for a sample: KEY_ROTATE needs the new key's co-signature."""
-    if type_name != "KEY_ROTATE" or not cosigners:
-        return {}
-    from consensus.messages import CoSignature
-
-    return {"cosignatures": (CoSignature(cosigners[0], body.new_public_key, b""),)}
 
 
 @pytest.mark.parametrize("role", ROLES)

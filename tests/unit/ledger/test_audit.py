@@ -9,8 +9,8 @@ from nodes.ledger import kinds
 from nodes.ledger.execution import Ledger
 from nodes.ledger.market_records import Coupon, IncomeNote, MarketClaims
 from nodes.ledger.records import Balance, Flag, Freeze, Order, Programme
+from tests.unit.ledger.coupon_steps import on_record_day, propose
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, PIB, RECORD_DAY
-from tests.unit.ledger.test_rules_version import on_record_day, propose
 
 CASH = (kinds.BALANCE, "ali/main", "PKR")
 COUPON = (kinds.COUPON, PIB.id, "2")

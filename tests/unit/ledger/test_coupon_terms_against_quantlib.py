@@ -21,7 +21,7 @@ from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.records import Series
 from scenarios.rng import Stream
 from tests.cases import sized
-from tests.unit.ledger.test_terms_against_quantlib import (
+from tests.unit.ledger.quantlib_terms import (
     DAY_COUNTS,
     TOLERANCE,
     day_of,

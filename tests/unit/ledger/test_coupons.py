@@ -10,7 +10,8 @@ from msgspec.structs import replace
 
 from nodes.ledger.genesis import OpeningBalance
 from nodes.ledger.instruments.schedule import schedule
-from nodes.ledger.records import Account, Day
+from nodes.ledger.records import Account
+from tests.unit.ledger.coupon_steps import declare, funded, on
 from tests.unit.ledger.support import (
     COUPON_DAY,
     GENESIS,
@@ -27,18 +28,6 @@ HALF_COUPON_E4 = PIB.coupon_e4 // 2
 AFTER = date(2021, 8, 23)
 
 
-def on(desk: Desk, day: date) -> None:
-    """Set the ledger's business date directly."""
-    desk.ledger._state.apply({("day",): Day(day)})
-
-
-def funded(genesis: Any = GENESIS) -> Desk:
-    desk = Desk(genesis)
-    desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(1_000 * MILLION))
-    on(desk, RECORD_DAY)
-    return desk
-
-
 def cash(desk: Desk, account: str, partition: str = "free") -> int:
     return desk.ledger.balance(account, "PKR", partition)
 
@@ -47,10 +36,6 @@ def send(desk: Desk, source: str, target: str, amount: int) -> None:
     owner = source.split("/", maxsplit=1)[0]
     where = {"source": source, "target": target}
     desk.ok(owner, "TRANSFER", **where, amount=money(amount, "pib-51-3y"))
-
-
-def declare(desk: Desk, number: int = 2) -> dict[str, str]:
-    return dict(desk.ok("sbp", "COUPON_DECLARE", series="pib-51-3y", number=number).data)
 
 
 def pay(desk: Desk, number: int = 2, **more: Any) -> dict[str, str]:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from nodes.ledger.state import State
 from nodes.ledger.transactions import body_of
+from tests.unit.ledger.coupon_steps import declare, funded, on
 from tests.unit.ledger.samples import accept, dvp_body
 from tests.unit.ledger.support import COUPON_DAY, MILLION, Desk, money
-from tests.unit.ledger.test_coupons import declare, funded, on
 
 
 def busy() -> Desk:

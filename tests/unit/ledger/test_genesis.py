@@ -13,8 +13,7 @@ from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Predecessor,
 from nodes.ledger.records import MAX_SUPPLY, Account, FederalAsset, FxFix
 from nodes.ledger.terms import MAX_HOLDER_RATES, CountryRate, Fixing, HolderRate, Tax, Terms
 from nodes.ledger.versions import LATEST_RULES
-from tests.unit.ledger.support import BILL, GENESIS, PIB, key, party, voter, with_party
-from tests.unit.ledger.test_parties import REAL_LEI
+from tests.unit.ledger.support import BILL, GENESIS, PIB, REAL_LEI, key, party, voter, with_party
 
 REAL_ISIN = "US0378331005"
 

@@ -8,9 +8,9 @@ import pytest
 from msgspec.structs import replace
 
 from tests.unit.checks.ledger_story import TracedDesk
+from tests.unit.ledger.coupon_steps import COUPON, LOT, income, pay_coupon, propose
 from tests.unit.ledger.samples import bid_body
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, PIB, RECORD_DAY, money
-from tests.unit.ledger.test_rules_version import COUPON, LOT, income, pay_coupon, propose
 
 WEDNESDAY, MONDAY = date(2021, 8, 18), date(2021, 8, 23)
 

@@ -8,9 +8,8 @@ from consensus.messages import Request
 from nodes.ledger.execution import Ledger
 from nodes.ledger.kinds import entry_of
 from nodes.ledger.state import key_bytes
-from tests.unit.ledger.samples import ALL, Sample
+from tests.unit.ledger.samples import ALL, Sample, envelope
 from tests.unit.ledger.support import GENESIS, Desk
-from tests.unit.ledger.test_access import envelope
 
 
 def request_of(desk: Desk, type_name: str, sample: Sample) -> Request:

@@ -11,10 +11,7 @@ from msgspec.structs import replace
 from consensus.messages import CoSignature
 from nodes.ledger.compliance.licensing import EDGES
 from nodes.ledger.compliance.parties import valid_lei
-from tests.unit.ledger.support import AUCTION_DAY, GENESIS, Desk, key, money, with_party
-
-REAL_LEI = "506700GE1G29325QX363"
-"""The LEI of the Global LEI Foundation."""
+from tests.unit.ledger.support import AUCTION_DAY, GENESIS, REAL_LEI, Desk, key, money, with_party
 
 
 def test_lei_with_one_changed_character_is_invalid() -> None:

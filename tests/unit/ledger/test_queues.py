@@ -11,67 +11,22 @@ from msgspec.structs import replace
 
 from chainsim.checks.money import queues as model
 from nodes.ledger.execution import Ledger
-from nodes.ledger.genesis import Genesis, OpeningBalance
-from nodes.ledger.receipts import Receipt
 from nodes.ledger.settlement import matching, netting, queue, queue_cycle
 from nodes.ledger.transactions import body_of
 from nodes.ledger.versions import RULES_V1
 from scenarios.rng import Stream
-from tests.unit.checks.ledger_story import TracedDesk
-from tests.unit.ledger.support import BILL, COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, money
-
-A, B, C = FIRMS = ("exchange-a", "exchange-b", "dealer-1")
-BOND = PIB.denomination
-START = replace(
-    GENESIS,
-    balances=(
-        *(
-            OpeningBalance(account=f"{firm}/main", asset="PKR", amount=amount)
-            for firm, amount in zip(FIRMS, (50, 60, 70), strict=True)
-        ),
-        OpeningBalance(account="mof/proceeds", asset="PKR", amount=MILLION),
-        OpeningBalance(account=f"{A}/main", asset=PIB.id, amount=BOND, fx_rate_e4=1_600_000),
-    ),
+from tests.unit.ledger.queue_market import (
+    BOND,
+    FIRMS,
+    RESTRAINTS,
+    START,
+    A,
+    B,
+    C,
+    Market,
+    restraint_steps,
 )
-
-
-class Market(TracedDesk):
-    def __init__(self, genesis: Genesis = START) -> None:
-        super().__init__(genesis)
-
-    def pay(self, payer: str, payee: str, amount: int, /, **more: Any) -> Receipt:
-        fields = {"source": f"{payer}/main", "target": f"{payee}/main", "amount": money(amount)}
-        return self.do(payer, "PAYMENT_QUEUE", **(fields | more))
-
-    def propose(self, id_: str, seller: str, buyer: str, price: int, **more: Any) -> None:
-        sells, buys = f"{seller}/main", f"{buyer}/main"
-        terms = {
-            "delivery": {"source": sells, "target": buys, "amount": money(BOND, PIB.id)},
-            "payment": {"source": buys, "target": sells, "amount": money(price)},
-            "deadline_us": 10**9,
-        }
-        self.ok(seller, "DVP_PROPOSE", id=id_, counterparty=buyer, **(terms | more))
-
-    def match(self, id_: str, seller: str, buyer: str, price: int, **more: Any) -> None:
-        self.propose(id_, seller, buyer, price, **more)
-        self.ok(buyer, "DVP_MATCH", id=id_)
-
-    def mint(self, firm: str, amount: int) -> None:
-        self.ok("sbp", "CASH_MINT", account=f"{firm}/main", amount=money(amount))
-
-    def tick(self, after_us: int = 1_000) -> None:
-        self.block(self.request("sbp", b"no transaction"), after_us=after_us)
-
-    def cash(self) -> list[int]:
-        return [self.ledger.balance(f"{firm}/main", "PKR") for firm in FIRMS]
-
-    def status(self, id_: str) -> str:
-        return str((self.ledger.get("payment", id_) or self.ledger.get("dvp", id_)).status)
-
-    def gridlock(self) -> None:
-        self.pay(A, B, 80)
-        self.pay(B, C, 70)
-        self.pay(C, A, 90)
+from tests.unit.ledger.support import BILL, COUPON_DAY, PIB, RECORD_DAY, money
 
 
 @pytest.fixture
@@ -141,28 +96,6 @@ def test_invalid_payment_is_not_queued(desk: Market, fields: dict[str, Any], cod
     assert desk.pay(A, B, 1, **fields).code == code
 
 
-def _restraint(firm: str, kind: str) -> list[tuple[str, str, tuple[str, ...], dict[str, Any]]]:
-    """The (sender, type, co-signers, fields) that impose and lift a restraint."""
-    if kind == "pause":
-        return [("mof", name, ("sbp",), {}) for name in ("PAUSE", "UNPAUSE")]
-    if kind == "licence":
-        states = ("SUSPENDED", "LICENSED")
-        return [("pvara", "LICENCE_SET", (), {"party": firm, "state": it}) for it in states]
-    names = ("PARTY_BAR", "PARTY_READMIT") if kind == "bar" else ("FREEZE", "UNFREEZE")
-    target = {
-        "account": {"account": f"{firm}/main"},
-        "amount": {"account": f"{firm}/main", "amount": money(1)},
-    }.get(kind, {"party": firm})
-    return [("pvara", name, (), {"order": "o", **target}) for name in names]
-
-
-RESTRAINTS = [
-    *((B, kind) for kind in ("pause", "licence", "bar", "party", "account", "amount")),
-    (A, "licence"),
-    (A, "bar"),
-]
-
-
 @pytest.mark.parametrize("item", ["payment", "trade"])
 @pytest.mark.parametrize(("firm", "kind"), RESTRAINTS)
 def test_queued_payment_funded_and_restrained_in_one_block_waits_until_the_restraint_ends(
@@ -171,7 +104,7 @@ def test_queued_payment_funded_and_restrained_in_one_block_waits_until_the_restr
     desk.pay(B, A, 61, id="x") if item == "payment" else desk.match("x", A, B, 61)
     impose, lift = (
         (sender, body_of(name, fields), cosigners)
-        for sender, name, cosigners, fields in _restraint(firm, kind)
+        for sender, name, cosigners, fields in restraint_steps(firm, kind)
     )
     funding = body_of("CASH_MINT", {"account": f"{B}/main", "amount": money(1)})
     outcome = desk.block(desk.request("sbp", funding), desk.request(*impose))
@@ -307,7 +240,7 @@ def random_walk(seed: int, steps: int = 120) -> Market:
                 desk.do(one, "PAYMENT_CANCEL", id=f"{one}#{stream.between(1, 1 + step // 4)}")
             case 2 | 3:
                 if not lifts:
-                    lifts = _restraint(*stream.pick(RESTRAINTS))
+                    lifts = restraint_steps(*stream.pick(RESTRAINTS))
                 sender, name, cosigners, fields = lifts.pop(0)
                 desk.do(sender, name, *cosigners, **fields)
             case _:
@@ -345,7 +278,9 @@ def test_money_checks_find_a_wrong_settlement_cycle(
     desk.match("t", A, B, 1)
     desk.pay(C, A, 999, deadline_us=5_000)
     desk.pay(C, A, 1)
-    for sender, type_name, cosigners, fields in (_restraint(B, it)[0] for it in ("pause", "party")):
+    for sender, type_name, cosigners, fields in (
+        restraint_steps(B, it)[0] for it in ("pause", "party")
+    ):
         payment = {"source": f"{B}/main", "target": f"{A}/main", "amount": money(1)}
         first = desk.request(B, body_of("PAYMENT_QUEUE", payment))
         desk.block(first, desk.request(sender, body_of(type_name, fields), cosigners))

@@ -9,22 +9,9 @@ from msgspec.structs import replace
 
 from nodes.ledger.genesis import OpeningBalance
 from nodes.ledger.records import Day
+from tests.unit.ledger.geneses import BILLS, RATE_E4
 from tests.unit.ledger.samples import dvp_body
 from tests.unit.ledger.support import BILL, GENESIS, MILLION, PIB, Desk, money
-
-RATE_E4 = 1_600_000
-BILLS = replace(
-    GENESIS,
-    balances=(
-        *GENESIS.balances,
-        OpeningBalance(
-            account="exchange-a/main", asset="mtb-364", amount=30 * MILLION, fx_rate_e4=RATE_E4
-        ),
-        OpeningBalance(
-            account="dealer-1/main", asset="mtb-364", amount=20 * MILLION, fx_rate_e4=2 * RATE_E4
-        ),
-    ),
-)
 
 
 def on(desk: Desk, day: date) -> None:

@@ -2,23 +2,10 @@
 
 from __future__ import annotations
 
-from msgspec.structs import replace
-
 from nodes.ledger.execution import Ledger
-from nodes.ledger.genesis import Genesis, Seat
 from nodes.ledger.receipts import Receipt
-from tests.unit.ledger.support import GENESIS, Desk, key
-
-FIRMS = ("exchange-a", "exchange-b")
-
-
-def with_validators(*ids: str) -> Genesis:
-    """A genesis with validators ``ids``; a change in block c takes effect after c + 3 or c + 4."""
-    seats = tuple(Seat(id=id_, public_key=key(f"{id_} votes")) for id_ in ids)
-    return replace(GENESIS, validators=seats, checkpoint_interval=2, window=4)
-
-
-SIX = with_validators("node-1", "node-2", "node-3", "node-4", *FIRMS)
+from tests.unit.ledger.geneses import SIX, with_validators
+from tests.unit.ledger.support import Desk, key
 
 
 def revoke(desk: Desk, firm: str) -> Receipt:

@@ -16,8 +16,8 @@ from nodes.ledger.instruments.validation import term_problems
 from nodes.ledger.issuance.series import SeriesDefine, from_body
 from nodes.ledger.terms import COUPON_TERMS, Terms
 from nodes.ledger.transactions import RulesUpgrade, Transaction
+from tests.unit.ledger.coupon_steps import QUORUM
 from tests.unit.ledger.support import GENESIS, Desk
-from tests.unit.ledger.test_rules_version import QUORUM
 
 ISSUE, MATURITY = date(2021, 3, 4), date(2023, 3, 31)
 

@@ -15,14 +15,19 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import RulesUpgrade, body_of
 from nodes.ledger.versions import LATEST_RULES
 from tests.unit.checks.ledger_story import TracedDesk
+from tests.unit.ledger.coupon_steps import (
+    COUPON,
+    LOT,
+    QUORUM,
+    income,
+    on_record_day,
+    pay_coupon,
+    propose,
+)
 from tests.unit.ledger.samples import bid_body
-from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, Desk, money
+from tests.unit.ledger.support import COUPON_DAY, GENESIS, PIB, Desk, money
 
 OLD = replace(GENESIS, rules_version=1)
-QUORUM = ("node-2", "node-3", "node-4")
-LOT = 100 * MILLION
-COUPON = LOT * 35 // 1000
-HOLDERS = ("dealer-1", "dealer-2", "exchange-a", "exchange-b", "sbp", "ali")
 
 
 def test_rule_flag_is_true_from_the_rules_version_that_introduces_it():
@@ -63,43 +68,6 @@ def test_upgrade_applies_from_the_next_transaction_of_its_block():
     )
     assert [receipt.code for receipt in outcome.receipts] == ["E_SCHEMA", "OK", "OK"]
     assert desk.violations() == {}
-
-
-def on_record_day(version: int = 2) -> TracedDesk:
-    desk = TracedDesk(replace(GENESIS, rules_version=version, first_business_day=RECORD_DAY))
-    desk.open_day(RECORD_DAY)
-    desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(LOT))
-    return desk
-
-
-def propose(desk: Desk, seller: str, buyer: str, amount: int = LOT, due: date = RECORD_DAY) -> None:
-    sells, buys = f"{seller}/main", f"{buyer}/main"
-    desk.ok(
-        seller,
-        "DVP_PROPOSE",
-        id=seller,
-        counterparty=buyer,
-        delivery={"source": sells, "target": buys, "amount": money(amount, PIB.id)},
-        payment={"source": buys, "target": sells, "amount": money(1)},
-        deadline_us=10**12,
-        settlement_date=due,
-    )
-
-
-def pay_coupon(desk: Desk) -> None:
-    desk.ok("sbp", "COUPON_DECLARE", series=PIB.id, number=2)
-    desk.ok("sbp", "COUPON_PAY", series=PIB.id, number=2)
-
-
-def income(desk: Desk) -> dict[str, int]:
-    """The cash that each holder gained, apart from the prices of one paisa."""
-    gains = dict.fromkeys(HOLDERS, 0)
-    for receipt in desk.receipts:
-        for posting in receipt.postings:
-            owner = posting.account.partition("/")[0]
-            if posting.asset == "PKR" and abs(posting.delta) > 1 and owner in gains:
-                gains[owner] += posting.delta
-    return {owner: gain for owner, gain in gains.items() if gain}
 
 
 def chain_of_fails(version: int, paid_after: int = 3) -> TracedDesk:

@@ -28,8 +28,7 @@ from nodes.ledger.settlement import entitlement, matching, queue_cycle
 from nodes.ledger.settlement.netting import net_positions, resolve
 from nodes.ledger.transactions import body_of
 from scenarios.rng import Stream
-from tests.unit.ledger.support import BILL, PIB, RECORD_DAY, money
-from tests.unit.ledger.test_queues import (
+from tests.unit.ledger.queue_market import (
     BOND,
     FIRMS,
     RESTRAINTS,
@@ -38,8 +37,9 @@ from tests.unit.ledger.test_queues import (
     B,
     C,
     Market,
-    _restraint,
+    restraint_steps,
 )
+from tests.unit.ledger.support import BILL, PIB, RECORD_DAY, money
 
 LIMITED = replace(
     START,
@@ -83,7 +83,7 @@ def random_requests(desk: Market, stream: Stream) -> Iterator[list[Request]]:
             case 3:
                 yield [request(one, "PAYMENT_CANCEL", id=f"p{step - stream.below(9)}")]
             case 4 | 5:
-                lifts = lifts or _restraint(*stream.pick(RESTRAINTS))
+                lifts = lifts or restraint_steps(*stream.pick(RESTRAINTS))
                 sender, name, cosigners, fields = lifts.pop(0)
                 yield [request(sender, name, *cosigners, **fields)]
             case 6 | 7 | 8 | 9:

@@ -13,8 +13,8 @@ from consensus.limits import MAX_OPERATION_BYTES
 from consensus.messages import Batch, Reply, Request, signed
 from nodes.state_tree import MAX_DEPTH, StateTree
 from nodes.tree_pieces import cut
-from tests.unit.nodes.test_client import Bench as ClientBench
-from tests.unit.nodes.test_validator_under_attack import World
+from tests.unit.nodes.client_bench import Bench as ClientBench
+from tests.unit.nodes.validator_bench import World
 
 
 def executed() -> tuple[World, Request]:

@@ -19,8 +19,8 @@ from scenarios.keys import Keys
 from scenarios.rng import PPM, Stream
 from tests.mutants import votes
 from tests.simulation import weakened
+from tests.simulation.byzantine_cases import CRASHED_PRIMARY, byzantine
 from tests.simulation.runs import Run
-from tests.simulation.test_byzantine import CRASHED_PRIMARY, byzantine
 
 Patch = AbstractContextManager[None]
 

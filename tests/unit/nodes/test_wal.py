@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
 from typing import Any
 
 import msgspec
@@ -12,7 +11,6 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from chainsim.testing import cluster
-from consensus.effects import Effect, Persist
 from consensus.encoding import encode
 from consensus.records import EpochRecord, HaltedRecord, LogRecord, MutedRecord, StableRecord
 from nodes import durable, wal
@@ -20,39 +18,11 @@ from nodes.block import Block
 from nodes.durable import FORMATS, NEW_SUFFIX, SUPERBLOCK, Superblock
 from nodes.wal import FileId, Mark, Reading
 from tests.cases import sized
-from tests.unit.pbft.bench import Bench, Host
+from tests.unit.nodes.vote_logs import real_logs
 
 LOG = FORMATS["log"].decoder
 ID = FileId("r1", "log", 3)
 EVERY_RECORD = {kind.__name__ for kind in LogRecord.__args__}  # type: ignore[attr-defined]
-
-
-@functools.cache
-def real_logs() -> tuple[tuple[Any, ...], ...]:
-    """Each replica's full and compacted vote log from a run with a view change and checkpoints."""
-    bench = Bench(4, checkpoint_interval=2, window=4)
-    logs: list[list[Any]] = []
-    for host in bench.hosts.values():
-        logs.append([])
-        host._apply = _noting(host, logs[-1])  # type: ignore[method-assign]
-    for number in range(1, 4):
-        bench.submit(number, to="all")
-        bench.run_for(200_000)
-    bench.rule = lambda source, _to, _m: source != "r0"
-    bench.submit(4, to="all")
-    bench.run_for(4_000_000)
-    return (*(tuple(log) for log in logs), *(tuple(host.log) for host in bench.hosts.values()))
-
-
-def _noting(host: Host, log: list[Any]) -> Callable[[Effect], None]:
-    apply = host._apply
-
-    def note(effect: Effect) -> None:
-        if isinstance(effect, Persist):
-            log.append(effect.record)
-        apply(effect)
-
-    return note
 
 
 @functools.cache

@@ -14,6 +14,7 @@ from consensus.encoding import encode
 from consensus.messages import MESSAGE_TYPES, Commit, Message, Prepare, decode, signed
 from tests.cases import sized
 from tests.unit.pbft.bench import CHAIN, Bench
+from tests.unit.pbft.captured import MESSAGES
 
 
 def vote(bench: Bench, sender: str, view: int, sequence: int, digest: bytes = b"d" * 32) -> Prepare:
@@ -73,34 +74,6 @@ def test_rule_32_a_flood_of_status_is_answered_once_per_interval() -> None:
     for _ in range(200):
         host.receive(status)
     assert bench.sent["certified-batch"] - before <= len(host.blocks)
-
-
-def captured() -> list[Message]:
-    """One message of each kind that a run with a crash, a checkpoint and laggards sends."""
-    bench = Bench(4, checkpoint_interval=2, window=4)
-    kept: dict[type[Message], Message] = {}
-    lost = {"r3"}
-
-    def keep(_from: str, to: str, message: Message) -> bool:
-        kept.setdefault(type(message), message)
-        return to not in lost
-
-    bench.rule = keep
-    for number in range(1, 4):
-        bench.submit(number, to="all")
-        bench.run_for(200_000)
-    bench.crash("r0")
-    bench.submit(4, to="all")
-    lost.clear()
-    bench.run_for(30_000_000)
-    bench["r0"].start()
-    bench.run_for(10_000_000)
-    for message in bench.to_clients:
-        kept.setdefault(type(message), message)
-    return list(kept.values())
-
-
-MESSAGES = captured()
 
 
 def test_message_sample_used_for_fuzzing_covers_at_least_ten_types() -> None:

@@ -17,14 +17,9 @@ from consensus.messages import (
     signed,
 )
 from tests.unit.pbft.bench import CHAIN, Bench
-from tests.unit.pbft.test_view_change import certificate, new_view, view_change
+from tests.unit.pbft.view_messages import certificate, junk_new_view, new_view, view_change
 
 SECOND = 1_000_000
-
-
-def junk_new_view(bench: Bench, sender: str, view: int, n: int = 3) -> NewView:
-    names = tuple((id_, b"%d" % i * 32) for i, id_ in enumerate(bench.committee.ids[:n]))
-    return signed(NewView(CHAIN, 0, sender, view, names, ()), bench.signers[sender])
 
 
 def test_rule_32_junk_new_view_for_a_distant_view_does_not_block_an_honest_one() -> None:

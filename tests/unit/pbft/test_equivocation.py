@@ -20,7 +20,7 @@ from consensus.messages import (
 )
 from consensus.pbft.evidence import KINDS
 from tests.unit.pbft.bench import CHAIN, Bench, Host
-from tests.unit.pbft.test_view_change import certificate, new_view, view_change
+from tests.unit.pbft.view_messages import certificate, new_view, view_change
 
 
 def quiet(n: int = 4) -> Bench:

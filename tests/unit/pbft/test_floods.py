@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 import msgspec
@@ -43,13 +42,12 @@ from consensus.messages import (
 from consensus.parameters import Limits
 from consensus.pbft.new_view import view_change_is_valid
 from nodes import mempool
+from tests.sources import ROOT
 from tests.unit.pbft.bench import CHAIN, Bench, Host
 from tests.unit.pbft.tables import FIXED, LIMITS, held, over
-from tests.unit.pbft.test_byzantine_peers import junk_new_view
-from tests.unit.pbft.test_view_change import certificate, view_change
+from tests.unit.pbft.view_messages import certificate, junk_new_view, view_change
 
 SECOND = 1_000_000
-ROOT = Path(__file__).parents[3]
 
 
 def quiet(n: int = 4, **parameters: Any) -> tuple[Bench, Host]:

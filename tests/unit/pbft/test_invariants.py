@@ -11,7 +11,7 @@ from consensus.messages import Batch, Checkpoint, Commit, Message, Prepare, PreP
 from consensus.pbft.invariants import violations
 from consensus.pbft.view_entrance import Entry
 from tests.unit.pbft.bench import CHAIN, Bench, Host
-from tests.unit.pbft.test_view_change import new_view, view_change
+from tests.unit.pbft.view_messages import new_view, view_change
 
 
 def broken(host: Host) -> list[str]:

@@ -21,27 +21,12 @@ from consensus.messages import (
 )
 from consensus.types import Committee, Member
 from tests.unit.pbft.bench import CHAIN, Bench
-
-CHANGE = 3
-"""Number of the request whose execution orders the change."""
+from tests.unit.pbft.epochs import old, order
 
 
 @pytest.fixture
 def bench() -> Bench:
     return Bench(4, checkpoint_interval=2, window=4, block_interval_us=1)
-
-
-def order(bench: Bench, *members: Member) -> None:
-    """Blocks 1 to 3, the last of which orders ``members``; then time for the switch."""
-    bench.changes[CHANGE] = members
-    for number in range(1, CHANGE + 1):
-        bench.submit(number)
-        bench.run_for(10)
-    bench.run_for(10)
-
-
-def old(bench: Bench) -> list[Member]:
-    return list(bench.committee.members)
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from consensus.effects import Compact
 from consensus.messages import Batch, Checkpoint, Commit, Message, Prepare, PrePrepare, signed
 from consensus.records import PreparedRecord
 from tests.unit.pbft.bench import CHAIN, Bench
-from tests.unit.pbft.test_membership import old, order
+from tests.unit.pbft.epochs import old, order
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
 
 

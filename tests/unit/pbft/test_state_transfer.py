@@ -36,19 +36,12 @@ from nodes.block import Block
 from nodes.ledger.records import Balance
 from nodes.store_file import SnapshotRecord
 from tests.unit.pbft.bench import Bench
-from tests.unit.pbft.transfer_bench import SECOND, TransferBench
+from tests.unit.pbft.transfer_bench import SECOND, TransferBench, behind
 
 
 @pytest.fixture
 def bench() -> TransferBench:
     return TransferBench()
-
-
-def behind(bench: TransferBench, blocks: int = 80) -> None:
-    """r3 misses more blocks than the others keep."""
-    bench.without("r3")
-    bench.blocks(1, blocks)
-    bench.heal()
 
 
 def end_leases(bench: TransferBench) -> None:

@@ -23,6 +23,7 @@ from consensus.messages import (
 )
 from consensus.pbft.new_view import select, view_change_is_valid
 from tests.unit.pbft.bench import CHAIN, Bench
+from tests.unit.pbft.view_messages import certificate, new_view, view_change
 
 SECOND = 1_000_000
 
@@ -30,45 +31,6 @@ SECOND = 1_000_000
 @pytest.fixture
 def bench() -> Bench:
     return Bench(4)
-
-
-def certificate(
-    bench: Bench, batch: Batch, view: int = 0, sequence: int = 1, voters: tuple[str, ...] = ()
-) -> PreparedCertificate:
-    """A true prepared certificate."""
-    primary = bench.committee.primary(view)
-    backups = [id_ for id_ in bench.committee.ids if id_ != primary][: bench.committee.quorum - 1]
-    proposal = signed(
-        PrePrepare(CHAIN, 0, primary, view, sequence, batch.digest), bench.signers[primary]
-    )
-    prepares = tuple(
-        signed(Prepare(CHAIN, 0, id_, view, sequence, batch.digest), bench.signers[id_])
-        for id_ in (voters or backups)
-    )
-    return PreparedCertificate(proposal, prepares)
-
-
-def view_change(
-    bench: Bench, sender: str, view: int = 1, prepared: tuple[PreparedCertificate, ...] = ()
-) -> ViewChange:
-    return signed(ViewChange(CHAIN, 0, sender, view, 0, (), prepared), bench.signers[sender])
-
-
-def new_view(
-    bench: Bench,
-    voters: list[ViewChange],
-    view: int = 1,
-    offers: tuple[tuple[int, bytes], ...] | None = None,
-) -> NewView:
-    """A NEW-VIEW of ``view``'s primary; O follows from V unless ``offers`` says otherwise."""
-    primary = bench.committee.primary(view)
-    items = select(voters).proposals if offers is None else offers
-    proposals = tuple(
-        signed(PrePrepare(CHAIN, 0, primary, view, n, digest), bench.signers[primary])
-        for n, digest in items
-    )
-    names = tuple((vc.sender, vc.digest_bytes) for vc in voters)
-    return signed(NewView(CHAIN, 0, primary, view, names, proposals), bench.signers[primary])
 
 
 def valid(bench: Bench, message: ViewChange) -> bool:

@@ -27,8 +27,8 @@ from consensus.pbft.view_change import ViewChanger
 from consensus.types import Member
 from tests.mutants.log import stable_at_weak
 from tests.unit.pbft.bench import CHAIN, Bench
-from tests.unit.pbft.test_view_change import certificate, view_change
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
+from tests.unit.pbft.view_messages import certificate, view_change
 
 IDLE = "nothing: no open request is known here"
 

@@ -149,3 +149,10 @@ class TransferBench(Bench):
     def sent_by(self, source: str) -> list[Message]:
         """The queued messages sent by ``source``."""
         return [message for origin, _, message in self.queue if origin == source]
+
+
+def behind(bench: TransferBench, blocks: int = 80) -> None:
+    """r3 misses more blocks than the others keep."""
+    bench.without("r3")
+    bench.blocks(1, blocks)
+    bench.heal()

@@ -15,7 +15,7 @@ from chainsim.processes.deployed.keys import renew
 from chainsim.processes.deployed.monitoring import health_problems
 from chainsim.processes.deployed.orders import operation_of
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
-from tests.unit.processes.test_collect import broken, judged
+from tests.unit.processes.operations import broken, judged
 
 pytestmark = pytest.mark.slow
 

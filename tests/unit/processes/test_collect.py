@@ -12,30 +12,19 @@ import msgspec
 import pytest
 import trio
 import trio.testing
-from click.testing import CliRunner
 
-from chainsim.cli.collect import command
 from chainsim.processes.deployed.collect import ORDERED, Collection
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.history import History
 from chainsim.processes.deployed.orders import Order
 from chainsim.processes.deployed.submit import operation_of
 from chainsim.processes.journal import Journal, Reader
-from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Final, Signed, Submitted
 from tests.cases import sized
 from tests.unit.processes.network import VALIDATORS, Network
+from tests.unit.processes.operations import broken, collected, judged
 
 ACTORS = (*VALIDATORS, "dealer-a", "dealer-b")
-
-
-def judged(*paths: Path, error_ms: int = 100):
-    found = Collection(paths, error_ms * 1000)
-    return found.play(found.scenario, Recorder).result
-
-
-def broken(result) -> list[str]:
-    return [check.name for check in result.checks if not check.ok]
 
 
 async def trade(network) -> None:
@@ -221,13 +210,6 @@ async def test_collect_treats_a_validator_with_a_deleted_trace_as_absent(
     await trade(network)
     assert Collection([network.root], 0).absent == ["v2"]
     assert broken(judged(network.root)) == []
-
-
-def collected(tmp_path: Path, *paths: Path) -> str:
-    """The output of the command, on one line."""
-    result = CliRunner().invoke(command, [*map(str, paths), "--out", str(tmp_path / "runs")])
-    assert result.exception is None, result.output
-    return " ".join(result.output.split())
 
 
 def cut_before(folder: Path, kind: type, journal: int = -1) -> None:

@@ -9,7 +9,7 @@ from contextlib import closing
 import pytest
 import trio
 
-from tests.unit.processes.test_collect import broken, collected, judged
+from tests.unit.processes.operations import broken, collected, judged
 
 pytestmark = pytest.mark.slow
 

@@ -17,8 +17,8 @@ from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Intents, Result
 from chainsim.processes.deployed.orders import Order, operation_of
-from chainsim.processes.recovery.definition import MEMBER, recover
-from chainsim.processes.recovery.move import apply, new_member
+from chainsim.processes.recovery.definition import recover
+from chainsim.processes.recovery.move import apply
 from chainsim.processes.recovery.rehearsal import rehearse
 from chainsim.processes.recovery.salvage import Salvage
 from chainsim.results.money.rows.register import Register
@@ -32,21 +32,12 @@ from scenarios.loader import load, load_text
 from tests.stored.archives import unpack
 from tests.stored.deployment import SAMPLES, restore_keys
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
-
-LOST = ("v1", "v2", "v3")
+from tests.unit.processes.operations import LOST, destroy
 
 
 def payment(rupees: int, reference: str) -> list[Order]:
     body = f'source = "dealer-a/cash", target = "dealer-d/cash", amount = "{rupees}.00 PKR"'
     return [Order(operation_of("TRANSFER", body), reference)]
-
-
-def destroy(root: Path) -> list[Path]:
-    """Replaces three validators; returns the arguments of ``recover``."""
-    for name in LOST:
-        shutil.rmtree(root / name)
-        new_member(name, root, "")
-    return [root / "v0", *(root / name / MEMBER for name in LOST)]
 
 
 @pytest.mark.slow

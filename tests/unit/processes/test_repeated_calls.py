@@ -17,9 +17,7 @@ from chainsim.processes.recovery.definition import recover
 from chainsim.processes.recovery.move import apply
 from tests.live.pilot.network import check_requests
 from tests.unit.processes.network import VALIDATORS, Network
-from tests.unit.processes.test_collect import collected
-from tests.unit.processes.test_recovery import destroy
-from tests.unit.processes.test_submissions import FIRST_RULES, cash, payment, send
+from tests.unit.processes.operations import FIRST_RULES, cash, collected, destroy, payment, send
 
 pytestmark = pytest.mark.slow
 

@@ -19,31 +19,13 @@ from chainsim.text.amounts import Units
 from chainsim.text.receipts import readable
 from nodes.ledger.transactions import decode
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
-from tests.unit.processes.test_collect import broken, judged
-
-FIRST_RULES = SCENARIO.replace('include = "cash"', 'include = "cash", rules_version = 1')
-
-
-def payment(network, reference, rupees=1, party="dealer-a"):
-    body = {"source": f"{party}/cash", "target": "dealer-d/cash", "amount": f"{rupees}.00 PKR"}
-    return order_of(network.folders[party], "TRANSFER", body, reference)
-
-
-async def send(network, orders, party="dealer-a", wait_s=30):
-    folder = network.folders[party]
-    with OperatorClient.opened(folder, client_of(folder, ())) as client:
-        await client.serve(orders, (), wait_s * 10**6)
-    return client.results
+from tests.unit.processes.operations import FIRST_RULES, broken, cash, judged, payment, send
 
 
 async def ask(network, kind, subject, party="dealer-a"):
     folder = network.folders[party]
     with OperatorClient.opened(folder, client_of(folder, ())) as client:
         return await client.ask(kind, subject, 5 * 10**6)
-
-
-def cash(network, account="dealer-a/cash") -> int:
-    return network.services["v1"].validator.ledger.balance(account, "PKR")
 
 
 @pytest.mark.slow

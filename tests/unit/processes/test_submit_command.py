@@ -18,7 +18,7 @@ from tests.cases import sized
 from tests.stored.archives import unpack
 from tests.stored.deployment import restore_keys
 from tests.unit.processes.network import VALIDATORS, Network
-from tests.unit.processes.test_recovery import destroy
+from tests.unit.processes.operations import destroy
 
 
 def paying(rupees: int, source: str = "dealer-a", target: str = "dealer-d") -> tuple[str, ...]:

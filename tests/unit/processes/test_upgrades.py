@@ -23,7 +23,7 @@ from nodes.ledger.transactions import RulesUpgrade, Transaction
 from nodes.ledger.versions import LATEST_RULES
 from tests.stored.deployment import http_get
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
-from tests.unit.report.test_narrative import banner
+from tests.unit.report.summaries import banner
 
 pytestmark = pytest.mark.slow
 BEFORE = SCENARIO.replace('"cash"', f'"cash", rules_version = {LATEST_RULES - 1}')

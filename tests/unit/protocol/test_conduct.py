@@ -14,7 +14,7 @@ from consensus.parameters import Parameters
 from consensus.qbft.replica import Replica
 from scenarios.loader import load
 from scenarios.schema import conduct
-from tests.unit.test_source_rules import ROOT, SOURCES
+from tests.sources import ROOT, SOURCES
 
 QBFT_OPTIONS = re.compile(r"(?<=[\w)])(?<!consensus)(?<!settings)\.qbft\b")
 """Reads of ``Parameters.qbft``, but not of the scenario's table ``[consensus.qbft]``."""

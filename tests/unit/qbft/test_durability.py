@@ -9,7 +9,7 @@ from consensus.qbft.core import SignGuard
 from consensus.qbft.messages import Commit, Prepare, RoundChange
 from consensus.qbft.records import AcceptedRecord, PreparedRecord, RoundChangeRecord
 from consensus.qbft.replica import Replica
-from tests.unit.pbft.test_cuts import Cutting, effects_of, hosts, play
+from tests.unit.pbft.cutting_bench import Cutting, effects_of, hosts, play
 from tests.unit.qbft.bench import SECOND, Bench, said
 
 

@@ -22,8 +22,8 @@ from chainsim.terminal.service import service_table
 from chainsim.text.moments import Clock
 from scenarios.loader import load_text
 from tests.unit.report.conftest import recorded
-from tests.unit.report.test_narrative import banner
-from tests.unit.report.test_page import Reader
+from tests.unit.report.reader import Reader
+from tests.unit.report.summaries import banner
 
 NETWORK = """
 schema = 2

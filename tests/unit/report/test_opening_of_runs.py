@@ -8,7 +8,7 @@ from chainsim.report.comparison_words import in_words
 from chainsim.report.narrative import narrative
 from chainsim.results.money.summary.market_values import Auction, AuctionRow, LateBid, Settlement
 from chainsim.results.story.names import Names
-from tests.unit.report.test_narrative import FORKED, PASSED, QUIET, STUCK, banner
+from tests.unit.report.summaries import FORKED, PASSED, QUIET, STUCK, banner
 
 
 def test_narrative_mentions_unsettled_auctions_and_lapsed_bids() -> None:

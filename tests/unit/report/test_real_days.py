@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from chainsim.report.observed import Observed, observe
 from scenarios.loader import load_text
 from tests.unit.report.conftest import HOLIDAY, recorded
-from tests.unit.report.test_page import Reader
+from tests.unit.report.reader import Reader
 
 pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
 pytestmark = pytest.mark.slow

@@ -8,7 +8,7 @@ from chainsim.results.history import Stop
 from chainsim.results.summary import FaultLine
 from chainsim.trace.records import Accused, Executed, FaultChanged, NodeChanged, Reached
 from nodes.ledger.receipts import EPOCH_END, Receipt
-from tests.unit.cli.test_chain_export import block
+from tests.unit.results.blocks import block
 from tests.unit.results.traces import measured
 
 

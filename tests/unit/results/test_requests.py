@@ -21,7 +21,7 @@ from chainsim.trace.records import (
     Submitted,
 )
 from scenarios.metrics import METRICS, MONEY_FIGURES
-from tests.unit.cli.test_chain_export import block
+from tests.unit.results.blocks import block
 from tests.unit.results.traces import UP, final, measured, sent, wanted
 
 SECOND = 1_000_000

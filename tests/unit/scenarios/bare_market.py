@@ -13,6 +13,7 @@ from scenarios.keys import Keys
 from scenarios.plan.submissions import submissions
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.workload import Submission
 
 
 def number(plan):
@@ -52,3 +53,8 @@ def blocks_of(scenario: Scenario, interval_us: int = 1) -> list[BlockOutcome]:
         blocks.append(ledger.execute_block(ledger.height + 1, 0, Batch(at_us, tuple(requests))))
     assert not ledger.audit()
     return blocks
+
+
+def plan(scenario: Scenario) -> list[Submission]:
+    keys = Keys(scenario.seed, "fast")
+    return list(submissions(scenario, make_genesis(scenario, keys), keys))

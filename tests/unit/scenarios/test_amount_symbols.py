@@ -13,11 +13,10 @@ from scenarios.files.number_formats import format_unit
 from scenarios.files.records import Entry, Table
 from scenarios.files.sheets import FileError, trimmed
 from scenarios.loader import ScenarioErrors, load_text
-from tests.simulation.test_settlements import MARKET as EURO_MARKET
+from tests.simulation.euro_market import MARKET as EURO_MARKET
+from tests.unit.scenarios.formatted_workbooks import ods, xlsx
+from tests.unit.scenarios.payment_logs import OUT_THEN_IN, OWN, SCENARIO, SIGNED, payments, rows_of
 from tests.unit.scenarios.registers import MARKET, bid_book, imported
-from tests.unit.scenarios.test_log import SCENARIO, rows_of
-from tests.unit.scenarios.test_statements import OUT_THEN_IN, OWN, SIGNED, payments
-from tests.unit.scenarios.test_workbook_cells import ods, xlsx
 
 DEBIT = f'{OWN}, negative = "debit"'
 TABLE = Table((), {}, lambda _: Numbers((), ".", ","), None, (), {})

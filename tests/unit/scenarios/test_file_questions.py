@@ -9,8 +9,8 @@ import pytest
 from scenarios.files.questions import MAX_UNSAMPLED, sampled
 from scenarios.files.sheets import Row, Sheet
 from scenarios.loader import ScenarioErrors, load_text
+from tests.unit.scenarios.imported_tables import CITIES, loaded, meaning
 from tests.unit.scenarios.registers import BOND, holdings, proposal
-from tests.unit.scenarios.test_unused_columns import CITIES, loaded, meaning
 from tests.unit.scenarios.workbook import write_workbook
 
 CUSTODIAN = "FILE.defaults.custodian=bank-a"

@@ -8,8 +8,8 @@ import pytest
 
 from scenarios.files.sheets import decoded
 from scenarios.loader import ScenarioErrors
+from tests.unit.scenarios.payment_logs import BOND, loaded, rows_of
 from tests.unit.scenarios.registers import bid_book, holdings, imported
-from tests.unit.scenarios.test_log import BOND, loaded, rows_of
 
 TRADE = f"time,seller,buyer,isin,quantity,price\n10:00,north,south,{BOND},300,1500\n"
 PREAMBLE = "Beginn;2026-03-27\nEnde;2026-03-30\nWann;Wer;Wem;Wieviel\n"

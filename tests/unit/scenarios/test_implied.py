@@ -4,7 +4,7 @@ from scenarios.genesis import make_genesis
 from scenarios.implied import with_workloads
 from scenarios.loader import load_text, resolved_toml
 from scenarios.validation.genesis import cheap_keys
-from tests.simulation.test_settlements import AUCTION, MARKET
+from tests.simulation.euro_market import AUCTION, MARKET
 
 CUSTODY = "".join(f'{{ id = "{it}/b", owner = "{it}" }},' for it in ("alder", "birch"))
 

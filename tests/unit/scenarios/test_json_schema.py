@@ -6,11 +6,8 @@ import json
 from typing import Any
 
 from scenarios.faults import FAULTS
-from scenarios.json_schema import json_schema
 from scenarios.workload import WORKLOADS
-
-SCHEMA = json_schema()
-DEFS: dict[str, Any] = SCHEMA["$defs"]
+from tests.unit.scenarios.schema import DEFS, SCHEMA
 
 
 def test_quantities_are_written_as_text_with_their_defaults() -> None:

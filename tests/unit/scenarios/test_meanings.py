@@ -1,14 +1,13 @@
 """The table of what each schema means."""
 
 import re
-from pathlib import Path
 
 import pytest
 
 from nodes.ledger.rules import Rule
 from scenarios.meanings import Meanings
+from tests.sources import ROOT
 
-ROOT = Path(__file__).parents[3]
 FLAGS = [name for name, row in vars(Meanings).items() if isinstance(row, Rule)]
 COMPARISON = re.compile(r'\bschema("(, \d)?[)\]])? (([=!]=|[<>]=?) \d|(not )?in [({]\d)')
 

@@ -11,7 +11,7 @@ from chainsim.terminal.queues import queue_rows
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text, resolved_toml
 from scenarios.schema import Scenario
-from tests.unit.ledger.test_queues import A, B, C, Market
+from tests.unit.ledger.queue_market import A, B, C, Market
 from tests.unit.scenarios.bare_market import receipts_of
 
 TRANSFERS = 'kind = "transfers"\nlargest = "90000000000.00 PKR"\n'

@@ -12,7 +12,7 @@ import pytest
 
 from scenarios.loader import load_text, shipped, shipped_text
 from tests.docs.pages import blocks
-from tests.unit.scenarios.test_json_schema import DEFS, SCHEMA
+from tests.unit.scenarios.schema import DEFS, SCHEMA
 
 TYPES: dict[str, tuple[type, ...]] = {
     "object": (dict,), "array": (list,), "string": (str,), "boolean": (bool,), "integer": (int,),

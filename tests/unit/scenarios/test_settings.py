@@ -30,7 +30,7 @@ from scenarios.syntax.descriptions import descriptions
 from scenarios.syntax.settings import settable, settings_of, with_settings
 from scenarios.syntax.toml_writer import to_document
 from scenarios.table import Table
-from tests.unit.test_source_rules import SOURCES
+from tests.sources import SOURCES
 
 DECLARED = (Parameters, QbftOptions, Limits, Network, Cpu, Disk, Clients)
 ALWAYS_WRITTEN = {

@@ -7,17 +7,16 @@ from pathlib import Path
 import pytest
 
 from scenarios.loader import ScenarioErrors
+from tests.unit.scenarios.payment_logs import (
+    BOND,
+    OUT_THEN_IN,
+    OWN,
+    SIGNED,
+    loaded,
+    payments,
+    rows_of,
+)
 from tests.unit.scenarios.registers import imported, proposal
-from tests.unit.scenarios.test_log import BOND, loaded, rows_of
-
-OWN = 'defaults = { from = "north" }'
-SIGNED = 'Time,Counterparty,Amount\n09:00,south,"{}"\n10:00,east,7.00\n'
-OUT_THEN_IN = [("north", "south", "5.00 EUR"), ("east", "north", "7.00 EUR")]
-
-
-def payments(folder: Path, text: str, options: str) -> list[tuple[str, str, str]]:
-    rows = rows_of(loaded(folder, text, options))
-    return [(it.from_, it.to, str(it.amount)) for it in rows]
 
 
 def asked(folder: Path, text: str, options: str = "") -> str:

@@ -25,22 +25,14 @@ from nodes.ledger.transactions import (
     Transfer,
     decode,
 )
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load, load_text, shipped
-from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
-from scenarios.workload import Submission
 from scenarios.workload.auction import Auction, bid_log
 from scenarios.workload.bodies import read_body
-from tests.unit.scenarios.bare_market import blocks_of, number
+from tests.unit.scenarios.bare_market import blocks_of, number, plan
 
 DATA = Path(__file__).parents[3] / "scenarios" / "data"
-
-
-def plan(scenario: Scenario) -> list[Submission]:
-    keys = Keys(scenario.seed, "fast")
-    return list(submissions(scenario, make_genesis(scenario, keys), keys))
 
 
 def bodies(scenario: Scenario, type_name: str) -> list[object]:

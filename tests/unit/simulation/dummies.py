@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, ClassVar
 
 import msgspec
@@ -12,12 +12,13 @@ from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Record
+from chainsim.trace.records import FaultChanged, NodeChanged, Record
 from consensus.declaration import Declaration
-from consensus.effects import Area, Effect
+from consensus.effects import Area, Broadcast, Effect, SetTimer
 from consensus.events import Boot, Event, Receive, Submit, TimerFired
 from consensus.messages import Message
 from nodes.durable import Format
+from scenarios.faults import Fault
 from scenarios.schema import ConstantLatency, Cpu, Disk, Network
 
 ANYTHING: dict[Area, Format] = {
@@ -28,6 +29,7 @@ ANYTHING: dict[Area, Format] = {
 
 MS = 1000
 SECOND = 1_000_000
+LATENCY_US = 10 * MS
 
 
 class Ping(Message, frozen=True, dict=True, tag="ping"):
@@ -194,3 +196,46 @@ def on_submit(effects: Callable[[Dummy, bytes], Iterable[Effect]]) -> Reaction:
         return effects(node, event.operation) if isinstance(event, Submit) else []
 
     return react
+
+
+FAST = links(latency=constant(LATENCY_US))
+
+
+def chatter(names: Sequence[str], every_us: int) -> Reaction:
+    """Each node tells all others its local time, in units of ``every_us``, at that interval."""
+
+    def react(node: Dummy, event: Event) -> list[Effect]:
+        if not isinstance(event, Boot | TimerFired):
+            return []
+        others = tuple(name for name in names if name != node.id)
+        number = event.now_us // every_us
+        return [Broadcast(others, ping(node.id, number)), SetTimer(("chat",), every_us)]
+
+    return react
+
+
+def chat(
+    names: str,
+    faults: Sequence[Fault],
+    *,
+    every_us: int = 100 * MS,
+    until_us: int = SECOND,
+    network: Network = FAST,
+    clients: str = "",
+    houses: dict[str, str] | None = None,
+    roles: dict[str, str] | None = None,
+    seed: int = 1,
+) -> Stage:
+    stage = Stage(
+        names,
+        chatter(names + clients, every_us),
+        network=network,
+        clients=clients,
+        houses=houses,
+        roles=roles,
+        seed=seed,
+    )
+    stage.listen(FaultChanged, NodeChanged)
+    stage.world.add_faults(faults)
+    stage.world.run(until_us)
+    return stage

@@ -8,7 +8,7 @@ import pytest
 
 from chainsim.simulation.settings import SimulationError
 from chainsim.trace.records import FaultChanged, NodeChanged
-from consensus.effects import Broadcast, Effect, Milestone, Persist, Send, SetTimer
+from consensus.effects import Effect, Milestone, Persist, Send, SetTimer
 from consensus.events import Boot, Event, TimerFired
 from consensus.messages import Batch, CommitCertificate
 from nodes.block import Block, Header
@@ -17,61 +17,20 @@ from scenarios.faults import Fault
 from scenarios.faults.base import When
 from scenarios.faults.network import Isolate, Link, Partition
 from scenarios.faults.process import Crash, Restart, SlowCpu
-from scenarios.schema import ExponentialLatency, Network, UniformLatency
+from scenarios.schema import ExponentialLatency, UniformLatency
 from tests.unit.simulation.dummies import (
+    LATENCY_US,
     MS,
     SECOND,
     Dummy,
     Reaction,
     Stage,
+    chat,
     constant,
     links,
     on_timer,
     ping,
 )
-
-LATENCY_US = 10 * MS
-FAST = links(latency=constant(LATENCY_US))
-
-
-def chatter(names: Sequence[str], every_us: int) -> Reaction:
-    """Each node tells all others its local time, in units of ``every_us``, at that interval."""
-
-    def react(node: Dummy, event: Event) -> list[Effect]:
-        if not isinstance(event, Boot | TimerFired):
-            return []
-        others = tuple(name for name in names if name != node.id)
-        number = event.now_us // every_us
-        return [Broadcast(others, ping(node.id, number)), SetTimer(("chat",), every_us)]
-
-    return react
-
-
-def chat(
-    names: str,
-    faults: Sequence[Fault],
-    *,
-    every_us: int = 100 * MS,
-    until_us: int = SECOND,
-    network: Network = FAST,
-    clients: str = "",
-    houses: dict[str, str] | None = None,
-    roles: dict[str, str] | None = None,
-    seed: int = 1,
-) -> Stage:
-    stage = Stage(
-        names,
-        chatter(names + clients, every_us),
-        network=network,
-        clients=clients,
-        houses=houses,
-        roles=roles,
-        seed=seed,
-    )
-    stage.listen(FaultChanged, NodeChanged)
-    stage.world.add_faults(faults)
-    stage.world.run(until_us)
-    return stage
 
 
 def heard(stage: Stage, listener: str, number: int) -> str:

@@ -7,7 +7,8 @@ from chainsim.simulation import world
 from chainsim.simulation.meter import Meter
 from chainsim.trace.records import Persisted
 from consensus.effects import Broadcast, Compute, Persist
-from tests.unit.explore.test_short_ways import BUSY, load_text
+from scenarios.loader import load_text
+from tests.unit.explore.both_ways import BUSY
 from tests.unit.simulation.dummies import MS, SECOND, Stage, links, on_boot, ping, prices
 
 

@@ -25,8 +25,7 @@ from scenarios.faults import Fault
 from scenarios.faults.base import When
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.process import Crash, LateStart, Pause, Restart
-from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, on_timer, ping, prices
-from tests.unit.simulation.test_fault_scheduler import chat
+from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, chat, on_timer, ping, prices
 
 # pause
 

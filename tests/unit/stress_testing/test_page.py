@@ -19,7 +19,7 @@ from chainsim.stress_testing.page.sheets import stress_page
 from chainsim.stress_testing.ranking import BY_MONEY, Ranking
 from scenarios.loader import load_text
 from tests.unit.cli.stress_market import MARKET, RATE
-from tests.unit.results.test_story import AUCTION
+from tests.unit.results.auction_market import AUCTION
 
 LENGTH = "faults[0].for=3h"
 VARIED = {"faults[0].node": ["city:north", "birch"], "validators[1].city": ["north", "west"]}

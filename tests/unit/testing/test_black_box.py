@@ -13,8 +13,8 @@ import pytest
 from chainsim.testing import black_box, cluster
 from scenarios.loader import load
 from scenarios.schema import Scenario
+from tests.sources import ROOT
 from tests.unit.cli.conftest import Chainsim, chainsim
-from tests.unit.testing.test_plugin import ROOT
 
 pytestmark = pytest.mark.slow
 

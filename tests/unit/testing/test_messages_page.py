@@ -11,12 +11,12 @@ from pathlib import Path
 import pytest
 
 from scenarios.loader import load
+from tests.docs.pages import patterns
+from tests.sources import ROOT
 from tests.unit.cli.conftest import Chainsim, chainsim
-from tests.unit.testing.test_page import patterns
 
 __all__ = ["chainsim"]
 
-ROOT = Path(__file__).parents[3]
 PAGE = (ROOT / "docs/guides/own-protocol.md").read_text("utf-8").split("# Custom messages")[1]
 DECLARED, _, IMPATIENT = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
 SHOWN = re.findall(r"^```text\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)

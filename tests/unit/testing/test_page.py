@@ -15,19 +15,15 @@ from hypothesis import Phase, settings
 
 from chainsim.explore.sweep.outcome import run_scenario
 from scenarios.loader import load
+from tests.docs.pages import patterns
+from tests.sources import ROOT
 from tests.unit.cli.conftest import Chainsim, chainsim
 
 __all__ = ["chainsim"]
 
-ROOT = Path(__file__).parents[3]
 PAGE = (ROOT / "docs/guides/own-protocol.md").read_text("utf-8")
 PYTHON = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
 TEXT = re.findall(r"^```text\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
-
-
-def patterns(text: str) -> list[str]:
-    """Convert documented output to glob patterns, in which "…" matches any text."""
-    return ["*" + line.replace("[", "[[]").replace("…", "*") for line in text.splitlines()]
 
 
 @pytest.fixture

@@ -14,8 +14,7 @@ import pytest
 # pytester unloads modules first imported by a nested run; these must not be imported twice.
 import chainsim.runs.recorded
 import chainsim.testing  # noqa: F401
-
-ROOT = Path(__file__).parents[3]
+from tests.sources import ROOT
 
 FORK = """
 from chainsim.examples.two_phase import TwoPhase

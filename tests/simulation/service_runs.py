@@ -1,0 +1,27 @@
+"""Runs a small network with faults, and finds its periods of impaired service."""
+
+from __future__ import annotations
+
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from scenarios.loader import load_text
+
+SECOND = 1_000_000
+
+
+def run(faults="", *settings, rate="5/s", stop="20s", duration="1m", n=4):
+    text = f"""
+    schema = 1
+    name = "case"
+    duration = "{duration}"
+    validators = {n}
+    consensus.signatures = "fast"
+    workload = [{{ kind = "transfers", rate = "{rate}", stop = "{stop}" }}]
+    faults = [{faults}]
+    """ + "\n".join(settings)
+    scenario = load_text(text, "case")
+    return summarise(scenario, build(scenario, memoise=True).run(), 0)
+
+
+def impaired(summary):
+    return [period for period in summary.service.periods if period.state != "serving"]

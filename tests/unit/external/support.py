@@ -1,0 +1,43 @@
+"""A scenario for the protocol in ``sequencer.py``, and functions that run it."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+from pathlib import Path
+
+import pytest
+
+from chainsim.cli import main
+from chainsim.external import setting
+from scenarios.loader import load_text
+from scenarios.schema import Scenario
+
+SCENARIO = """
+schema = 1
+name = "piped"
+title = "An external protocol"
+description = "A few transfers."
+duration = "10s"
+validators = [{ id = "a" }, { id = "b" }, { id = "c" }, { id = "d" }]
+consensus = { signatures = "fast", request_timeout = "500ms" }
+network.latency = { kind = "constant", value = "5ms" }
+genesis.include = "cash"
+workload = [{ kind = "transfers", rate = "10/s", start = "100ms", stop = "2s" }]
+"""
+RESTART = 'faults = [{ kind = "restart", node = "a", at = "1s", downtime = "100ms" }]'
+
+
+def command(*arguments: str) -> str:
+    script = str(Path(__file__).with_name("sequencer.py"))
+    return shlex.join([sys.executable, "-S", script, *arguments])
+
+
+def scenario(bug: str = "", more: str = "") -> Scenario:
+    return load_text(SCENARIO + more, overrides=[setting(command(bug))])
+
+
+def cli(*arguments: str) -> object:
+    with pytest.raises(SystemExit) as end:
+        main(arguments)
+    return end.value.code

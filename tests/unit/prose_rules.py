@@ -1,0 +1,25 @@
+"""The packages that must not parse English, and the functions that are exempt."""
+
+from __future__ import annotations
+
+from tests.sources import ROOT
+
+SOURCE = ROOT / "chainsim"
+PACKAGES = ("results", "report", "checks", "planning", "stress_testing", "dashboard")
+PARSERS = {
+    "checks/conformance/specification.py:_rule": "the rule that heads the specification's answer",
+    "checks/liveness/facts/claims.py:last_claims": "the key of a protocol's claim",
+    "checks/liveness/facts/messages.py:carrying": "the tokens in a protocol's message",
+    "checks/liveness/facts/timers.py:_name": "the name of a protocol's timer",
+    "checks/money/authority.py:_is_cosigned": "the column co_signers of the ledger's roles.csv",
+    "checks/safety/claims.py:_report": "the key of a protocol's claim",
+    "dashboard/breakpoints.py:parse": "a breakpoint that the user typed",
+    "dashboard/panels/events.py:_matching": "a filter that the user typed",
+    "dashboard/wording.py:with_names": "the node ids in a text of the trace, such as a cause",
+    "planning/cost_figures.py:is_between_cities": "a key of lines in the JSON of costs",
+    "stress_testing/page/heat_map.py:_label_starts": "a time in the notation of scenarios",
+    "results/money/ending.py:stored_failure": "the reason of a failed settlement in a summary",
+    "results/service/reasons.py:recorded_reason": "the cause of a period in a stored run",
+    "results/summary.py:_with_subject": "the name of an expectation in a stored run",
+}
+"""The only functions that may read text, each with the fixed text that it parses."""
