@@ -18,14 +18,13 @@ from consensus.messages import BalanceProof, CertifiedState, Headers, ReceiptPro
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Header
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Balance
+from nodes.ledger.records import PARTITIONS, Balance
 from nodes.light_proofs import balance_under, chained, concerns, receipt_under
 from nodes.proof_server import MAX_HEADERS
 from nodes.state_tree import EMPTY_ROOT
 
 MAX_GAP: Final = 1024
 """Maximum number of blocks verified in one round; receipts of older ones are skipped."""
-PARTITIONS: Final = ("free", "reserved", "frozen")
 
 Holdings = dict[tuple[str, str], Balance]
 """Balances by (account, asset)."""

@@ -67,7 +67,7 @@ class ExpectBalance(Table, frozen=True, kw_only=True):
     """The account, for instance exchange-a/cash."""
     amount: Money
     """The expected amount, with its currency or series."""
-    partition: Literal["free", "reserved", "frozen"] = "free"
+    partition: Literal["free", "reserved", "frozen", "pledged"] = "free"
     """Which part of the balance: free, reserved for a settlement, or frozen by an order."""
 
 

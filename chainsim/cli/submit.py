@@ -397,7 +397,12 @@ def _show_balance(folder: Path, account: str, timeout_us: int, as_json: bool) ->
     output.write(f"{account} at height {found.height}:{'' if found.holdings else ' empty'}\n")
     units = genesis_units(party.spec.genesis)
     for it in found.holdings:
-        parts = {"free": it.free, "reserved": it.reserved, "frozen": it.frozen}
+        parts = {
+            "free": it.free,
+            "reserved": it.reserved,
+            "frozen": it.frozen,
+            "pledged": it.pledged,
+        }
         shown = (f"{units.text(n, it.asset)} {name}" for name, n in parts.items() if n)
         output.write(f"  {', '.join(shown)}\n")
     return ExitCode.OK

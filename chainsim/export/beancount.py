@@ -23,7 +23,7 @@ TOLERANCE = "~ 0.001"
 _MAX_COMMODITY_LENGTH = 24
 _KEYWORDS = ("TRUE", "FALSE", "NULL")
 """Keywords that beancount rejects as commodity names."""
-_PARTITIONS = ("Free", "Reserved", "Frozen")
+_PARTITIONS = ("Free", "Reserved", "Frozen", "Pledged")
 
 
 def journal(

@@ -16,9 +16,8 @@ from consensus.types import NodeId
 from nodes.block import Block
 from nodes.client import Client
 from nodes.ledger.execution import Ledger
+from nodes.ledger.records import PARTITIONS
 from nodes.validator import Validator
-
-PARTITIONS = ("free", "reserved", "frozen")
 
 
 def read(world: World, honest: frozenset[NodeId]) -> RunEnd:
@@ -117,8 +116,6 @@ def balances_of(ledger: Ledger) -> dict[BalanceKey, int]:
     return {
         (account, asset, partition): amount
         for account, asset, held in ledger.holdings()
-        for partition, amount in zip(
-            PARTITIONS, (held.free, held.reserved, held.frozen), strict=True
-        )
+        for partition, amount in zip(PARTITIONS, held.parts, strict=True)
         if amount
     }

@@ -116,7 +116,8 @@ def _balance(now_us: int, node: NodeId, effect: BalanceProven) -> Proven:
         effect.height,
         account=effect.account,
         asset=effect.asset,
-        amounts=(held.free, held.reserved, held.frozen),
+        # Traces of runs without pledges keep their three amounts, and so their digests.
+        amounts=held.parts if held.pledged else held.parts[:-1],
     )
 
 

@@ -15,6 +15,7 @@ from nodes.byzantine.base import Attacker, Rewriter
 from nodes.byzantine.malformed import SHAPE, malformed
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Balance
+from nodes.ledger.state import value_bytes
 from nodes.wal import decoded
 
 _RECEIPTS: Final = msgspec.msgpack.Decoder(Receipt)
@@ -109,7 +110,7 @@ class FalseProofs(Rewriter):
     def _richer(self, answer: BalanceProof) -> Message:
         """Add a million minor units to the balance."""
         held = decoded(answer.value, _BALANCES) or Balance()
-        more = encode(msgspec.structs.replace(held, free=held.free + _MILLION))
+        more = value_bytes(msgspec.structs.replace(held, free=held.free + _MILLION))
         return msgspec.structs.replace(answer, value=more)
 
     def _other_account(self, answer: BalanceProof) -> Message:

@@ -53,7 +53,7 @@ def audit(genesis: Genesis, state: State) -> list[str]:
 def _supplies(entries: _ByKind) -> Iterator[str]:
     held: dict[str, int] = {}
     for key, balance in entries[kinds.BALANCE]:
-        held[key[2]] = held.get(key[2], 0) + balance.free + balance.reserved + balance.frozen
+        held[key[2]] = held.get(key[2], 0) + balance.total
     for key, supply in entries[kinds.SUPPLY]:
         outstanding = supply.issued - supply.redeemed
         if held.pop(key[1], 0) != outstanding:
@@ -65,7 +65,7 @@ def _supplies(entries: _ByKind) -> Iterator[str]:
 
 def _partitions(entries: _ByKind) -> Iterator[str]:
     for key, balance in entries[kinds.BALANCE]:
-        if (lowest := min(balance.free, balance.reserved, balance.frozen)) < 0:
+        if (lowest := min(balance.parts)) < 0:
             found = entries.units.text(lowest, key[2])
             yield f"{key[1]} {key[2]}: a partition is below zero: {found}"
 
@@ -107,7 +107,7 @@ def _accounted_for(
 def _denominations(state: State, entries: _ByKind) -> Iterator[str]:
     for key, balance in entries[kinds.BALANCE]:
         series = state.values.get((kinds.SERIES, key[2]))
-        parts = balance.free, balance.reserved, balance.frozen
+        parts = balance.parts
         if series is not None and (odd := [it for it in parts if it % series.denomination]):
             step, found = (entries.units.text(it, key[2]) for it in (series.denomination, odd[0]))
             yield f"{key[1]} {key[2]}: not a multiple of {step}: {found}"

@@ -30,7 +30,7 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.state import State, closed_days, stopped_us
 from nodes.ledger.versions import RULES_V1
 
-Partition: TypeAlias = Literal["free", "reserved", "frozen"]
+Partition: TypeAlias = Literal["free", "reserved", "frozen", "pledged"]
 
 
 class BlockScope:
@@ -215,14 +215,17 @@ class TxContext:
         self.note_holding(account, asset)
         locked = old.locked_cents + cents
         if partition == "free":
-            new = Balance(old.free + delta, old.reserved, old.frozen, locked)
+            new = Balance(old.free + delta, old.reserved, old.frozen, locked, old.pledged)
             left = new.free
         elif partition == "reserved":
-            new = Balance(old.free, old.reserved + delta, old.frozen, locked)
+            new = Balance(old.free, old.reserved + delta, old.frozen, locked, old.pledged)
             left = new.reserved
-        else:
-            new = Balance(old.free, old.reserved, old.frozen + delta, locked)
+        elif partition == "frozen":
+            new = Balance(old.free, old.reserved, old.frozen + delta, locked, old.pledged)
             left = new.frozen
+        else:
+            new = Balance(old.free, old.reserved, old.frozen, locked, old.pledged + delta)
+            left = new.pledged
         assert left >= 0, f"{account} would hold {left} {asset} {partition}"
         self._changes[key] = new
         self.postings.append(Posting(account, asset, partition, delta))

@@ -44,6 +44,7 @@ class Template(msgspec.Struct, frozen=True):
 
 
 ONLY_FREE: Final = Template("{name} has {amount} {asset} free", "{asset}")
+ONLY_OWED: Final = Template("{name} owes only {amount} {asset}", "{asset}")
 LACKS: Final = Template("{name} lacks {amount} {asset}", "{asset}")
 WOULD_HOLD: Final = Template("{name} would hold {amount} {asset}", "{asset}")
 SUPPLY_LIMIT: Final = Template("at most {amount} {asset} may be outstanding", "{asset}")

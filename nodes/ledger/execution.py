@@ -33,7 +33,7 @@ from nodes.ledger.receipts import (
     BlockOutcome,
     Receipt,
 )
-from nodes.ledger.records import NO_BALANCE, Balance, Configuration
+from nodes.ledger.records import NO_BALANCE, PARTITIONS, Balance, Configuration
 from nodes.ledger.replies import ReplyTable
 from nodes.ledger.request_execution import execute
 from nodes.ledger.settlement import dvp, queue_cycle
@@ -199,9 +199,9 @@ class Ledger:
         return self._state.values.copy()
 
     def balance(self, account: str, asset: str, partition: str = "free") -> int:
-        """Minor units in a partition (free, reserved, frozen); 0 for what doesn't exist."""
+        """Minor units in one of the ``PARTITIONS``; 0 for what doesn't exist."""
         held = self._state.values.get((kinds.BALANCE, account, asset)) or NO_BALANCE
-        return {"free": held.free, "reserved": held.reserved, "frozen": held.frozen}[partition]
+        return held.parts[PARTITIONS.index(partition)]
 
     def reader(self) -> TxContext:
         """A context for applying the handlers' arithmetic to the state; its writes are lost."""

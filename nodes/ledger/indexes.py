@@ -14,6 +14,7 @@ GROUPED: Final = frozenset(
     {
         kinds.ACCOUNT,
         kinds.BALANCE,
+        kinds.COLLATERAL,
         kinds.LIVE_OFFER,
         kinds.MARKET_CLAIMS,
         kinds.PLACEMENT,
@@ -42,7 +43,8 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
     """The (index, member) pairs of the secondary indexes in which an entry can appear.
 
     The indexes list holders by asset, record-date holdings by coupon, accounts by owner, orders by
-    offer and by account, live offers, series with unpaid coupons and trades with market claims.
+    offer and by account, live offers, series with unpaid coupons, series with terms as collateral
+    and trades with market claims.
     Live trades are listed by series, by source account, and together (series, ``SEPARATOR``, id).
     """
     kind = key[0]
@@ -70,6 +72,8 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
         return ((("claiming",), key[1]),)
     if kind == kinds.UPCOMING:
         return ((("paying",), key[1]),)
+    if kind == kinds.COLLATERAL:
+        return ((("collateral",), key[1]),)
     return ()
 
 

@@ -119,6 +119,10 @@ DVP: Final = _kind("dvp", "id", value=market.Instruction)
 PAYMENT: Final = _kind("payment", "id", value=market.Payment)
 QUEUE: Final = _kind("queue", *_optional("party"), value=market.QueueCount)
 
+# Intraday credit
+COLLATERAL: Final = _kind("collateral", "series", value=records.Collateral)
+DEBT: Final = _kind("debt", "bank", "currency", value=int)  # to the central bank, in minor units
+
 # Coupons
 UPCOMING: Final = _kind("upcoming", "series", value=market.Upcoming)
 COUPON: Final = _kind("coupon", "series", "number", value=market.Coupon)

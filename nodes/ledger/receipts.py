@@ -48,7 +48,7 @@ class Posting(msgspec.Struct, frozen=True, gc=False):
     """A change of one balance: ``delta`` minor units of ``asset`` in a partition of ``account``.
 
     ``asset`` is a currency ("PKR", in paisa) or a series id (in its minor unit);
-    ``partition`` is free, reserved or frozen.
+    ``partition`` is free, reserved, frozen or pledged.
     """
 
     account: str

@@ -197,13 +197,28 @@ class Balance(msgspec.Struct, frozen=True, array_like=True, gc=False):
     frozen: int = 0
     locked_cents: int = 0
     """The holding's share of the programme cap, in US cents at issue-day rates."""
+    pledged: int = 0
+    """Securities that secure the owner's credit; see ``state.value_bytes`` for the encoding."""
 
     @property
     def total(self) -> int:
-        return self.free + self.reserved + self.frozen
+        return self.free + self.reserved + self.frozen + self.pledged
+
+    @property
+    def parts(self) -> tuple[int, ...]:
+        """The amounts in the order of ``PARTITIONS``."""
+        return self.free, self.reserved, self.frozen, self.pledged
 
 
+PARTITIONS: Final = ("free", "reserved", "frozen", "pledged")
 NO_BALANCE: Final = Balance()
+
+
+class Collateral(msgspec.Struct, frozen=True, array_like=True):
+    """The central bank's price of a series per 100 of face value, and its haircut in percent."""
+
+    value_e4: int
+    haircut_e4: int
 
 
 class Supply(msgspec.Struct, frozen=True, array_like=True, gc=False):

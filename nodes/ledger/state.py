@@ -51,6 +51,14 @@ def key_bytes(key: Key) -> bytes:
     return encode(key)
 
 
+def value_bytes(value: object) -> bytes:
+    """The canonical encoding of a value for the hash tree."""
+    if type(value) is Balance and not value.pledged:
+        # Chains from before rules version 7 have hashed balances with these four fields.
+        return encode((value.free, value.reserved, value.frozen, value.locked_cents))
+    return encode(value)
+
+
 class State:
     """The ledger's entries and their hash tree, with derived indexes and DvP deadlines."""
 
@@ -87,7 +95,7 @@ class State:
         updates: list[tuple[bytes, bytes | None]] = []
         for key, value in changes.items():
             if not is_deletion(value):
-                updates.append((key_bytes(key), encode(value)))
+                updates.append((key_bytes(key), value_bytes(value)))
             elif key in self.values:
                 updates.append((key_bytes(key), None))
         return self.tree.update(updates)
@@ -195,7 +203,7 @@ class State:
         """Encoded value (None if absent) and the proof for ``state_tree.verify`` of one key."""
         values: dict[Key, object] = self.values
         value = values.get(key)
-        return (None if value is None else encode(value)), self.tree.prove(key_bytes(key))
+        return (None if value is None else value_bytes(value)), self.tree.prove(key_bytes(key))
 
 
 def of_kind(entries: Mapping[Key, Any], kind: Kind[Value, *Parts]) -> list[tuple[Key, Value]]:

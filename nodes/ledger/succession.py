@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from nodes.ledger import kinds
 from nodes.ledger.genesis import Genesis, Predecessor, Seat
 from nodes.ledger.kinds import Entries, Kind, Parts, Value, entry_of
-from nodes.ledger.records import Configuration, Party, Removals
+from nodes.ledger.records import PARTITIONS, Configuration, Party, Removals
 from nodes.ledger.state import State, of_kind, opening_state
 
 
@@ -67,7 +67,7 @@ def opening_balances(genesis: Genesis) -> dict[tuple[str, str, str], int]:
     for key, held in (
         of_kind(first_state(genesis).values, kinds.BALANCE) if genesis.predecessor else ()
     ):
-        for partition in ("free", "reserved", "frozen"):
+        for partition in PARTITIONS:
             if amount := getattr(held, partition):
                 opening[key[1], key[2], partition] = amount
     return opening

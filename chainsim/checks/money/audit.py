@@ -14,6 +14,7 @@ from chainsim.checks.money import (
     authority,
     bids,
     consent,
+    credit,
     dvp,
     eligibility,
     entitlements,
@@ -59,7 +60,7 @@ RULES: Final = {
     for check, rules in (
         (AUCTIONS, bids.RULES | auctions.RULES),
         (AUTHORITY, authority.RULES),
-        (CONSENT, consent.RULES | queues.RULES),
+        (CONSENT, consent.RULES | credit.RULES | queues.RULES),
         (DVP, dvp.RULES),
         (ELIGIBILITY, eligibility.RULES),
         (ENTITLEMENTS, entitlements.RULES),
@@ -129,6 +130,7 @@ class Audit:
         books = self._books
         books.now_us = block.header.time_us
         books.income.clear()
+        books.debt_changes.clear()
         # Without open trades nothing expires, but the checks must see a receipt that claims so.
         if books.trades or (block.system_receipts and not self._trusts_queue):
             self._expire(record, block)

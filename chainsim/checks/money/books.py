@@ -20,6 +20,7 @@ from chainsim.checks.money import terms
 from chainsim.checks.money.entries import (
     Auction,
     Cum,
+    DebtChange,
     Income,
     Numbering,
     Offer,
@@ -37,7 +38,7 @@ from nodes.ledger.genesis import OPENING_ORDER, Genesis
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Account, Claim, Party, Series
 
-PARTITIONS: Final = ("free", "reserved", "frozen")
+PARTITIONS: Final = ("free", "reserved", "frozen", "pledged")
 
 FOREIGN: Final = "USD/"
 """The prefix of a foreign currency's name among the fixings; no metal's name has it."""
@@ -148,6 +149,13 @@ class Books:
         """By account: the offers in which it has placed an order."""
         self.minters: Final = defaultdict[str, dict[str, int]](dict)
         """Party -> token -> the supply up to which the party may mint it."""
+
+        self.collateral: Final[dict[str, tuple[int, int]]] = {}
+        """Series -> its value per 100 of face and its haircut in percent, both in 10^-4."""
+        self.debts: Final = Counter[tuple[str, str]]()
+        """(bank, currency) -> the credit that the bank owes the central bank."""
+        self.debt_changes: Final[list[DebtChange]] = []
+        """The draws and repayments of the current block, including those by a redemption."""
 
         self.income: Final[list[Income]] = []
         """The coupons, redemptions and market claims that the current block pays."""
@@ -269,7 +277,7 @@ class Books:
         return [id_ for _, id_ in deadlines.irange(maximum=(self.clock_us(self.now_us),))]
 
     def held(self, account: str, asset: str) -> int:
-        """An account's free, reserved and frozen balances of ``asset``, summed."""
+        """An account's total of ``asset`` in all partitions."""
         total = 0
         for part in PARTITIONS:
             total += self.balances.get((account, asset, part), 0)

@@ -1,7 +1,7 @@
 """Money is neither created nor lost: all postings add up to the ledger's balances.
 
 In each receipt and asset, the postings sum to what was minted less what was burned. No supply, and
-no free, reserved or frozen balance, falls below zero. Every honest validator's final balances must
+no partition of any balance, falls below zero. Every honest validator's final balances must
 match the postings (ledger invariants 1 to 3).
 """
 

@@ -24,6 +24,16 @@ Orders: TypeAlias = dict[tuple[str, str], int]
 """(authority, reference) -> the amount that the order freezes; oldest first."""
 
 
+class DebtChange(NamedTuple):
+    """Cash that the central bank lends into a bank's ``account``; negative for a repayment."""
+
+    receipt: Receipt
+    bank: str
+    account: str
+    currency: str
+    amount: int
+
+
 class Numbering(msgspec.Struct):
     """The request numbers that a party has used."""
 

@@ -112,6 +112,10 @@ def _securities(books: Books, entries: Entries) -> None:
     books.bars.update((serial, series) for (serial,), series in entries["bar"].items())
     books.backs.update((asset, series) for (asset,), series in entries["backs"].items())
     books.discounts.update({(at, asset): it for (at, asset), it in entries["discount"].items()})
+    for (id_,), collateral in entries["collateral"].items():
+        books.collateral[id_] = (collateral.value_e4, collateral.haircut_e4)
+    for (bank, currency), debt in entries["debt"].items():
+        books.debts[bank, currency] = debt
     for (asset,), supply in entries["supply"].items():
         books.ever_issued[asset] = supply.issued
     for (account, asset), balance in entries["balance"].items():

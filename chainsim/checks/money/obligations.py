@@ -94,6 +94,9 @@ class SettledObligations(MoneyProperty):
                 posted.moved[it.account, it.asset] += it.delta
                 if it.partition == "reserved":
                     posted.unreserved[it.account, it.asset] -= it.delta
+        for change in self.books.debt_changes:
+            if change.receipt is receipt:  # Credit is minted and burned, also within a redemption.
+                posted.moved[change.account, change.currency] -= change.amount
         if receipt.type not in WITHOUT_OBLIGATION:
             for account, found, owed in self._unequal(posted.moved, cash.moved):
                 yield f"changes the cash of {account} by {found}, but its obligations by {owed}"

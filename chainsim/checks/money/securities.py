@@ -17,7 +17,15 @@ from typing import Final
 from msgspec.structs import asdict, replace
 
 from chainsim.checks.base import Text, Words
-from chainsim.checks.money import coupon_books, dvp, eligibility, programme_cap, taxes, terms
+from chainsim.checks.money import (
+    coupon_books,
+    credit,
+    dvp,
+    eligibility,
+    programme_cap,
+    taxes,
+    terms,
+)
 from chainsim.checks.money.books import PARTITIONS, Books, Unknown
 from chainsim.checks.money.entries import Security
 from chainsim.checks.money.step import (
@@ -214,6 +222,8 @@ def _convert(step: Step, security: Security, account: str) -> None:
         proceeds = taxes.net_of(trade.delivery.amount.amount, gross, tax)
         trade.delivery = replace(trade.delivery, amount=Money(series.currency, proceeds))
         step.post(account, series.currency, proceeds, "reserved")
+    if faces["pledged"]:
+        credit.redeem_pledge(step, series, account, taxes.net_of(faces["pledged"], gross, tax))
 
 
 def _cancel(step: Step, body: SecuritiesCancel) -> Objections:

@@ -110,7 +110,7 @@ class Step:
         return self.books.balances.get(key, 0) + self.expected.get(key, 0)
 
     def held(self, account: str, asset: str) -> int:
-        """An account's total of ``asset`` (free, reserved, frozen) after the expected postings."""
+        """An account's total of ``asset`` in all partitions after the expected postings."""
         return sum(self.balance(account, asset, partition) for partition in PARTITIONS)
 
     def post(self, account: str, asset: str, delta: int, partition: str = "free") -> None:

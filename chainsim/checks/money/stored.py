@@ -44,8 +44,10 @@ _FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "attestation": attrgetter("vault", "date", "fine_units"),
     "auction": lambda it: (it.status.lower(), it.bids, it.cutoff_e4, it.amount),
     "claim": lambda it: list(it.claims),
+    "collateral": astuple,
     "configuration": lambda it: {seat.id: seat.public_key.hex() for seat in it.members},
     "day": attrgetter("date"),
+    "debt": int,
     "dvp": lambda it: (
         (it.status, it.clock_us, it.delivery.amount, it.payment.amount)
         if it.status in ("PROPOSED", "ACCEPTED", "MATCHED")
@@ -124,6 +126,8 @@ def _of_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[tuple[K
         yield ("asset", id_), (value, books.asset_currencies[id_])
     yield from ((("backs", asset), id_) for asset, id_ in books.backs.items())
     yield from ((("discount", *key), amount) for key, amount in books.discounts.items())
+    yield from ((("collateral", id_), rates) for id_, rates in books.collateral.items())
+    yield from ((("debt", *key), debt) for key, debt in books.debts.items())
     yield from ((("title", title), True) for title in books.titles)
     yield from ((("bar", serial), series) for serial, series in books.bars.items())
 

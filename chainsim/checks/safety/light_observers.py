@@ -19,9 +19,8 @@ from chainsim.trace.records import Executed, NodeChanged, Proven, Reached, Recor
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
+from nodes.ledger.records import PARTITIONS
 from nodes.observer import blamed
-
-PARTITIONS = ("free", "reserved", "frozen")
 
 
 class _Round:
@@ -158,6 +157,8 @@ class LightObservers(Check):
             self._balance((record.account, record.asset, partition), record.sequence)
             for partition in PARTITIONS
         )
+        if not held[-1]:  # The record has a pledged amount only if there is one.
+            held = held[:-1]
         if held == record.amounts:
             return ""
         believed, true = (

@@ -55,13 +55,14 @@ class Question(msgspec.Struct, frozen=True):
     """The block height to read at; None for the validator's latest block."""
 
 
-class Holding(msgspec.Struct, frozen=True):
+class Holding(msgspec.Struct, frozen=True, omit_defaults=True):
     """An account's balance of one asset, in minor units."""
 
     asset: str
     free: int
     reserved: int
     frozen: int
+    pledged: int = 0
 
 
 class Answer(msgspec.Struct, frozen=True):
@@ -144,7 +145,7 @@ def _holdings(node: Validator, party: str, id_: str, height: int) -> tuple[Holdi
     ):
         return None
     held: dict[str, Counter[str]] = {
-        asset: Counter(free=it.free, reserved=it.reserved, frozen=it.frozen)
+        asset: Counter(free=it.free, reserved=it.reserved, frozen=it.frozen, pledged=it.pledged)
         for holder, asset, it in node.ledger.holdings()
         if holder == id_
     }
@@ -154,7 +155,7 @@ def _holdings(node: Validator, party: str, id_: str, height: int) -> tuple[Holdi
                 if posting.account == id_:
                     held.setdefault(posting.asset, Counter())[posting.partition] -= posting.delta
     return tuple(
-        Holding(asset, it["free"], it["reserved"], it["frozen"])
+        Holding(asset, it["free"], it["reserved"], it["frozen"], it["pledged"])
         for asset, it in sorted(held.items())
         if any(it.values())
     )

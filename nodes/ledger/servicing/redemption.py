@@ -3,7 +3,7 @@
 The issuer pays the face value after the last coupon, on or after the maturity's payment day. Frozen
 securities become cash frozen under the same orders. Reserved securities become reserved cash, which
 the buyer receives when the trade settles. Unaccepted trades are cancelled. Each redeemed holding
-releases its share of the programme cap.
+releases its share of the programme cap. The proceeds of pledged securities repay credit.
 """
 
 from __future__ import annotations
@@ -33,6 +33,7 @@ from nodes.ledger.kinds import DISCOUNT, REDEEMED, UPCOMING
 from nodes.ledger.records import Flag, Order, Series
 from nodes.ledger.servicing.coupons import credit, days_late
 from nodes.ledger.settlement import tax
+from nodes.ledger.settlement.credit import repay_from_redemption
 from nodes.ledger.settlement.dvp import deliver_proceeds, end_proposals
 from nodes.ledger.settlement.entitlement import is_issuers
 from nodes.ledger.settlement.offer_book import live_offers
@@ -139,4 +140,7 @@ def _redeem_one(ctx: TxContext, series: Series, account: str) -> int:
         for order in orders_on(ctx, account, series.id):
             adjust_freeze(ctx, account, series.id, Order(order.by, order.order, -order.amount))
         cents += ctx.burn(account, series.id, held.frozen, "frozen")
+    if held.pledged:
+        cents += ctx.burn(account, series.id, held.pledged, "pledged")
+        repay_from_redemption(ctx, series, account, net(held.pledged))
     return cents

@@ -1,6 +1,6 @@
 """Orders of authorities: FREEZE, UNFREEZE and FORCED_TRANSFER of holdings; PAUSE and UNPAUSE.
 
-An order for an amount reaches everything that the account has: first what is free, last what a
+An order for an amount reaches all that the account has not pledged: first what is free, last what a
 trade has reserved, and then the trade is cancelled. An order that freezes a whole account or party
 moves nothing and cancels nothing. Whatever the account has or receives stays there until the order
 is lifted or another order takes it.

@@ -1,0 +1,225 @@
+"""Intraday credit from the central bank: COLLATERAL_SET, CREDIT_DRAW and CREDIT_REPAY.
+
+A bank has one debt in each currency. All its pledged securities in that currency secure it, and the
+balances are the only record of them. A draw or repayment that states no amount does as much as
+possible, which may be nothing, so that a bank can plan it without knowing its balances.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Annotated, Final, NamedTuple
+
+import msgspec
+
+from nodes.ledger import details
+from nodes.ledger.bodies import Amount, Body, Money, Name, Price
+from nodes.ledger.codes import E_AMOUNT, E_CURRENCY, E_FREE_BAL, E_FUNDS, E_ROLE, E_TERMS, Refused
+from nodes.ledger.compliance.conditions import (
+    check_covered,
+    check_denomination,
+    check_inflow,
+    check_not_frozen,
+    verified_account,
+)
+from nodes.ledger.context import TxContext
+from nodes.ledger.kinds import ACCOUNT, COLLATERAL, DEBT, SERIES
+from nodes.ledger.records import MAX_AMOUNT, Account, Collateral, Series
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.settlement.entitlement import income_account
+
+__all__ = ["CollateralSet", "CreditDraw", "CreditRepay", "Release"]
+
+HUNDRED_E4: Final = 1_000_000
+"""A price of par, or a haircut of 100 %."""
+_RATE_SCALE: Final = HUNDRED_E4**2
+
+MAX_RELEASES: Final = 256
+"""The maximum number of holdings that one repayment can ask to have released first."""
+
+
+class CollateralSet(Body, frozen=True, kw_only=True, tag="COLLATERAL_SET"):
+    """Sets the value and haircut at which banks can borrow against a bond or bill."""
+
+    SINCE = RuleSet.intraday_credit.since
+
+    series: Name
+    value_e4: Price = HUNDRED_E4
+    """The price per 100 of face value."""
+    haircut_e4: Annotated[int, msgspec.Meta(ge=0, le=HUNDRED_E4)]
+    """The percentage of the value that is not lent; 100 makes the series ineligible."""
+
+
+def set_collateral(ctx: TxContext, body: CollateralSet) -> None:
+    """COLLATERAL_SET: the terms also value existing pledges, but change no debt."""
+    series = ctx.series(body.series)
+    if series is None or series.metal:
+        raise Refused(E_TERMS, f"no bond or bill {body.series}")
+    ctx.put((COLLATERAL, series.id), Collateral(body.value_e4, body.haircut_e4))
+
+
+class CreditDraw(Body, frozen=True, kw_only=True, tag="CREDIT_DRAW"):
+    """Pledges a bank's securities to the central bank, which lends it new cash."""
+
+    SINCE = RuleSet.intraday_credit.since
+
+    cash_account: Name
+    securities_account: Name
+    series: Name
+    face: Amount | None = None
+    """The face value to pledge; None: all that is free, except ``keep``."""
+    keep: Annotated[int, msgspec.Meta(ge=0, le=MAX_AMOUNT)] = 0
+    """The face value that must stay free."""
+
+
+def draw(ctx: TxContext, body: CreditDraw) -> None:
+    """CREDIT_DRAW: pledge free securities, and mint their lending value."""
+    check_inflow(ctx, _own_account(ctx, body.cash_account))
+    account = _own_account(ctx, body.securities_account).id
+    rate = _lending_rate(ctx, body.series)
+    if not rate:
+        raise Refused(E_TERMS, f"{body.series} is not eligible as collateral")
+    series = ctx.existing((SERIES, body.series))
+    if body.face is None:
+        spare = max(0, ctx.balance(account, series.id).free - body.keep)
+        face = spare - spare % series.denomination
+    else:
+        face = body.face
+        check_denomination(ctx, series.id, face)
+        check_covered(ctx, account, series.id, face + body.keep, E_FREE_BAL)
+    cash = face * rate // _RATE_SCALE
+    if cash:
+        ctx.move(series.id, face, (account, "free"), (account, "pledged"))
+        ctx.mint(body.cash_account, series.currency, cash)
+    ctx.note("drawn", cash)
+    ctx.note("debt", _add_debt(ctx, ctx.sender.id, series.currency, cash))
+
+
+class Release(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """An amount of pledged securities that a bank wants back in one of its accounts."""
+
+    account: Name
+    amount: Money
+
+
+class CreditRepay(Body, frozen=True, kw_only=True, tag="CREDIT_REPAY"):
+    """Repays a bank's credit, and frees the securities that its remaining debt doesn't need."""
+
+    SINCE = RuleSet.intraday_credit.since
+
+    cash_account: Name
+    currency: Name
+    amount: Money | None = None
+    """The cash to repay; None: as much of the debt as the free cash allows."""
+    first: Annotated[tuple[Release, ...], msgspec.Meta(max_length=MAX_RELEASES)] = ()
+    """The securities to free before any others, in this order."""
+
+
+def repay(ctx: TxContext, body: CreditRepay) -> None:
+    """CREDIT_REPAY: burn the repaid cash, then release pledges."""
+    account = _own_account(ctx, body.cash_account).id
+    if body.currency not in ctx.genesis.currencies:
+        raise Refused(E_CURRENCY, f"{body.currency} is not a currency of this chain")
+    debt = ctx.get((DEBT, ctx.sender.id, body.currency)) or 0
+    if body.amount is None:
+        cash = min(debt, ctx.balance(account, body.currency).free)
+    else:
+        cash = body.amount.amount
+        if body.amount.asset != body.currency:
+            raise Refused(E_CURRENCY, f"the debt is in {body.currency}, not {body.amount.asset}")
+        if cash > debt:
+            detail = details.ONLY_OWED.text(debt, asset=body.currency, name=ctx.sender.id)
+            raise Refused(E_AMOUNT, detail)
+        check_covered(ctx, account, body.currency, cash, E_FUNDS)
+    if cash:
+        ctx.burn(account, body.currency, cash)
+    debt = _add_debt(ctx, ctx.sender.id, body.currency, -cash)
+    _release(ctx, body, debt)
+    ctx.note("repaid", cash)
+    ctx.note("debt", debt)
+
+
+def repay_from_redemption(ctx: TxContext, series: Series, account: str, proceeds: int) -> None:
+    """Use the ``proceeds`` of a redeemed pledge, which its owner has just received, to repay the
+    debt that the owner's other pledges don't cover."""
+    owner = ctx.existing((ACCOUNT, account)).owner
+    debt = ctx.get((DEBT, owner, series.currency)) or 0
+    cover = sum(pledge.value for pledge in _pledges(ctx, owner, series.currency))
+    cash = min(proceeds, debt - cover)
+    if cash > 0:
+        ctx.burn(income_account(ctx, account), series.currency, cash)
+        _add_debt(ctx, owner, series.currency, -cash)
+        ctx.note(f"repaid.{account}", cash)
+
+
+class _Pledge(NamedTuple):
+    """The pledged part of one holding, with the ``_lending_rate`` of its series."""
+
+    account: str
+    series: Series
+    face: int
+    rate: int
+
+    @property
+    def value(self) -> int:
+        return self.face * self.rate // _RATE_SCALE
+
+
+def _pledges(ctx: TxContext, bank: str, currency: str) -> Iterator[_Pledge]:
+    """Yield a bank's pledges in one currency, in order of series id and then account id."""
+    accounts = list(ctx.group("accounts", bank))
+    for id_ in ctx.group("collateral"):
+        series = ctx.existing((SERIES, id_))
+        if series.currency == currency:
+            for account in accounts:
+                if face := ctx.balance(account, id_).pledged:
+                    yield _Pledge(account, series, face, _lending_rate(ctx, id_))
+
+
+def _release(ctx: TxContext, body: CreditRepay, debt: int) -> None:
+    """Free as much of each pledge in turn as leaves ``debt`` covered."""
+    pledges = {
+        (pledge.account, pledge.series.id): pledge
+        for pledge in _pledges(ctx, ctx.sender.id, body.currency)
+    }
+    surplus = sum(pledge.value for pledge in pledges.values()) - debt
+    if surplus < 0:  # The pledges have lost value since the draw.
+        return
+    turns = [((wish.account, wish.amount.asset), wish.amount.amount) for wish in body.first]
+    turns += [(holding, pledge.face) for holding, pledge in pledges.items()]
+    for holding, limit in turns:
+        pledge = pledges.get(holding)
+        if pledge is None:
+            continue
+        spare = pledge.face
+        if pledge.value > surplus:
+            # The face value that must stay is rounded up.
+            spare -= -(-(pledge.value - surplus) * _RATE_SCALE // pledge.rate)
+        face = min(spare, limit)
+        face -= face % pledge.series.denomination
+        if face:
+            ctx.move(pledge.series.id, face, (pledge.account, "pledged"), (pledge.account, "free"))
+            pledges[holding] = pledge._replace(face=pledge.face - face)
+            surplus -= pledge.value - pledges[holding].value
+
+
+def _lending_rate(ctx: TxContext, series: str) -> int:
+    """The cash that is lent against ``_RATE_SCALE`` of face value; 0 for an ineligible series."""
+    terms = ctx.get((COLLATERAL, series))
+    return terms.value_e4 * (HUNDRED_E4 - terms.haircut_e4) if terms else 0
+
+
+def _own_account(ctx: TxContext, id_: str) -> Account:
+    """The account ``id_``, which must be the sender's, verified and not frozen as a whole."""
+    account = verified_account(ctx, id_)
+    if account.owner != ctx.sender.id:
+        raise Refused(E_ROLE, f"{ctx.sender.id} doesn't own {id_}")
+    check_not_frozen(ctx, account)
+    return account
+
+
+def _add_debt(ctx: TxContext, bank: str, currency: str, change: int) -> int:
+    """Add ``change``, which may be negative, to a bank's debt, and return the new debt."""
+    debt = (ctx.get((DEBT, bank, currency)) or 0) + change
+    ctx.put((DEBT, bank, currency), debt or None)
+    return debt
