@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from datetime import timedelta
 from typing import Any
 
+import msgspec
 import pytest
 from msgspec.structs import replace
 
@@ -57,6 +58,62 @@ def test_funded_payment_waits_behind_an_earlier_one_until_that_is_cancelled(desk
     assert desk.cash() == [49, 60, 71]
     for id_ in ("z-first", "a-second", "unknown"):
         assert desk.do(A, "PAYMENT_CANCEL", id=id_).code == "E_STATE"
+
+
+def test_urgent_payments_go_before_ordinary_ones_and_keep_their_own_order(desk: Market) -> None:
+    desk.pay(A, B, 51, id="ordinary")
+    desk.pay(A, B, 10, id="funded", urgent=True)
+    desk.pay(A, B, 60, id="large", urgent=True)
+    desk.pay(A, B, 1, id="small", urgent=True)
+    desk.mint(A, 19)  # enough for any but the large one
+    assert desk.cash() == [59, 70, 70]
+    desk.mint(A, 2)
+    assert desk.cash() == [0, 131, 70]
+    assert desk.status("ordinary") == "QUEUED"
+
+
+@pytest.mark.parametrize("ending", ["CANCELLED", "EXPIRED"])
+def test_unfunded_urgent_payment_holds_up_a_netting_until_it_ends(
+    desk: Market, ending: str
+) -> None:
+    desk.pay(A, B, 80)
+    desk.pay(A, C, 999, id="urgent", urgent=True, deadline_us=9_000)
+    desk.pay(B, A, 90)
+    assert desk.cash() == [50, 60, 70]
+    if ending == "CANCELLED":
+        desk.ok(A, "PAYMENT_CANCEL", id="urgent")
+    else:
+        desk.tick(9_000)
+    assert (desk.status("urgent"), desk.cash()) == (ending, [60, 50, 70])
+
+
+def test_urgent_payment_keeps_its_turn_after_a_snapshot(desk: Market) -> None:
+    desk.pay(A, B, 51)
+    desk.pay(A, C, 52, urgent=True)
+    old, desk.ledger = desk.ledger, Ledger(START)
+    desk.ledger.install(old.height, desk.time_us, *old.trees)
+    desk.mint(A, 2)
+    assert desk.cash() == [0, 60, 122]
+
+
+@pytest.mark.parametrize("urgent", [True, False])
+def test_rules_version_6_refuses_the_field_urgent(urgent: bool) -> None:
+    desk = Market(replace(START, rules_version=6))
+    assert desk.pay(A, B, 1, urgent=urgent).code == "E_SCHEMA"
+    assert desk.violations() == {}
+
+
+def test_ordinary_payment_has_no_urgency_in_its_receipt_or_the_state(desk: Market) -> None:
+    receipt = desk.pay(A, B, 51, id="p", urgent=False)
+    assert b"urgent" not in msgspec.msgpack.encode([receipt, desk.ledger.get("payment", "p")])
+
+
+def test_audit_objects_to_a_ledger_that_ignores_urgency(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(queue.Payment, "turn", property(lambda self: (True, self.arrival.number)))
+    desk = Market()
+    desk.pay(A, B, 51)
+    desk.pay(A, C, 1, urgent=True)
+    assert desk.violations()
 
 
 @pytest.mark.parametrize(("deadline_us", "status"), [(2_000, "SETTLED"), (1_999, "EXPIRED")])

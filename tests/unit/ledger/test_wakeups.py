@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from datetime import timedelta
 from itertools import count
@@ -94,7 +94,11 @@ def random_requests(desk: Market, stream: Stream) -> Iterator[list[Request]]:
                 day = next_business_day(opens, ())
                 yield [request("sbp", "DAY_OPEN", date=opens)]
             case _:
-                terms = there | {"amount": cash, "deadline_us": deadline_us}
+                terms = there | {
+                    "amount": cash,
+                    "deadline_us": deadline_us,
+                    "urgent": step % 3 == 0,
+                }
                 yield [request(one, "PAYMENT_QUEUE", id=f"p{step}", **terms)]
 
 
@@ -105,6 +109,10 @@ def walk(seed: int, after_block: Callable[[Market], None] = lambda desk: None) -
         desk.block(*(it for _ in range(stream.between(1, 3)) for it in next(groups)))
         after_block(desk)
     return desk
+
+
+def urgent_first(payments: Iterable[Payment]) -> list[Payment]:
+    return sorted(payments, key=lambda payment: not payment.urgent)
 
 
 def retry_everything(patch: pytest.MonkeyPatch) -> None:
@@ -123,7 +131,7 @@ def retry_everything(patch: pytest.MonkeyPatch) -> None:
                 yield "DVP_SETTLE", ctx
 
     def cycle(block: BlockScope, agenda: Any) -> queue_cycle.Actions:
-        agenda.payments.candidates = lambda: waiting(block, "payment", "QUEUED")
+        agenda.payments.candidates = lambda: urgent_first(waiting(block, "payment", "QUEUED"))
         for payment in waiting(block, "payment", "QUEUED"):
             ctx = TxContext(block, None)
             if queue_cycle.queue.is_overdue(ctx, payment):
@@ -157,7 +165,8 @@ def test_selective_retries_settle_the_same_items_as_retrying_the_whole_queue(
 
 def could_settle(books: Books) -> list[str]:
     """What the audit's rules allow to settle, by trying everything."""
-    ready = [] if books.paused_since_us else queues._largest_set(books, list(books.payments))
+    in_turn = sorted(books.payments, key=lambda id_: not books.payments[id_].order.urgent)
+    ready = [] if books.paused_since_us else queues._largest_set(books, in_turn)
     for id_ in books.matched:
         with suppress(Unknown):
             trial = Step(books, queues._TRIAL, None)
@@ -246,23 +255,24 @@ def test_netting_only_the_candidate_payments_equals_netting_the_whole_queue() ->
             lot = Lot(payer[0], payee[0], "PKR", stream.between(1, 12))
             arrival, id_ = Arrival(number, 0), str(number)
             queued[id_] = Payment(id=id_, payer="", lot=lot, arrival=arrival, deadline_us=None)
+            queued[id_] = replace(queued[id_], urgent=number % 4 == 0)
             ledger.add(queued[id_], free[payer])
-            audit.join(payer, payee, number, id_, lot.amount)
+            audit.join(payer, payee, queued[id_].turn, id_, lot.amount)
             ended = [stream.pick(list(queued))] if stream.below(4) == 0 else []
             change = Counter({stream.pick(list(free)): stream.between(-9, 6)})
             while ended or change:
                 for payment in map(queued.pop, ended):
                     ledger.remove(payment)
-                    audit.leave((payment.lot.source, "PKR"), payment.arrival.number)
+                    audit.leave((payment.lot.source, "PKR"), payment.turn)
                 for holding, delta in change.items():
                     free[holding] = max(0, free[holding] + delta)
                     ledger.fund(holding, free[holding])
-                    audit.wake(holding, 0 if delta > 0 else number + 1)
+                    audit.wake(holding, (0, 0) if delta > 0 else (1, number + 1))
                 hopeful = audit.hopeful({(*it, "free"): free[it] for it in free})
                 ended, *narrowed = (
                     [some[it].id for it in resolve([each.lot for each in some], free)]
                     for some in (
-                        list(queued.values()),
+                        urgent_first(queued.values()),
                         ledger.candidates(),
                         [queued[it] for it in hopeful],
                     )
