@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
@@ -29,6 +30,11 @@ def queued_payments(cycle: Cycle) -> None:
     cycle.wait(3)
     pairs = list(zip(ring, ring[1:] + ring[:1], strict=True))
     pairs += [(it, plan.trader(it, among=ring)) for it in ring if plan.one_in(2)]
+    # Older rules draw nothing for urgency, so that released scenarios keep their plans.
+    has_urgency = plan.genesis.rules.urgent_payments
+    if has_urgency:
+        # One payer gets a longer queue, in which several payments have the same urgency.
+        pairs += [(ring[0], plan.trader(ring[0], among=ring)) for _ in range(2)]
     queued = []
     for payer, payee in pairs:
         payment = tx.PaymentQueue(
@@ -39,6 +45,8 @@ def queued_payments(cycle: Cycle) -> None:
             deadline_us=plan.pick(None, plan.time_us(cycle.round + plan.stream.between(2, 8))),
             travel_hash=TRAVEL_HASH,
         )
+        if has_urgency:
+            payment = replace(payment, urgent=plan.pick(True, False, UNSET))
         other = replace(payment, id=None)
         wrong = [replace(other, deadline_us=0), replace(other, target=payer.cash)]
         cycle.wrong(payer.id, [*wrong, replace(other, travel_hash=None), payment])
