@@ -40,6 +40,7 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.terms import COUPON_TERMS, CountryRate, Fixing, HolderRate, Tax, Terms
 from nodes.ledger.versions import RULES_V4, RULES_V5
 from scenarios.cash_accounts import usual_cash_accounts
+from scenarios.cash_scale import with_scaled_cash
 from scenarios.data_files import data_names, data_text, shipped_holidays
 from scenarios.genesis_spec import (
     PARTY_ROLES,
@@ -213,6 +214,11 @@ def first_business_day(scenario: Scenario, spec: GenesisSpec) -> datetime.date:
 
 def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
     """Build the ``Genesis`` of a validated scenario."""
+    return with_scaled_cash(stated_genesis(scenario, keys), scenario.genesis.cash_scale)
+
+
+def stated_genesis(scenario: Scenario, keys: Keys) -> Genesis:
+    """The ``Genesis`` with the balances as they are written, before ``cash_scale``."""
     spec = merged(scenario)
     rates = {
         item.id: ten_thousandths(item.per_usd or item.pkr_per_usd or 0) for item in spec.series

@@ -17,7 +17,7 @@ from nodes.ledger.records import InstrumentName, Licence
 from nodes.ledger.records import Role as LedgerRole
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.table import Table
-from scenarios.units import Money, Percent, takes_file
+from scenarios.units import Factor, Money, Percent, takes_file
 from scenarios.weekdays import Weekday
 
 LEDGER_ROLES: Final[tuple[str, ...]] = get_args(LedgerRole)
@@ -398,3 +398,6 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     weekend: tuple[Weekday, ...] | None = None
     """The days that are closed in every week, like ``["friday", "saturday"]``. Left out: under
     schema 3 or 4, those of the countries and markets in ``calendar``; else Saturday and Sunday."""
+    cash_scale: Factor | None = None
+    """A factor, like 0.75, on the free opening cash of all parties except the issuer (the ministry)
+    and the central bank. Each balance is rounded down, but keeps at least one minor unit."""

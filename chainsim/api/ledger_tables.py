@@ -106,9 +106,13 @@ class Ledger:
 
     def liquidity(self) -> Table:
         """One row per day, party and currency with a net debit."""
-        stored = self.table("liquidity")
-        stored["date"] = [it and _local(it) for it in stored["date"]]
-        return self._with_units(stored, used=stored["currency"], baseline_used=stored["currency"])
+        return self._daily("liquidity", ("used", "baseline_used", "lower_bound", "upper_bound"))
+
+    def _daily(self, name: str, amounts: Sequence[str]) -> Table:
+        """Reads a table of ``amounts`` by day, party and currency."""
+        stored = self.table(name, ("date", "party", "currency", *amounts))
+        stored["date"] = [day and _local(day) for day in stored["date"]]
+        return self._with_units(stored, **dict.fromkeys(amounts, stored["currency"]))
 
     def _with_units(self, stored: Table, **assets: Sequence[str]) -> Table:
         """Splits the named columns into minor and major units, given the asset of each row."""

@@ -195,9 +195,9 @@ def _hold_up(runs: Sequence[Row], asset: str) -> str:
 
 
 def _delays(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
-    """The mean delay if payments queue. A queued payment is final at once, so no other column
-    shows its wait for cash."""
-    if not any(row.money.has_queue for runs in groups for row in runs):
+    """The mean delay if payments queue or liquidity varies. A queued payment is final at once, so
+    no other column shows its wait for cash."""
+    if not any(row.money.has_queue or row.varies_liquidity for runs in groups for row in runs):
         return
     assets = _assets_with(DELAY, groups)
     for asset in assets:

@@ -78,7 +78,8 @@ RUN_TABLES: Final = {
     source TEXT NOT NULL, effect TEXT, cause TEXT, baseline_outcome TEXT, baseline_value,
     baseline_settled_us INTEGER""",
     "liquidity": """
-    date TEXT, party TEXT NOT NULL, currency TEXT NOT NULL, used NOT NULL, baseline_used""",
+    date TEXT, party TEXT NOT NULL, currency TEXT NOT NULL, used NOT NULL, baseline_used,
+    lower_bound, upper_bound""",
     "party_names": "party TEXT NOT NULL, name TEXT NOT NULL",
     "log": """
     workload INTEGER NOT NULL, reference TEXT NOT NULL, date TEXT NOT NULL, time TEXT NOT NULL,

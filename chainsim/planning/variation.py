@@ -114,6 +114,12 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
         return ", ".join((*self.point, f"seed {self.seed}"))
 
     @property
+    def varies_liquidity(self) -> bool:
+        """Whether a varied setting changes the parties' cash or credit."""
+        paths = (setting.partition("=")[0] for setting in self.point)
+        return any(path.endswith((".cash_scale", ".haircut")) for path in paths)
+
+    @property
     def is_growing(self) -> bool:
         """Whether the backlog grew under the steady load."""
         return self.backlog is not None and self.backlog.growing

@@ -1,4 +1,4 @@
-"""Plots throughput and finality against the values of a varied setting."""
+"""Plots throughput and finality against a varied setting, or harm to money against liquidity."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from chainsim.planning.medians import by_point, median_figure
 from chainsim.planning.setting_labels import labels
 from chainsim.planning.variation import Row
 from chainsim.report.figure_files import literal, write
+from chainsim.report.liquidity_chart import plot_liquidity
 from scenarios.metrics import METRICS
 
 SIZE: Final = (8, 6)
@@ -25,10 +26,18 @@ PANELS: Final = {
 
 def draw(rows: Sequence[Row], target: Path) -> None:
     """Saves the chart in the format of the file's extension, with medians over seeds."""
+    figure = Figure(figsize=SIZE, layout="constrained")
+    if rows[0].varies_liquidity and rows[0].money.assets:
+        plot_liquidity(figure, rows)
+    else:
+        _plot_load(figure, rows)
+    write(figure, target)
+
+
+def _plot_load(figure: Figure, rows: Sequence[Row]) -> None:
     points = by_point(rows)
     tick_labels = [literal(", ".join(values)) for values in labels(list(points))]
     groups = list(points.values())
-    figure = Figure(figsize=SIZE, layout="constrained")
     panels = figure.subplots(len(PANELS), 1, sharex=True)
     for axes, (panel, (label, unit)) in zip(panels, PANELS.items(), strict=True):
         for name, metric in METRICS.items():
@@ -39,7 +48,6 @@ def draw(rows: Sequence[Row], target: Path) -> None:
         axes.grid(alpha=0.3)
         axes.legend()
     panels[-1].set_xlabel(literal(", ".join(it.partition("=")[0] for it in rows[0].point)))
-    write(figure, target)
 
 
 def _line(axes: Any, ticks: list[str], groups: list[list[Row]], name: str, unit: int) -> None:

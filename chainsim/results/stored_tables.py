@@ -11,6 +11,7 @@ from functools import lru_cache
 from typing import Final
 
 from chainsim.results.changes.wording import cause
+from chainsim.results.money.bounds import Bounds, liquidity_bounds
 from chainsim.results.money.movement import Leg, Movement
 from chainsim.results.money.rows.requested import PAYMENTS
 from chainsim.results.money.summary.obligations import Comparison, business_minutes, net_of
@@ -19,6 +20,7 @@ from chainsim.results.money.summary.value_date import cut_off_outcome
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.service.periods import Service
 from chainsim.results.tables import Tables
+from chainsim.text.moments import Clock
 from nodes.ledger.transactions import Money
 from scenarios.plan.order import body_of
 from scenarios.workload import Submission
@@ -123,10 +125,15 @@ def _comparison(it: Comparison | None) -> Row:
     return it.effect, it.cause and cause(it.cause), it.outcome, it.value, it.settled_us
 
 
-def liquidity_rows(table: SettlementTable) -> Iterator[Row]:
-    """Yields a table row for each day, party and currency with a net debit."""
-    for it in usage(table):
-        yield it.date and it.date.isoformat(), it.party, it.currency, it.used, it.baseline_used
+def liquidity_rows(table: SettlementTable, clock: Clock) -> Iterator[Row]:
+    """Yields a table row for each day, party and currency with an actual or planned net debit."""
+    bounds = liquidity_bounds(table, clock.business_date)
+    # A deployment has no plan, so its bounds are unknown.
+    default = Bounds() if table.clock.timed else (None, None)
+    for need in usage(table, bounds):
+        head = need.date and need.date.isoformat(), need.party, need.currency
+        own = bounds.get((need.date, need.party, need.currency), default)
+        yield *head, need.used, need.baseline_used, *own
 
 
 def obligation_rows(batches: Iterable[Movement], day_us: int, stamp: Stamp) -> Iterator[Row]:

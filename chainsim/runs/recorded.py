@@ -219,7 +219,7 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     write_table(path, "requests", request_rows(tables, stamp))
     write_table(path, "service", service_rows(tables.service, stamp))
     write_table(path, "settlements", settlement_rows(tables.settlements, stamp))
-    write_table(path, "liquidity", liquidity_rows(tables.settlements))
+    write_table(path, "liquidity", liquidity_rows(tables.settlements, result.clock))
     if names := obscured_names(merged(scenario).parties):
         write_table(path, "party_names", names.items())
     if result.log_delays is not None:

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from nodes.ledger.currencies import CURRENCIES, PKR
 from nodes.ledger.genesis import Genesis
+from scenarios.cash_scale import with_scaled_cash
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, join, unknown
 from scenarios.genesis import (
@@ -18,10 +19,10 @@ from scenarios.genesis import (
     POLICY_AMOUNTS,
     RULE_AMOUNTS,
     home_currency,
-    make_genesis,
     merged,
     series_currency,
     shipped_geneses,
+    stated_genesis,
     unlisted,
 )
 from scenarios.genesis_spec import (
@@ -64,7 +65,7 @@ def checked_genesis(
         return None, found
     if found := list(_merged_problems(scenario)):
         return None, found
-    genesis = make_genesis(scenario, keys)
+    genesis = stated_genesis(scenario, keys)
     places = _Places(scenario.genesis, merged(scenario))
     for problem in genesis.problems():
         path, _, message = problem.partition(": ")
@@ -73,6 +74,11 @@ def checked_genesis(
         elif path != "validators":  # reported by the rule for [[validators]]
             found.append(places.located(path, message))
     found += places.zero_balance_problems(genesis)
+    if not found and scenario.genesis.cash_scale is not None:
+        genesis = with_scaled_cash(genesis, scenario.genesis.cash_scale)
+        if any(genesis.problems()):
+            message = "the scaled cash is more than the ledger can hold; use a smaller factor"
+            found.append(ScenarioError("genesis.cash_scale", message))
     return (None if found else genesis), found
 
 

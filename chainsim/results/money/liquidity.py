@@ -16,8 +16,10 @@ from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.ledger.receipts import Receipt
 
-Peaks = dict[tuple[date | None, str, str], int]
-"""The largest net debits above zero in minor units, by (day, party, currency)."""
+PartyDay = tuple[date | None, str, str]
+"""(day, party, currency); the day is None in a run without dates."""
+Peaks = dict[PartyDay, int]
+"""The largest net debits above zero, in minor units."""
 
 
 class LiquidityMeter:
@@ -31,7 +33,7 @@ class LiquidityMeter:
         self._debits: Final = defaultdict[tuple[str, str], int](int)
         self.peaks: Peaks = {}
 
-    def positions(self) -> dict[tuple[date | None, str, str], int]:
+    def positions(self) -> dict[PartyDay, int]:
         """The present net debits other than zero, by (day, party, currency)."""
         return {(self._day, *position): debit for position, debit in self._debits.items() if debit}
 

@@ -76,7 +76,7 @@ def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm,
 def _delay_us(table: SettlementTable, row: Movement) -> int | None:
     """The time from a row's planned settlement to its actual one, or else to the scenario's end.
     None if it was not to settle within the scenario."""
-    planned_us = _planned_us(table, row)
+    planned_us = planned_time(table, row)
     if planned_us is None:
         return None
     if (settled_us := row.settled_us) is not None:
@@ -88,7 +88,7 @@ def _delay_us(table: SettlementTable, row: Movement) -> int | None:
     return table.end_us - planned_us if planned_us <= table.end_us else None
 
 
-def _planned_us(table: SettlementTable, row: Movement) -> int | None:
+def planned_time(table: SettlementTable, row: Movement) -> int | None:
     """When a row was to settle; None in a deployment, which has no plan."""
     if not table.clock.timed:
         return None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from heapq import nlargest
 from itertools import chain
@@ -14,6 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.changes.values import MAX_CAUSES, Cause
+from chainsim.results.money.liquidity import PartyDay
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.overtime import extension_of
 from chainsim.results.money.summary.obligations import BREACHES
@@ -165,10 +166,12 @@ def _causes(table: SettlementTable) -> tuple[Cause, ...]:
     return tuple(first[root] for root, _ in shares.most_common(MAX_CAUSES))
 
 
-def usage(table: SettlementTable) -> Iterator[Usage]:
-    """Yield the liquidity of each day, party and currency that had a net debit in either run."""
+def usage(table: SettlementTable, further: Iterable[PartyDay] = ()) -> Iterator[Usage]:
+    """Yield the liquidity of each day, party and currency that had a net debit in either run,
+    or is among ``further``."""
     own, other = table.liquidity, table.baseline_liquidity
-    for key in sorted({*own, *(other or ())}, key=lambda key: (key[0] or date.min, key[1:])):
+    keys = {*own, *(other or ()), *further}
+    for key in sorted(keys, key=lambda key: (key[0] or date.min, key[1:])):
         before = None if other is None else other.get(key, 0)
         yield Usage(
             date=key[0], party=key[1], currency=key[2], used=own.get(key, 0), baseline_used=before

@@ -1,0 +1,103 @@
+"""Plots the unsettled value and the mean delay against the parties' cash or a haircut."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Any, Final
+
+from matplotlib.figure import Figure
+
+from chainsim.planning.medians import by_point, median_figure
+from chainsim.planning.setting_labels import headings, labels
+from chainsim.planning.variation import Row
+from chainsim.report.figure_files import literal
+from chainsim.results.measured import Measured
+from scenarios.metrics import METRICS
+from scenarios.syntax.overrides import parse_value
+
+FIGURES: Final = ("value_unsettled", "mean_delay")
+AXES: Final = {
+    ".cash_scale": ("opening cash, in % of the stated balances", 100),
+    ".haircut": ("haircut, in %", 1),
+}
+"""For each setting of liquidity: the label of its axis, and the percent that 1 stands for."""
+MINUTE_US: Final = 60_000_000
+
+Curves = dict[str, dict[float, list[Row]]]
+"""The runs by the label of the other settings, and by their place on the axis."""
+
+
+def plot_liquidity(figure: Figure, rows: Sequence[Row]) -> None:
+    """Draws a panel for each figure, and a curve for each combination of the other settings."""
+    label, curves = _curves(rows)
+    home = rows[0].money.assets[0]
+    shown = [(name, home) for name in FIGURES]
+    # Assets without a rate to the home currency can't share its axis.
+    for asset in dict.fromkeys(asset for row in rows for asset in row.money.assets):
+        if asset != home and any(row.money.amount(asset, FIGURES[0]) for row in rows):
+            shown.append((FIGURES[0], asset))
+    figure.set_figheight(max(6, 2.5 * len(shown)))
+    panels = figure.subplots(len(shown), 1, sharex=True)
+    for axes, (name, asset) in zip(panels, shown, strict=True):
+        unit, size = _unit(rows, name, asset)
+        _panel(axes, curves, name, asset, size)
+        axes.set_ylabel(literal(f"{METRICS[name].label}\n({unit})"))
+    panels[-1].set_xlabel(label)
+
+
+def _curves(rows: Sequence[Row]) -> tuple[str, Curves]:
+    """The label of the horizontal axis, and the curves along it."""
+    paths = [setting.partition("=")[0] for setting in rows[0].point]
+    index, (label, percent) = next(
+        (index, axis)
+        for ending, axis in AXES.items()
+        for index, path in enumerate(paths)
+        if path.endswith(ending)
+    )
+    points = by_point(rows)
+    curves: Curves = defaultdict(dict)
+    for (point, runs), values in zip(points.items(), labels(list(points)), strict=True):
+        others = [f"{name} {value}" for name, value in zip(headings(point), values, strict=True)]
+        del others[index]
+        number = str(parse_value(values[index])).strip()
+        place = float(number[:-1]) if number.endswith("%") else float(number) * percent
+        curves[", ".join(others)][place] = runs
+    return label, curves
+
+
+def _unit(rows: Sequence[Row], name: str, asset: str) -> tuple[str, int]:
+    """The name and the size of the unit that suits a figure's largest value."""
+    money = max((row.money for row in rows), key=lambda own: own.amount(asset, name) or 0)
+    largest = money.amount(asset, name) or 0
+    if METRICS[name].unit == "duration":
+        return ("minutes", MINUTE_US) if largest > 2 * MINUTE_US else ("seconds", 1_000_000)
+    scale = money.scale([largest], asset)
+    return scale.label, scale.minor
+
+
+def _panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
+    bounded = []
+    for label, curve in curves.items():
+        places = sorted(curve)
+        heights = []
+        for place in places:
+            measured = _over_seeds(name, curve[place], asset)
+            heights.append(measured.value / size if measured else float("nan"))
+            if measured and measured.at_least:
+                bounded.append((place, heights[-1]))
+        axes.plot(places, heights, marker="o", label=literal(label), clip_on=False)
+    if bounded:
+        note = "at least: not everything settled"
+        axes.plot(*zip(*bounded, strict=True), "k^", fillstyle="none", markersize=13, label=note)
+    axes.set_ylim(bottom=0)
+    axes.grid(alpha=0.3)
+    if bounded or len(curves) > 1:
+        axes.legend()
+
+
+def _over_seeds(name: str, runs: Sequence[Row], asset: str) -> Measured | None:
+    """As in the table: the median of a delay, but the worst amount, lest a rare loss be hidden."""
+    if METRICS[name].unit == "duration":
+        return median_figure(name, runs, asset)
+    return max(runs, key=lambda row: row.money.amount(asset, name) or 0).figure(name, asset)
