@@ -5,9 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from nodes.byzantine import BEHAVIOURS, Behaviour, Twins
-from scenarios.faults.byzantine import ByzantineFault
-from scenarios.schema import Scenario
-from tests.docs.pages import library
 from tests.simulation.byzantine_cases import DAMAGE, ELSEWHERE, PROVEN
 
 KINDS: dict[str, type[Behaviour | Twins]] = {**BEHAVIOURS, "twins": Twins}
@@ -41,17 +38,3 @@ def proven() -> Iterator[tuple[str, str]]:
     """Yields each behaviour that leaves evidence, with the kind of evidence."""
     for name, (_, _, kind) in sorted(PROVEN.items()):
         yield f"`{name}`", f"`{kind}`"
-
-
-def scenarios() -> Iterator[tuple[str, str, str, str]]:
-    """Yields each shipped scenario with Byzantine validators, with its expected outcome."""
-    for scenario in library():
-        used = sorted({f.behaviour for f in scenario.faults if isinstance(f, ByzantineFault)})
-        if used:
-            yield f"`{scenario.name}`", ", ".join(f"`{b}`" for b in used), *_expected(scenario)
-
-
-def _expected(scenario: Scenario) -> tuple[str, str]:
-    culprits = scenario.expect.culprits
-    named = "not checked" if culprits is None else ", ".join(culprits) or "none"
-    return f"safety {scenario.expect.safety}", named

@@ -1,10 +1,9 @@
-"""Generates an example of each fault kind, and finds the scenarios and tests that use it."""
+"""Generates an example of each fault kind."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from msgspec import inspect
 
@@ -12,10 +11,7 @@ from scenarios import loader
 from scenarios.errors import ScenarioErrors
 from scenarios.faults import FAULTS, Fault, NodeFault
 from scenarios.faults.base import LineFault
-from scenarios.faults.byzantine import NAMES, ByzantineFault
 from scenarios.faults.client import ClientFault
-from scenarios.schema import Scenario
-from tests.docs.pages import library
 
 ROOT: Final = Path(__file__).parents[2]
 
@@ -130,32 +126,3 @@ def examples() -> str:
         more = f"# Specific fields: {', '.join(known)}.\n" if known else ""
         parts.append(f"{more}{example(kind)}\n")
     return "```toml\n" + "\n".join(parts) + "```\n"
-
-
-SHOWN: Final = 3
-"""Maximum number of scenarios listed per fault."""
-
-
-def usage() -> str:
-    """Tabulates the shipped scenarios that use each fault kind and behaviour."""
-    rows = [("fault", "shipped scenarios"), ("---",) * 2]
-    for name in (*FAULTS, *NAMES):
-        if name != "byzantine" and (found := shipped_with(name)):
-            shown = f"byzantine: `{name}`" if name in NAMES else f"`{name}`"
-            rows.append((shown, _some(found)))
-    return "".join(f"| {' | '.join(row)} |\n" for row in rows)
-
-
-def _some(names: list[str]) -> str:
-    return ", ".join(f"`{name}`" for name in names[:SHOWN]) + (" …" if len(names) > SHOWN else "")
-
-
-def shipped_with(name: str) -> list[str]:
-    """Shipped scenarios that have a kind of fault or a behaviour."""
-    return [scenario.name for scenario in library() if name in _names(scenario)]
-
-
-def _names(scenario: Scenario) -> Iterator[str]:
-    for fault in scenario.faults:
-        tag: Any = type(fault).__struct_config__.tag
-        yield fault.behaviour if isinstance(fault, ByzantineFault) else tag

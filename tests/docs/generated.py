@@ -11,7 +11,6 @@ from pathlib import Path
 import msgspec
 
 from chainsim.checks import CHECKS, ELECTIONS
-from chainsim.dashboard.app import KEYS
 from chainsim.selftest.bench import runner
 from chainsim.selftest.bench.measure import Row
 from consensus.declaration import Declaration
@@ -24,7 +23,6 @@ from nodes.hostile_clients import ClientAttacker
 from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
 from scenarios.syntax.descriptions import descriptions
-from scenarios.workload import WORKLOADS
 from scenarios.workload.market.features import _SKIPPED_WITHOUT, FEATURES
 from tests.docs import (
     byzantine,
@@ -37,8 +35,6 @@ from tests.docs import (
     unseen,
     workload_reference,
 )
-from tests.docs.pages import library
-from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
 from tools.campaigns.table import BugTable
 
 ROOT = Path(__file__).parents[2]
@@ -47,23 +43,6 @@ ROOT = Path(__file__).parents[2]
 MEASURED = ROOT / "tests/measured"
 MUTANT_SETS = {"mutants": "published bugs", "further": "implementation mistakes", "qbft": "QBFT"}
 """Description of each result file of ``mutants --save`` in ``MEASURED``."""
-
-
-def pbft_only_expectations() -> str:
-    """Tabulates the expectations of shipped scenarios that only PBFT meets."""
-    rows = [("any", f"`{name}`", why) for name, why in EVERYWHERE.items()]
-    for scenario, missed in SOMEWHERE.items():
-        by_reason: dict[str, list[str]] = {}
-        for name, why in missed.items():
-            by_reason.setdefault(why, []).append(f"`{name}`")
-        rows += [(f"`{scenario}`", ", ".join(names), why) for why, names in by_reason.items()]
-    return table(("scenario", "expectation", "why not"), rows)
-
-
-def shipped() -> str:
-    """Tabulates the shipped scenarios with their titles."""
-    scenarios = library()
-    return table(("scenario", "what happens"), [(f"`{s.name}`", s.title) for s in scenarios])
 
 
 def registry_table(registry: Mapping[str, type], heading: str) -> str:
@@ -129,8 +108,15 @@ def mutant_totals() -> str:
     return f"{table(heading, [*rows, total])}\nThese are the results of version {versions}.\n"
 
 
+MAIN_BENCH_ROWS = (
+    *("decide-4", "decide-16", "decide-64", "decide-256", "decide-16-tcp", "decide-16-ed25519"),
+    *("replicas-16", "explore", "explore-etcd", "ledger-10000", "sovereign-day", "quiet-day"),
+    *("transactions", "retail-10000-once", "log-7000", "log-sparse", "start-quick"),
+)
+
+
 def bench_rows() -> str:
-    """Tabulates the saved benchmark results."""
+    """Tabulates the main saved benchmark results."""
 
     def cells(row: Row) -> Iterable[str]:
         yield f"`{row.name}`"
@@ -141,7 +127,8 @@ def bench_rows() -> str:
 
     saved = runner.read(MEASURED / "bench.json")
     heading = ("row", "ms each", "loop events", "delivered a second", "peak MB")
-    return f"{table(heading, map(cells, saved.rows))}\nPython {saved.python}.\n"
+    rows = [cells(row) for row in saved.rows if row.name in MAIN_BENCH_ROWS]
+    return f"{table(heading, rows)}\nPython {saved.python}.\n"
 
 
 def proofs() -> str:
@@ -151,16 +138,6 @@ def proofs() -> str:
         kinds.setdefault((judge.__doc__ or "").splitlines()[0], []).append(f"`{kind}`")
     rows = [(", ".join(names), signed) for signed, names in kinds.items()]
     return table(("kind", "what the validator signed"), rows)
-
-
-def keys() -> str:
-    """Tabulates the dashboard's keys, one row per action."""
-    rows: dict[str, list[str]] = {}
-    for key, entry in KEYS.items():
-        rows.setdefault(entry.help, []).append(key)
-    return table(
-        ("key", "what it does"), [(" ".join(f"`{k}`" for k in ks), h) for h, ks in rows.items()]
-    )
 
 
 GIVEN = {
@@ -248,9 +225,6 @@ def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 
 GENERATED: dict[str, Callable[[], str]] = {
     "headlines": lambda: table(("measurement", "result", "details"), headlines.rows()),
-    "keys": keys,
-    "scenarios": shipped,
-    "expected-in-vain": pbft_only_expectations,
     "metrics": lambda: table(
         ("figure", "unit", "definition"),
         [(f"`{n}`", it.unit, it.meaning) for n, it in METRICS.items()],
@@ -263,9 +237,6 @@ GENERATED: dict[str, Callable[[], str]] = {
     "settings-cpu": lambda: described("cpu"),
     "settings-disk": lambda: described("disk"),
     "settings-clients": lambda: described("clients"),
-    "settings-measured": lambda: table(
-        ("command", "median finality", "longest", "view changes", "blocks"), settings.measured()
-    ),
     "protocols": lambda: table(*consensus.compared()),
     "faults": lambda: registry_table(FAULTS, "fault"),
     "transaction-reference": lambda: "".join(
@@ -273,7 +244,6 @@ GENERATED: dict[str, Callable[[], str]] = {
         + (table(("field", "type", "default", "remark"), rows) if rows else "No fields.\n")
         for name, summary, rows in transaction_reference.sections()
     ),
-    "workloads": lambda: registry_table(WORKLOADS, "workload"),
     "workload-reference": lambda: "".join(
         f"\n## {name}\n\n{summary}\n\n{table(('field', 'type', 'default', 'meaning'), rows)}"
         for name, summary, rows in workload_reference.sections()
@@ -281,7 +251,6 @@ GENERATED: dict[str, Callable[[], str]] = {
     "market-features": market_features,
     "behaviours": lambda: registry_table({**BEHAVIOURS, "twins": Twins}, "behaviour"),
     "fault-examples": faults.examples,
-    "fault-usage": faults.usage,
     "given-to-validators": lambda: given(Attacker),
     "given-to-clients": lambda: given(ClientAttacker),
     "disk-files": disk_files,
@@ -297,8 +266,5 @@ GENERATED: dict[str, Callable[[], str]] = {
         byzantine.attacks(),
     ),
     "proven-byzantine": lambda: table(("behaviour", "proven against it"), byzantine.proven()),
-    "byzantine-scenarios": lambda: table(
-        ("scenario", "behaviours", "expects", "proven guilty"), byzantine.scenarios()
-    ),
 }
 """Table generators by the name in a page's ``generated`` marker."""

@@ -42,7 +42,6 @@ UPDATE = "make golden-update regenerates the page; then review the diff"
 SLOW = {
     "README.md",
     "docs/guides/data-files.md",
-    "docs/guides/evidence.md",
     "docs/guides/logs.md",
     "docs/guides/planning.md",
     "docs/guides/results.md",
@@ -50,20 +49,16 @@ SLOW = {
     "docs/guides/tutorial.md",
     "docs/guides/which-consensus.md",
     "docs/reference/protocols.md",
-    "docs/reference/settings.md",
 }
 """Pages whose transcripts or tables need long simulations."""
 LONG_COMMANDS = sized(
     (
-        "--limit",
         "--vary consensus.",
-        "--vary 'workload",
         "--chart poland.html",
-        "halt_alone_never",
     ),
     (),
 )
-LONG_TABLES = sized(("protocols", "settings-measured"), ())
+LONG_TABLES = sized(("protocols",), ())
 """Measurements that only ``make golden-update`` and acceptance repeat. A change of the simulation
 also changes the digests on other pages, so it calls for that update."""
 every_page_marked = pytest.mark.parametrize(
