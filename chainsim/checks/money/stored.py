@@ -1,11 +1,11 @@
 """Compares a ledger's final entries with the books, to find facts that it failed to record.
 
-Each kind of entry is reduced to the facts that decide later transactions. Balances are left to
-``conservation``, and the ledger's working notes for coupons and auctions to their payments.
+Each kind of entry is reduced to the facts that decide later transactions, unless it is ``EXEMPT``.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from itertools import chain
 from operator import attrgetter
@@ -15,6 +15,7 @@ from msgspec.structs import astuple
 
 from chainsim.checks.money import terms
 from chainsim.checks.money.books import FOREIGN, Books
+from chainsim.checks.money.entries import Auction
 from chainsim.checks.money.programme_cap import miscounted
 from nodes.ledger.records import Stopped
 
@@ -34,7 +35,15 @@ _PRESENCE: Final = (
     "validator-key",
     "approved",
 )
-_FACTS: Final[dict[str, Callable[[Any], object]]] = {
+_BID_FIELDS: Final = (
+    "reference",
+    "amount",
+    "price_e4",
+    "rate_e4",
+    "cash_account",
+    "securities_account",
+)
+FACTS: Final[dict[str, Callable[[Any], object]]] = {
     **dict.fromkeys(_PRESENCE, lambda value: True),
     **dict.fromkeys(
         ("account", "backs", "bar", "discount", "isin", "key", "party", "rules-version", "series"),
@@ -43,9 +52,11 @@ _FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "asset": attrgetter("value"),
     "attestation": attrgetter("vault", "date", "fine_units"),
     "auction": lambda it: (it.status.lower(), it.bids, it.cutoff_e4, it.amount),
+    "bid": attrgetter("dealer", "investor", "allotted", *_BID_FIELDS),
     "claim": lambda it: list(it.claims),
     "collateral": astuple,
     "configuration": lambda it: {seat.id: seat.public_key.hex() for seat in it.members},
+    "coupon": lambda coupon: (coupon.last, coupon.paid_on is not None),
     "day": attrgetter("date"),
     "debt": int,
     "dvp": lambda it: (
@@ -57,8 +68,10 @@ _FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "frozen": lambda it: sorted((order.by, order.order) for order in it.orders),
     "fx": attrgetter("rate_e4"),
     "holidays": attrgetter("dates"),
+    "live-offer": str,
     "market-claims": lambda it: {claim.number: claim.amount for claim in it.claims},
     "minter": lambda it: dict(it.limits),
+    "non-competitive": int,
     "offer": attrgetter("status", "demand", "served"),
     "placement": astuple,
     "payment": lambda it: (
@@ -68,15 +81,29 @@ _FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "price": attrgetter("price_e4"),
     "reference": attrgetter("code", "height", "index"),
     "stopped": lambda it: None if it == Stopped() else it,
+    "supply": lambda supply: (
+        (supply.issued, supply.issued - supply.redeemed) if supply.issued else None
+    ),
     "upcoming": attrgetter("record_date"),
     "window": attrgetter("start", "sent"),
 }
 """For each kind of entry that is compared, the facts that its value holds."""
 
+EXEMPT: Final = {
+    "balance": "The check conservation compares each partition with the postings.",
+    "programme": "Its rounding is the ledger's choice, so ``miscounted`` allows a tolerance.",
+    "recorded": "The ledger chooses when to save a holding; entitlements judges what it pays.",
+    "income": "It is saved with a recorded holding; entitlements judges what it pays.",
+    "removals": "The check authority judges each removal, and each block that omits one.",
+    "committee": "It only serves to verify evidence, which the consensus protocol defines.",
+    "flagged": "It only refuses repeated evidence; authority judges whom a receipt flags.",
+}
+"""The kinds of entry that have no ``FACTS``, each with the reason."""
+
 
 def differences(books: Books, entries: Mapping[Key, Any]) -> Iterator[str]:
     """Describe each entry of a ledger's stored state that differs from the audit's ``books``."""
-    stored = {key: _FACTS[key[0]](value) for key, value in entries.items() if key[0] in _FACTS}
+    stored = {key: FACTS[key[0]](value) for key, value in entries.items() if key[0] in FACTS}
     for key in [key for key in stored if key[0] == "asset"]:
         stored[key] = stored[key], entries[key].currency or books.genesis.currency
     # Expected facts are not collected: there are several for each account.
@@ -120,8 +147,12 @@ def _of_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[tuple[K
         yield ("isin", it.terms.isin), it.terms.isin and id_
         if coupon := entries.get(("upcoming", id_)):  # payments show whether its number is right
             yield ("upcoming", id_), terms.record_day(it.terms, coupon.number, books.closed)
+        for number, due in it.coupons.items():
+            yield ("coupon", id_, str(number)), due.declared and (due.last, due.is_over)
         yield ("redeemed", id_), it.redeemed
         yield ("attestation", id_), it.vault and (it.vault, it.attested, it.metal)
+    for asset, issued in books.ever_issued.items():
+        yield ("supply", asset), issued and (issued, books.supply[asset])
     for id_, value in books.asset_values.items():
         yield ("asset", id_), (value, books.asset_currencies[id_])
     yield from ((("backs", asset), id_) for asset, id_ in books.backs.items())
@@ -158,6 +189,7 @@ def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
     yield from ((("minter", id_), limits) for id_, limits in books.minters.items())
     for id_, offer in books.offers.items():
         yield ("offer", id_), (offer.status, offer.demand, offer.served)
+        yield ("live-offer", id_), offer.status != "SETTLED" and offer.security.terms.id
         yield from ((("placement", id_, at), astuple(it)) for at, it in offer.orders.items())
     for id_ in books.payment_ids:
         if payment := books.payments.get(id_):
@@ -170,3 +202,15 @@ def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
         yield ("auction", id_), (it.status, len(it.entries), it.cutoff_e4, it.amount)
         for kind, bids in (("bid-reference", it.entries), ("commitment", it.commitments)):
             yield from (((kind, id_, dealer, str(number)), True) for dealer, number in bids)
+        yield from _of_bids(id_, it)
+
+
+def _of_bids(id_: str, auction: Auction) -> Iterator[tuple[Key, object]]:
+    entries = auction.entries.values()
+    for entry in entries:
+        signed = attrgetter(*_BID_FIELDS)(entry.bid)
+        facts = (entry.dealer, entry.investor, entry.allotted, *signed)
+        yield ("bid", id_, f"{entry.number:06d}"), facts
+    investors = Counter(entry.investor for entry in entries if entry.worth is None)
+    for investor, count in investors.items():
+        yield ("non-competitive", id_, investor), count

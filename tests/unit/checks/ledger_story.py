@@ -17,6 +17,7 @@ from nodes.ledger.calendar import next_business_day
 from nodes.ledger.execution import BlockOutcome
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import Posting, Receipt
+from nodes.ledger.records import PARTITIONS
 from nodes.ledger.transactions import DayOpen
 from tests.unit.checks.story import CHAIN, Story, executed, hear, judge
 from tests.unit.ledger.support import GENESIS, VOTES, Desk
@@ -85,7 +86,7 @@ class TracedDesk(Desk):
         balances = {
             (account, asset, partition): ledger.balance(account, asset, partition)
             for account, asset, _ in ledger.holdings()
-            for partition in ("free", "reserved", "frozen")
+            for partition in PARTITIONS
         }
         status = LedgerStatus(height=ledger.height, balances=balances)
         end = RunEnd(

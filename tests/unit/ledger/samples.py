@@ -331,6 +331,21 @@ def add_holidays(desk: Desk) -> Sample:
     return "sbp", _body("HOLIDAYS_ADD", dates=[date(2022, 3, 23)]), ()
 
 
+def set_collateral(desk: Desk) -> Sample:
+    return "sbp", _body("COLLATERAL_SET", series="pib-51-3y", haircut_e4=100_000), ()
+
+
+def draw_credit(desk: Desk) -> Sample:
+    desk.send(*set_collateral(desk)[:2])
+    accounts = {"cash_account": "dealer-1/main", "securities_account": "dealer-1/main"}
+    return "dealer-1", _body("CREDIT_DRAW", series="pib-51-3y", **accounts), ()
+
+
+def repay_credit(desk: Desk) -> Sample:
+    desk.send(*draw_credit(desk)[:2])
+    return "dealer-1", _body("CREDIT_REPAY", cash_account="dealer-1/main", currency="PKR"), ()
+
+
 def noop(desk: Desk) -> Sample:
     return "sbp", _body("NOOP"), ()
 
@@ -519,6 +534,9 @@ SAMPLES: dict[str, tuple[Callable[[Desk], Sample], ...]] = {
     "SECURITIES_CANCEL": (cancel_securities,),
     "RULES_UPGRADE": (upgrade_rules,),
     "HOLIDAYS_ADD": (add_holidays,),
+    "COLLATERAL_SET": (set_collateral,),
+    "CREDIT_DRAW": (draw_credit,),
+    "CREDIT_REPAY": (repay_credit,),
     "NOOP": (noop,),
 }
 
