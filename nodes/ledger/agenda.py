@@ -16,7 +16,7 @@ from sortedcontainers import SortedList
 from nodes.ledger.indexes import groups_of
 from nodes.ledger.kinds import BALANCE, DVP, PAYMENT, Key
 from nodes.ledger.market_records import Instruction, Payment
-from nodes.ledger.payment_lines import PaymentLines
+from nodes.ledger.queue_rules import QueueRules
 from nodes.ledger.records import Balance, Day
 
 Blockers: TypeAlias = Mapping[Key, int]
@@ -38,9 +38,8 @@ class Agenda:
     def __init__(self, waiting: Iterable[Key]) -> None:
         self.unseen: Final = set(waiting)
         """The keys that may have changed since the last ``update``."""
-        self.payments: Final = PaymentLines()
+        self.payments: Final = QueueRules()
         self._items: Final[dict[Key, Payment | Instruction]] = {}
-        self._deadlines: Final[SortedList[tuple[int, Key]]] = SortedList()
         self._awake: Final[SortedList[tuple[int, Key]]] = SortedList()
         """The trades to retry, keyed by their order of arrival."""
         self._blockers: Final[dict[Key, Blockers]] = {}
@@ -65,12 +64,14 @@ class Agenda:
                 for index, _ in groups_of(key, value) if value is not None else ():
                     self._wake(index, 0)
 
-    def by_deadline(self) -> Iterator[Payment]:
-        """The payments that have a deadline, the earliest first."""
-        for _, key in self._deadlines:
-            payment = self._items[key]
-            assert isinstance(payment, Payment)
-            yield payment
+    @property
+    def has_awake_trades(self) -> bool:
+        return bool(self._awake)
+
+    def would_wake(self, blocker: Key, reached: int) -> bool:
+        """Whether a payment or trade is retried once an entry changes to this ``level``."""
+        sleepers = self._sleepers.get(blocker)
+        return sleepers is not None and sleepers[0][0] <= reached
 
     def awake_trades(self) -> Iterator[Instruction]:
         """Yield the trades to retry, oldest first, including those unblocked during the pass."""
@@ -92,8 +93,6 @@ class Agenda:
         self._items[key] = item
         if isinstance(item, Payment):
             self.payments.add(item, level(get((BALANCE, item.lot.source, item.lot.asset))))
-            if item.clock_us is not None:
-                self._deadlines.add((item.clock_us, key))
         else:
             self._awake.add((_number(item), key))
 
@@ -104,8 +103,6 @@ class Agenda:
         item = self._items.pop(key)
         if isinstance(item, Payment):
             self.payments.remove(item)
-            if item.clock_us is not None:
-                self._deadlines.remove((item.clock_us, key))
 
     def _wake(self, blocker: Key, reached: int) -> None:
         sleepers = self._sleepers.get(blocker)

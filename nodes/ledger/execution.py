@@ -25,6 +25,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.governance import validators
 from nodes.ledger.kinds import Key, Kind, Parts, ReadKey, Value, entry_of
 from nodes.ledger.memo import Execution, Memo
+from nodes.ledger.plain_payments import PlainPayments
 from nodes.ledger.receipts import (
     DVP_EXPIRE,
     EPOCH_END,
@@ -207,6 +208,11 @@ class Ledger:
         """A context for applying the handlers' arithmetic to the state; its writes are lost."""
         block = BlockScope(self.genesis, self._state, self.height, 0, None, self._protocol)
         return TxContext(block, None)
+
+    def plain_payments(self) -> PlainPayments:
+        """A way to settle payments between the blocks of a new ledger that has no roots."""
+        assert not self._has_roots, "such payments are in no block"
+        return PlainPayments(self._state)
 
     def holdings(self) -> Iterator[tuple[str, str, Balance]]:
         """Yield (account, asset, balance) for every holding. Scans the whole state."""

@@ -119,7 +119,7 @@ def _downstream(start: _Line, turn: Turn, found: set[_Line], touched: set[_Line]
     usually rules out a new payment long before the end of a gridlock's lines.
     """
     reached: set[_Line] = set()
-    frontier = deque[Iterable[_Line]]([[start]])
+    frontier: deque[Iterable[_Line]] = deque([[start]])
     while frontier:
         for line in frontier.popleft():
             if line in reached or line in found:

@@ -173,6 +173,11 @@ class State:
         members: Iterator[str] = group.irange(after, inclusive=(False, True))
         return members
 
+    @property
+    def first_deadline_us(self) -> int | None:
+        """The earliest deadline of a live trade, on a clock that stands still during a pause."""
+        return self._deadlines[0][0] if self._deadlines else None
+
     def due(self, now_us: int) -> list[str]:
         """Ids of live trades whose deadline lies before block time ``now_us``, earliest first."""
         clock_us = now_us - stopped_us(self.values.get(kinds.STOPPED), now_us)

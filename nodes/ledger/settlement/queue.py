@@ -1,4 +1,4 @@
-"""The payment queue: PAYMENT_QUEUE, PAYMENT_CANCEL, and the limits on what may wait.
+"""The payment queue: PAYMENT_QUEUE, PAYMENT_CANCEL, and the counts of what waits.
 
 QUEUED --> SETTLED, CANCELLED or EXPIRED. A queued payment reserves nothing. ``queue_cycle`` settles
 and expires payments at the end of a block.
@@ -6,13 +6,13 @@ and expires payments at the end of a block.
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger.bodies import Body, Digest, Money, Name, NewName, Text, TimeUs
-from nodes.ledger.codes import E_AMOUNT, E_CAP, E_DEADLINE, E_DUP, E_FUNDS, E_ROLE, E_STATE, Refused
+from nodes.ledger.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_FUNDS, E_ROLE, E_STATE, Refused
 from nodes.ledger.compliance.conditions import (
     check_inflow,
     check_licensed,
@@ -23,15 +23,11 @@ from nodes.ledger.compliance.conditions import (
 from nodes.ledger.context import TxContext
 from nodes.ledger.kinds import PAYMENT, QUEUE
 from nodes.ledger.market_records import Arrival, Lot, Payment, QueueCount
+from nodes.ledger.queue_rules import QueueRules
 from nodes.ledger.records import Account
 from nodes.ledger.rules import RuleSet
 
 __all__ = ["PaymentCancel", "PaymentQueue"]
-
-MAX_WAITING: Final = 10_000
-"""The most payments and matched trades that wait at once; it bounds the work of a block."""
-
-MAX_WAITING_PER_PARTY: Final = 1_000
 
 
 class PaymentQueue(Body, frozen=True, kw_only=True, tag="PAYMENT_QUEUE"):
@@ -66,8 +62,7 @@ def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
     if source.id == target.id:
         raise Refused(E_AMOUNT, "source and target are one account")
     check_travel_rule(ctx, source, target, lot.asset, lot.amount, body.travel_hash)
-    if body.deadline_us is not None and body.deadline_us < ctx.block.time_us:
-        raise Refused(E_DEADLINE, "the deadline has passed")
+    QueueRules.check_deadline(body.deadline_us, ctx.block.time_us)
     arrival = enter(ctx)
     id_ = body.id or f"{ctx.sender.id}#{ctx.existing((QUEUE, ctx.sender.id)).entered}"
     if ctx.get((PAYMENT, id_)) is not None:
@@ -120,8 +115,7 @@ def check_payable(ctx: TxContext, lot: Lot) -> tuple[Account, Account]:
 
 def is_overdue(ctx: TxContext, payment: Payment) -> bool:
     """Whether the payment has a deadline that has passed."""
-    deadline_us = payment.deadline_us
-    return deadline_us is not None and ctx.has_passed(deadline_us, payment.stopped_us)
+    return QueueRules.is_overdue(payment, ctx.block.time_us - ctx.stopped_us)
 
 
 def finish(
@@ -135,15 +129,12 @@ def finish(
 
 def enter(ctx: TxContext) -> Arrival:
     """Increment the sender's count of queued payments and trades; E_CAP if the queue is full."""
-    for key, limit, whose in (
-        ((QUEUE, ctx.sender.id), MAX_WAITING_PER_PARTY, f" of {ctx.sender.id}"),
-        ((QUEUE,), MAX_WAITING, ""),
-    ):
-        count = ctx.get(key) or QueueCount()
-        if count.waiting >= limit:
-            raise Refused(E_CAP, f"{limit} payments and trades{whose} are waiting")
-        ctx.put(key, QueueCount(count.entered + 1, count.waiting + 1))
-    return Arrival(ctx.existing((QUEUE,)).entered, ctx.block.time_us)
+    own = ctx.get((QUEUE, ctx.sender.id)) or QueueCount()
+    total = ctx.get((QUEUE,)) or QueueCount()
+    QueueRules.check_room(ctx.sender.id, own.waiting, total.waiting)
+    ctx.put((QUEUE, ctx.sender.id), QueueCount(own.entered + 1, own.waiting + 1))
+    ctx.put((QUEUE,), QueueCount(total.entered + 1, total.waiting + 1))
+    return Arrival(total.entered + 1, ctx.block.time_us)
 
 
 def leave(ctx: TxContext, party: str, arrival: Arrival) -> None:

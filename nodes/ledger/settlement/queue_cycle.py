@@ -8,9 +8,10 @@ follows it. A pass skips what the ``Agenda`` knows to be blocked, which never ch
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import takewhile
+from functools import partial
 from typing import Final, TypeAlias
 
+from nodes.ledger import netting
 from nodes.ledger.agenda import Agenda
 from nodes.ledger.codes import Refused
 from nodes.ledger.context import BlockScope, Probe, TxContext
@@ -18,7 +19,7 @@ from nodes.ledger.kinds import DVP, PAUSED, PAYMENT, QUEUE
 from nodes.ledger.market_records import Payment
 from nodes.ledger.payment_lines import Holding
 from nodes.ledger.receipts import DVP_SETTLE, NETTING, PAYMENT_EXPIRE, PAYMENT_SETTLE
-from nodes.ledger.settlement import matching, netting, queue
+from nodes.ledger.settlement import matching, queue
 
 MAX_PASSES: Final = 8
 """The maximum number of settlement passes per block; the rest waits for the next block."""
@@ -47,9 +48,8 @@ def run(block: BlockScope) -> Actions:
 
 
 def _cycle(block: BlockScope, agenda: Agenda) -> Actions:
-    reader = TxContext(block, None)
-    overdue = takewhile(lambda it: queue.is_overdue(reader, it), agenda.by_deadline())
-    for payment in sorted(overdue, key=lambda it: it.arrival):
+    clock_us = block.time_us - TxContext(block, None).stopped_us
+    for payment in agenda.payments.overdue(clock_us):
         ctx = TxContext(block, None)
         queue.finish(ctx, payment, "EXPIRED")
         yield PAYMENT_EXPIRE, ctx
@@ -68,9 +68,9 @@ def _cycle(block: BlockScope, agenda: Agenda) -> Actions:
 def _net(block: BlockScope, agenda: Agenda) -> Actions:
     """Post the net positions of the payments that can settle, then give each one its receipt."""
     ctx = TxContext(block, None)
-    # Resolving first spares the checks of the payments that lack cash anyway.
-    funded = _funded(ctx, agenda.payments.candidates())
-    settled = _funded(ctx, _permitted(block, agenda, funded))
+    settled = agenda.payments.settleable(
+        lambda holding: ctx.balance(*holding).free, partial(_permitted, block, agenda)
+    )
     if not settled:
         return
     for (account, asset), delta in netting.net_positions([it.lot for it in settled]).items():
@@ -82,13 +82,6 @@ def _net(block: BlockScope, agenda: Agenda) -> Actions:
         ctx = TxContext(block, None)
         queue.finish(ctx, payment, "SETTLED")
         yield PAYMENT_SETTLE, ctx
-
-
-def _funded(ctx: TxContext, payments: list[Payment]) -> list[Payment]:
-    lots = [payment.lot for payment in payments]
-    sources = dict.fromkeys((lot.source, lot.asset) for lot in lots)
-    free = {source: ctx.balance(*source).free for source in sources}
-    return [payments[index] for index in netting.resolve(lots, free)]
 
 
 def _permitted(block: BlockScope, agenda: Agenda, payments: list[Payment]) -> list[Payment]:

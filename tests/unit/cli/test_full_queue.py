@@ -9,7 +9,7 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
-from nodes.ledger.settlement import queue
+from nodes.ledger import queue_rules
 from scenarios.loader import load_text
 
 SCENARIO = """
@@ -39,7 +39,7 @@ accounts = [{ id = "a/cash", owner = "a", balance = ["9.00 PKR"] }, { id = "b/ca
 
 @pytest.fixture(autouse=True)
 def _short_queue(monkeypatch: pytest.MonkeyPatch) -> None:
-    for module in (queue, queue_check):
+    for module in (queue_rules, queue_check):
         monkeypatch.setattr(module, "MAX_WAITING_PER_PARTY", 1)
 
 

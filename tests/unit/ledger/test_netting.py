@@ -7,7 +7,7 @@ from itertools import product
 import pytest
 
 from nodes.ledger.market_records import Lot
-from nodes.ledger.settlement.netting import resolve
+from nodes.ledger.netting import resolve
 from scenarios.rng import Stream
 
 

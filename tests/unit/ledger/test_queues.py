@@ -11,8 +11,9 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks.money import queues as model
+from nodes.ledger import netting, queue_rules
 from nodes.ledger.execution import Ledger
-from nodes.ledger.settlement import matching, netting, queue, queue_cycle
+from nodes.ledger.settlement import matching, queue, queue_cycle
 from nodes.ledger.transactions import body_of
 from nodes.ledger.versions import RULES_V1
 from scenarios.rng import Stream
@@ -183,7 +184,7 @@ def test_full_payment_queue_refuses_new_entries_until_one_leaves(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     desk = Market()
-    for module in (queue, model):
+    for module in (queue_rules, model):
         monkeypatch.setattr(module, "MAX_WAITING", 3)
         monkeypatch.setattr(module, "MAX_WAITING_PER_PARTY", 2)
     desk.match("t", A, B, 999)
@@ -323,7 +324,7 @@ def _last_only(lots: Any, free: Any, real: Callable[..., list[int]] = netting.re
         (netting, "resolve", _last_only, "consent"),
         (queue_cycle, "_permitted", lambda block, agenda, payments: payments, "restraints"),
         (queue_cycle, "PAUSED", ("never",), "consent"),
-        (queue, "is_overdue", lambda ctx, payment: False, "consent"),
+        (queue_rules.QueueRules, "is_overdue", lambda *_: False, "consent"),
         (matching, "shortfall", lambda ctx, trade: {("never",): 0}, "no-wrongful-refusal"),
     ],
 )

@@ -23,9 +23,9 @@ from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import OpeningBalance
 from nodes.ledger.market_records import Arrival, Lot, Payment
+from nodes.ledger.netting import net_positions, resolve
 from nodes.ledger.records import Rules
 from nodes.ledger.settlement import entitlement, matching, queue_cycle
-from nodes.ledger.settlement.netting import net_positions, resolve
 from nodes.ledger.transactions import body_of
 from scenarios.rng import Stream
 from tests.unit.ledger.queue_market import (

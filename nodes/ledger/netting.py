@@ -8,16 +8,16 @@ every solution that has this payment, so the result contains every other solutio
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from nodes.ledger.market_records import Lot
 from nodes.ledger.payment_lines import Holding
 
 
-def net_positions(lots: Sequence[Lot]) -> Counter[Holding]:
+def net_positions(lots: Sequence[Lot]) -> defaultdict[Holding, int]:
     """The net change of each (account, asset) balance if all the payments ``lots`` are made."""
-    positions = Counter[Holding]()
+    positions: defaultdict[Holding, int] = defaultdict(int)
     for lot in lots:
         positions[lot.source, lot.asset] -= lot.amount
         positions[lot.target, lot.asset] += lot.amount
@@ -31,7 +31,8 @@ def resolve(lots: Sequence[Lot], free: Mapping[Holding, int]) -> list[int]:
     for index, lot in enumerate(lots):
         queues.setdefault((lot.source, lot.asset), []).append(index)
     balances = net_positions(lots)
-    balances.update(free)
+    for holding, amount in free.items():
+        balances[holding] += amount
     unchecked = list(queues)
     while unchecked:
         payer = unchecked.pop()

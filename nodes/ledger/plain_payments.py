@@ -1,0 +1,184 @@
+"""Settles queued payments on a ledger's state without transactions, blocks or receipts.
+
+Only *plain* payments may come this way: the caller knows that nothing but their cash, their
+deadline and a full queue can stop them. Balances and waiting payments are kept in a write-back
+cache. Call ``store`` before the ledger executes a block or is read, and ``load`` after the block.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from nodes.ledger.codes import Refused
+from nodes.ledger.kinds import BALANCE, PAYMENT, QUEUE, Key
+from nodes.ledger.market_records import Arrival, Lot, Payment, QueueCount
+from nodes.ledger.payment_lines import Holding
+from nodes.ledger.queue_rules import QueueRules
+from nodes.ledger.receipts import PAYMENT_EXPIRE, PAYMENT_SETTLE, Receipt
+from nodes.ledger.records import NO_BALANCE
+from nodes.ledger.state import State
+
+
+class PlainPayment(msgspec.Struct, frozen=True, gc=False):
+    """An order to pay ``amount`` from one holding to another of the same currency."""
+
+    id: str
+    payer: str
+    source: Holding
+    target: Holding
+    amount: int
+    deadline_us: int | None
+    is_urgent: bool
+
+
+class _Balances(dict[Holding, int]):
+    """Free balances, each read from the state when it is first needed."""
+
+    def __init__(self, state: State) -> None:
+        self._values: Final = state.values
+
+    def __missing__(self, holding: Holding) -> int:
+        free = self[holding] = (self._values.get((BALANCE, *holding)) or NO_BALANCE).free
+        return free
+
+
+class PlainPayments:
+    """The payment queue of a state that isn't hashed, is never paused, and gets all its queued
+    payments from here."""
+
+    def __init__(self, state: State) -> None:
+        self._state: Final = state
+        self._rules: Final = QueueRules()
+        self.free: Final[dict[Holding, int]] = _Balances(state)
+        """The present balances. It lists those that were used since the last ``store``."""
+        self.waiting: Final[dict[str, tuple[PlainPayment, Payment]]] = {}
+        """The queued payments with their records, by id."""
+        self._unstored: Final[dict[str, Payment | None]] = {}
+        """The records that the state lacks, and None for those that it must drop."""
+        self._counts: Final = defaultdict[str, int](int)
+        """The number of waiting payments and matched trades of each party."""
+        self._total = 0
+        self._entered = 0
+
+    def has_room(self, party: str, earlier: int) -> bool:
+        """Whether the queue would take a party's payment, even after ``earlier`` more of them."""
+        try:
+            self._rules.check_room(party, self._counts[party] + earlier, self._total + earlier)
+        except Refused:
+            return False
+        return True
+
+    def enter(self, order: PlainPayment, time_us: int, is_last: bool) -> bool:
+        """Queue a payment, or raise ``Refused``. If it ``is_last`` before the next ``settle``, it
+        may be paid at once instead; return whether it was."""
+        rules = self._rules
+        rules.check_deadline(order.deadline_us, time_us)
+        rules.check_room(order.payer, self._counts[order.payer], self._total)
+        free = self.free[order.source]
+        if is_last and rules.settles_at_once(order.source, order.amount, free):
+            self.free[order.source] = free - order.amount
+            self.free[order.target] += order.amount
+            if self.waiting:
+                rules.fund(order.target, self.free[order.target])
+            return True
+        self._entered += 1
+        self._total += 1
+        self._counts[order.payer] += 1
+        payment = Payment(
+            id=order.id,
+            payer=order.payer,
+            lot=Lot(order.source[0], *order.target, order.amount),
+            arrival=Arrival(self._entered, time_us),
+            deadline_us=order.deadline_us,
+            urgent=order.is_urgent or msgspec.UNSET,
+        )
+        self.waiting[order.id] = order, payment
+        self._unstored[order.id] = payment
+        rules.add(payment, free)
+        return False
+
+    def settle(self, time_us: int) -> tuple[list[PlainPayment], list[PlainPayment]]:
+        """End a block; return the payments that expire, and those that settle."""
+        rules = self._rules
+        expired = list(map(self._finish, rules.overdue(time_us)))
+        if not rules.woken:
+            return expired, []
+        free = self.free
+        settled = list(map(self._finish, rules.settleable(free.__getitem__)))
+        for order in settled:
+            free[order.source] -= order.amount
+            free[order.target] += order.amount
+        for order in settled:
+            rules.fund(order.source, free[order.source])
+            rules.fund(order.target, free[order.target])
+        rules.woken.clear()
+        return expired, settled
+
+    def may_fund_trade(self, settled: Iterable[PlainPayment]) -> bool:
+        """Whether a matched trade may settle after these payments, which takes a real block."""
+        if self._total == len(self.waiting):
+            return False
+        agenda = self._state.agenda
+        if agenda is None or agenda.has_awake_trades:
+            return True
+        for order in settled:
+            for holding in (order.source, order.target):
+                if agenda.would_wake((BALANCE, *holding), self.free[holding]):
+                    return True
+        return False
+
+    def next_expiry_us(self) -> int | None:
+        """The earliest deadline of a trade. The first block after it must be a real one."""
+        return self._state.first_deadline_us
+
+    def store(self) -> None:
+        """Write the balances and the queue to the state."""
+        values = self._state.values
+        changes: dict[Key, object] = {}
+        for (account, asset), free in self.free.items():
+            balance = values.get((BALANCE, account, asset)) or NO_BALANCE
+            if balance.free != free:
+                changes[BALANCE, account, asset] = replace(balance, free=free)
+        for id_, payment in self._unstored.items():
+            changes[PAYMENT, id_] = payment
+            payer = (payment or values[PAYMENT, id_]).payer
+            count = values.get((QUEUE, payer)) or QueueCount()
+            changes[QUEUE, payer] = replace(count, waiting=self._counts[payer])
+        changes[QUEUE,] = QueueCount(self._entered, self._total)
+        self._state.adopt(changes, self._state.tree)
+        self.free.clear()
+        self._unstored.clear()
+
+    def load(self, receipts: Iterable[Receipt]) -> tuple[list[PlainPayment], list[PlainPayment]]:
+        """Follow a block that the ledger has executed; return the same as ``settle``."""
+        ended: dict[str, list[PlainPayment]] = {PAYMENT_EXPIRE: [], PAYMENT_SETTLE: []}
+        parties = {party for party, count in self._counts.items() if count}
+        self.free.clear()
+        for receipt in receipts:
+            parties.add(receipt.client)
+            if receipt.type in ended:
+                order, payment = self.waiting.pop(dict(receipt.data)["payment"])
+                self._rules.remove(payment)
+                ended[receipt.type].append(order)
+            for posting in receipt.postings:
+                holding = posting.account, posting.asset
+                self._rules.fund(holding, self.free[holding])
+        values = self._state.values
+        for party in parties:
+            self._counts[party] = (values.get((QUEUE, party)) or QueueCount()).waiting
+        self._entered = values[QUEUE,].entered
+        self._total = values[QUEUE,].waiting
+        return ended[PAYMENT_EXPIRE], ended[PAYMENT_SETTLE]
+
+    def _finish(self, payment: Payment) -> PlainPayment:
+        self._rules.remove(payment)
+        self._total -= 1
+        self._counts[payment.payer] -= 1
+        if self._unstored.pop(payment.id, None) is None:
+            self._unstored[payment.id] = None
+        return self.waiting.pop(payment.id)[0]

@@ -1,0 +1,100 @@
+"""The rules of the payment queue: which payments may enter it, which expire, and which settle.
+
+The rules read no state and write no receipt. The ledger applies them to transactions, and
+``plain_payments`` applies them to the payments of a screened run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from operator import attrgetter
+from typing import Final
+
+from sortedcontainers import SortedList
+
+from nodes.ledger import netting
+from nodes.ledger.codes import E_CAP, E_DEADLINE, Refused
+from nodes.ledger.market_records import Payment
+from nodes.ledger.payment_lines import Holding, PaymentLines
+
+MAX_WAITING: Final = 10_000
+"""The most payments and matched trades that wait at once; it bounds the work of a block."""
+
+MAX_WAITING_PER_PARTY: Final = 1_000
+
+
+class QueueRules(PaymentLines):
+    """The waiting payments, and every decision on them. The caller carries the decisions out, and
+    reports the results with ``add``, ``remove`` and ``fund``."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._deadlines: Final[SortedList[tuple[int, str, Payment]]] = SortedList()
+
+    @staticmethod
+    def check_deadline(deadline_us: int | None, time_us: int) -> None:
+        """Refuse a payment that arrives after its deadline."""
+        if deadline_us is not None and deadline_us < time_us:
+            raise Refused(E_DEADLINE, "the deadline has passed")
+
+    @staticmethod
+    def check_room(party: str, own: int, total: int) -> None:
+        """Refuse a payment or trade if too many are waiting: the party's ``own``, or in total."""
+        if own >= MAX_WAITING_PER_PARTY:
+            raise Refused(
+                E_CAP, f"{MAX_WAITING_PER_PARTY} payments and trades of {party} are waiting"
+            )
+        if total >= MAX_WAITING:
+            raise Refused(E_CAP, f"{MAX_WAITING} payments and trades are waiting")
+
+    @staticmethod
+    def is_overdue(payment: Payment, clock_us: int) -> bool:
+        """Whether a payment's deadline has passed, on a clock that stands still during a pause."""
+        deadline_us = payment.clock_us
+        return deadline_us is not None and deadline_us < clock_us
+
+    def add(self, payment: Payment, free: int) -> None:
+        super().add(payment, free)
+        if (deadline_us := payment.clock_us) is not None:
+            self._deadlines.add((deadline_us, payment.id, payment))
+
+    def remove(self, payment: Payment) -> None:
+        super().remove(payment)
+        if (deadline_us := payment.clock_us) is not None:
+            self._deadlines.remove((deadline_us, payment.id, payment))
+
+    def overdue(self, clock_us: int) -> list[Payment]:
+        """The payments that expire now, in order of arrival."""
+        payments = []
+        for _, _, payment in self._deadlines:
+            if not self.is_overdue(payment, clock_us):
+                break
+            payments.append(payment)
+        return payments and sorted(payments, key=attrgetter("arrival"))
+
+    def settleable(
+        self,
+        free: Callable[[Holding], int],
+        permitted: Callable[[list[Payment]], list[Payment]] = list,
+    ) -> list[Payment]:
+        """The payments that settle together now, in turn. ``free`` gives a payer's balance, and
+        ``permitted`` leaves out the payments that a freeze, bar or licence holds up."""
+        # Resolving first spares the checks of the payments that lack cash anyway.
+        funded = _funded(self.candidates(), free)
+        allowed = permitted(funded)
+        return funded if len(allowed) == len(funded) else _funded(allowed, free)
+
+    def settles_at_once(self, source: Holding, amount: int, free: int) -> bool:
+        """Whether a permitted payment that is the last of its block is sure to be ``settleable``:
+        it is first in its line, and needs no incoming cash."""
+        line = self._lines.get(source)
+        return amount <= free and not (line and line.entries)
+
+
+def _funded(payments: list[Payment], free: Callable[[Holding], int]) -> list[Payment]:
+    if not payments:
+        return payments
+    lots = [payment.lot for payment in payments]
+    sources = dict.fromkeys((lot.source, lot.asset) for lot in lots)
+    balances = {source: free(source) for source in sources}
+    return [payments[index] for index in netting.resolve(lots, balances)]
