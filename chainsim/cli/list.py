@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 import rich_click as click
 
 from chainsim.cli import output
+from chainsim.cli.list_captions import CAPTIONS
 from chainsim.exit_codes import Refused
 from scenarios.errors import did_you_mean
 
@@ -77,8 +78,10 @@ def _print_group(console: Console, heading: str, descriptions: dict[str, str]) -
     name_width = max(map(len, descriptions))
     for name, description in descriptions.items():
         line = f"  {name:{name_width}}  "
-        if len(line) < console.width:
-            line += textwrap.shorten(description, console.width - len(line), placeholder="…")
+        room = console.width - len(line)
+        shown = description if len(description) <= room else CAPTIONS.get(name, description)
+        if room > 0:
+            line += textwrap.shorten(shown, room, placeholder="…")
         console.print(line.rstrip(), soft_wrap=True)
     console.print()
 

@@ -7,6 +7,7 @@ from functools import cache
 import pytest
 from msgspec.structs import replace
 
+from chainsim.cli.list_captions import CAPTIONS
 from scenarios import loader
 from tests.unit.cli.conftest import Chainsim
 
@@ -48,6 +49,12 @@ def test_five_uncut_starters_come_first_and_the_rest_have_a_subject(chainsim: Ch
     listed = groups(text)
     assert len(listed["Start here"]) == 5
     assert "Other" not in listed
+
+
+@pytest.mark.slow
+def test_captions_replace_the_titles_that_80_columns_would_cut(chainsim: Chainsim) -> None:
+    text = chainsim("list", COLUMNS="80").stdout
+    assert [name for name, caption in CAPTIONS.items() if caption not in text] == []
 
 
 @pytest.mark.slow
