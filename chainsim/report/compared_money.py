@@ -137,7 +137,7 @@ def _other_business(effect: Effect, show: remedy.ShowAmount) -> Iterator[str]:
 def losses_without_faults(
     names: Sequence[str], summaries: Sequence[RunSummary], effect: Effect
 ) -> str:
-    """What each setting loses by itself; empty if the runs have no faults, or no harm at all."""
+    """Each setting's losses without faults; empty if the runs have no faults, or no harm at all."""
     show = _amounts(summaries)
     has_harm = any(remedy.losses(harm, show) for harm in (*effect.harm, *effect.without_faults))
     if not (has_harm and any(run.faults for run in summaries)):

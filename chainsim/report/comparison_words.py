@@ -36,7 +36,7 @@ YARDSTICKS: Final = frozenset({"duration", "currencies", "fx_fixes", "per_usd", 
 
 
 def change_between(summaries: Sequence[RunSummary], settings: Sequence[Setting]) -> Effect | None:
-    """What the differing ``settings`` did; None unless there are two runs, of which the second
+    """The effect of the changed ``settings``; None unless there are two runs, of which the second
     repeats the first with other settings."""
     edits = edits_of(settings)
     if len(summaries) != 2 or not edits.parts or not _is_related(summaries, edits):

@@ -49,7 +49,7 @@ class Reconfiguration(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Highlights(msgspec.Struct, frozen=True, kw_only=True):
-    """What happened on the ledger and to the validators, apart from settlements and outages."""
+    """Events on the ledger and among the validators, apart from settlements and outages."""
 
     receipts: tuple[Tally, ...] = ()
     """The results of all but attackers' requests, in the order of their first occurrence."""

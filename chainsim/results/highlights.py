@@ -164,7 +164,7 @@ def _decided_us(row: Movement) -> int:
 
 
 def _judged(part: Portion, table: SettlementTable, stopped: Spans) -> Completion:
-    """What a failed or late row shows about the network's recovery."""
+    """The verdict on the network's recovery that follows from a failed or late row."""
     is_due_in_outage = _decided_us(part.row) - 1 in stopped
     if part.origin == "anyway":
         return "apart"

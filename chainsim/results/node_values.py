@@ -72,7 +72,7 @@ class Censored(msgspec.Struct, frozen=True):
     type: str
     count: int
     accepted: int | None = None
-    """How many of them the ledger accepted later; None up to release 0.7.0."""
+    """The number of these requests that the ledger accepted later; None up to release 0.7.0."""
 
 
 class FaultLine(msgspec.Struct, frozen=True, kw_only=True):

@@ -26,7 +26,7 @@ def of_figure(name: str, scenario: Scenario, facts: Facts) -> str:
 
 
 def of_asset(asset: str, facts: Facts) -> str:
-    """What a figure of money covered, and the assets that it leaves out for lack of a rate."""
+    """The scope of a figure of money, and the assets that it leaves out for lack of a rate."""
     harm = facts.money.harm(asset)
     covered = f"{wording.rounded(facts.money, harm.value_due if harm else 0, asset)} that was due"
     if others := [other for other in valued_assets(facts.money) if other != asset]:

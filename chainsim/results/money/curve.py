@@ -134,7 +134,7 @@ def _simplified(samples: Sequence[CurvePoint], fixed_us: set[int]) -> tuple[Curv
 
 
 def _error(point: CurvePoint, first: CurvePoint, last: CurvePoint) -> int:
-    """How far the values of a point are from the straight lines between two others."""
+    """The distance of a point's values from the straight lines between two others."""
     passed_us = point.at_us - first.at_us
     length_us = last.at_us - first.at_us
     settled = first.settled + (last.settled - first.settled) * passed_us // length_us

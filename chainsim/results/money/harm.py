@@ -34,7 +34,7 @@ class Match(NamedTuple):
 
 
 class _Shortfall:
-    """How much less one business settled than without faults, and is not yet blamed on a row."""
+    """The value that one business lost to the faults, and that is not yet blamed on a row."""
 
     def __init__(self) -> None:
         self.has_baseline = False

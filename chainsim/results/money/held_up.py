@@ -81,7 +81,7 @@ def hold_ups(table: SettlementTable, days: DayValues, valuation: Valuation) -> t
 def _flows(
     table: SettlementTable, valuation: Valuation
 ) -> tuple[dict[tuple[Hashable, str], _Flow], ...]:
-    """What each (business, asset) settled without the faults, and what it settled with them.
+    """The settled flows of each (business, asset), first without the faults and then with them.
     Rows without a comparison are alike in both runs, and so cancel out."""
     expected = defaultdict[tuple[Hashable, str], _Flow](list)
     actual = defaultdict[tuple[Hashable, str], _Flow](list)

@@ -253,7 +253,7 @@ def _bounded(text: str, at_least: bool) -> str:
 
 
 def losses(harm: Harm, show: ShowAmount) -> str:
-    """What one setting loses: ``5.00 EUR unsettled and a mean delay of at least 2 h``. It is empty
+    """One setting's losses: ``5.00 EUR unsettled and a mean delay of at least 2 h``. It is empty
     if nothing is unsettled or late, and the mean delay is at most a second."""
     words = []
     for part in harm:

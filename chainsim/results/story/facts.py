@@ -50,7 +50,7 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     money: Settlements
     """The totals, impacts and setbacks, without the lists of parties and rows."""
     delayed: str
-    """What settled later, for a summary that doesn't have the value held up."""
+    """The delayed settlements, for a summary that doesn't have the value held up."""
     holdings: str
     """The state of the holdings if a safety rule was broken; otherwise empty."""
     late_bidders: tuple[str, ...]

@@ -51,7 +51,7 @@ DEEDS: Final = {
     "wrong-digest": "swapped the contents of proposals",
     "wrong-field": "sent altered copies of messages",
 }
-"""What a Byzantine validator did, by the name of its behaviour."""
+"""The phrase for a Byzantine validator's act, by the name of its behaviour."""
 
 _PROPOSALS: Final = {
     "add-validator": "{who} {was} proposed as a validator",
@@ -151,7 +151,7 @@ def _period(summary: RunSummary, line: FaultLine) -> str:
 
 
 def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
-    """What a fault did; the ``scenario`` adds the settings that tell it from others of its kind."""
+    """The phrase for a fault; the ``scenario`` adds settings that tell it from similar faults."""
     if line.censored:
         noun = noun_of(entry.type for entry in line.censored)
         count = plural(sum(entry.count for entry in line.censored), noun)

@@ -32,7 +32,7 @@ def conditions_of(at_us: int, availability: Availability) -> Conditions:
 
 
 class Outlet(Protocol):
-    """What a run does with each effect of its dispatcher."""
+    """The interface through which a run carries out its dispatcher's effects."""
 
     def submit(self, order: Submit, now_us: int, event_id: int, /) -> None: ...
 

@@ -11,14 +11,14 @@ from chainsim.results.money.ending import Failure
 from chainsim.results.money.summary.obligations import Kind, Limit
 
 Result = Literal["failed", "unsold", "unpaid", "late", "later", "delayed"]
-"""What became of the rows, worst first. ``unpaid`` rows are overdue, but can still settle.
+"""The outcome of the rows, worst first. ``unpaid`` rows are overdue, but can still settle.
 ``later`` ones are late without the faults too, but less so. ``delayed`` ones met their deadline."""
 
 Origin = Literal["faults", "anyway", "unknown"]
 """Whether only the run with faults has the setback; ``unknown`` if the runs were not compared."""
 
 Ground = Literal[Failure, "queued", "no-step", "planned-late", "not-received", "unknown"]
-"""What the run's own record shows: how the ledger ended the rows, or one of these.
+"""The reason in the run's own record: how the ledger ended the rows, or one of these.
 
 - queued: the payment waited in the ledger's queue.
 - no-step: the scenario has no step that pays it.
@@ -53,7 +53,7 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     """The code of the ledger's refusal, as in ``Ending``."""
     limit: Limit | None = None
     cause: Cause | None = None
-    """How the faults brought it about; None for other origins, and if that is unknown."""
+    """The root cause of a setback due to the faults; None for other origins, or if unknown."""
     asset: str
     count: int
     value: int

@@ -235,7 +235,7 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     hold_ups: tuple[HoldUp, ...] = ()
     """The hold-up in each asset, the home currency first; empty if that is unknown."""
     setbacks: tuple[Setback, ...] | msgspec.UnsetType = msgspec.UNSET
-    """What failed, was late or was delayed, by origin and reason; unset up to release 0.7.0."""
+    """The failed, late and delayed rows, by origin and reason; unset up to release 0.7.0."""
     curves: tuple[Curve, ...] | msgspec.UnsetType = msgspec.UNSET
     """The curves of ``hold_ups``; set if days are real and anything settles without faults."""
 
