@@ -63,6 +63,7 @@ from scenarios.schema import Scenario, declared, ledger_nodes, seats
 from scenarios.syntax.conversion import FAILED, Converter, entries, whole
 from scenarios.units import Amount, Decimals, parse_amount, ten_thousandths
 from scenarios.weekdays import weekend_of
+from scenarios.workload.base import Workload
 
 NOTHING: Final = "none"
 """``include = "none"``: start from an empty ledger."""
@@ -280,12 +281,14 @@ def rules_version(scenario: Scenario) -> int:
     """The version of the ledger's rules with which the scenario's chain starts. The version is part
     of the chain id, so a scenario gets a later one than its schema's only if it needs it."""
     genesis = scenario.genesis
+    needed = [load.rules_needed() for _, load in entries("workload", scenario.workload, Workload)]
     if any(_has_coupon_terms(spec) for _, spec in entries("series", genesis.series, SeriesSpec)):
-        return genesis.rules_version or RuleSet.coupon_terms.since
+        needed.append(RuleSet.coupon_terms.since)
     is_new = scenario.meanings.rules_v5 or weekend_of(genesis.weekend) != USUAL_WEEKEND
     accounts = entries("accounts", genesis.accounts, AccountSpec)
     is_new |= any(it.cash_account not in (None, it.id) for _, it in accounts)
-    return genesis.rules_version or (RULES_V5 if is_new else RULES_V4)
+    needed.append(RULES_V5 if is_new else RULES_V4)
+    return genesis.rules_version or max(needed)
 
 
 def _has_coupon_terms(spec: SeriesSpec) -> bool:

@@ -63,6 +63,7 @@ from scenarios.syntax.toml_writer import to_toml
 from scenarios.timetable import timetable_of
 from scenarios.validation.backlog import backlog_warnings
 from scenarios.validation.closed_days import closed_day_warnings
+from scenarios.validation.collateral import collateral_warnings
 from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
 from scenarios.validation.expect import placement_warnings
@@ -199,6 +200,7 @@ def load_text(
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
         read += (*market_warnings(scenario), *placement_warnings(scenario))
         read += (*city_warnings(scenario), *backlog_warnings(scenario))
+        read += collateral_warnings(scenario)
         read += scripted_rate_warnings(scenario)
         read += rollover_warnings(scenario, programmes.auctions)
         read += first_week_warnings(scenario, programmes.auctions)

@@ -119,6 +119,8 @@ class Simulation(Setup):
         """A dispatcher that keeps the order of ``new_steps``."""
         context = self.context
         parties = {it.party for it, place in zip(self.plan, self.places, strict=True) if place}
+        if any(step.cut_off_us for step in self.plan):  # Such a step waits for unordered ones too.
+            parties = {step.party for step in self.plan}
         return Dispatcher(
             self.world.settings,
             self.genesis,

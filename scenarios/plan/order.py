@@ -3,7 +3,8 @@
 The plan is cut into rounds. Each DAY_OPEN is a round. So is each instant with an operator's step,
 and so is the business between two of them: orders, bids, trades and payments. A step waits for all
 earlier rounds. Within its round, it waits for the earlier steps on its deal or on its accounts.
-Steps of one instant race, except that a deal is opened first.
+Steps of one instant race, except that a deal is opened first. The steps of intraday credit have
+rounds of their own, at the start and the end of their instant (``PHASES``).
 
 ``chainsim.simulation.dispatch`` follows this order, and the check ``step-order`` verifies it.
 """
@@ -12,18 +13,36 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from itertools import groupby
-from operator import attrgetter
 from typing import Final, NamedTuple
 
 import msgspec
 
 from nodes.ledger import transactions as tx
-from scenarios.workload.base import Submission
+from scenarios.workload.base import Ordering, Submission
 
 Holding = tuple[str, str]
 """(account, asset)."""
 Debit = tuple[Holding, int]
 """A holding, and the minor units that a step takes from its free balance."""
+
+OPERATOR_TYPES: Final = frozenset({
+    "ACCOUNT_OPEN", "ASSET_REGISTER", "AUCTION_ALLOT", "AUCTION_CLOSE", "AUCTION_OPEN",
+    "AUCTION_SETTLE", "CLAIM_ADD", "CLAIM_REVOKE", "COLLATERAL_SET", "COMMODITY_MINT",
+    "COMMODITY_REDEEM", "COUPON_DECLARE", "COUPON_PAY", "CREDIT_REPAY", "DAY_OPEN", "EVIDENCE",
+    "FORCED_TRANSFER", "FREEZE", "FX_FIX", "GOAML_ATTEST", "HOLIDAYS_ADD", "KEY_RECOVER",
+    "KEY_ROTATE", "LICENCE_SET", "MINTER_AUTHORISE", "MINTER_REVOKE", "OFFER_CLOSE", "OFFER_OPEN",
+    "OFFER_SETTLE", "PARTY_BAR", "PARTY_READMIT", "PARTY_REGISTER", "PAUSE", "PRICE_FIX",
+    "RATE_FIX", "REDEEM", "REGULATIONS_COMMENCE", "RULES_UPGRADE", "SECP_INCORPORATE",
+    "SECURITIES_CANCEL", "SERIES_DEFINE", "TAX_RATE_SET", "UNFREEZE", "UNPAUSE", "VALIDATOR_UPDATE",
+    "VAULT_ATTEST",
+})  # fmt: skip
+"""The types of operators' steps, for which all later steps wait. Every other type is business, and
+has a case in ``subjects_of``. A repayment is here because it frees securities in accounts that it
+doesn't name."""
+
+PHASES: Final[dict[Ordering, int]] = {"day-terms": -2, "day-start": -1, "day-end": 1}
+"""The orderings whose steps come before (negative) or after the other steps of their instant."""
+_DAY_OPEN_PHASE: Final = -3
 
 
 class Subjects(NamedTuple):
@@ -64,7 +83,9 @@ def subjects_of(party: str, body: tx.Body | None) -> Subjects | None:
         case tx.PaymentQueue():
             deal = f"payment {body.id}" if body.id else ""
             return Subjects((body.source, body.target), deal, opens=True)
-        case tx.PaymentCancel() if "#" not in body.id:  # else the ledger chose the id
+        case tx.PaymentCancel() if "#" in body.id:
+            return None  # The ledger chose this id, so any earlier step may be the payment.
+        case tx.PaymentCancel():
             return Subjects(deal=f"payment {body.id}")
         case tx.DvpPropose(delivery=delivery, payment=payment):
             accounts = delivery.source, delivery.target, payment.source, payment.target
@@ -76,11 +97,24 @@ def subjects_of(party: str, body: tx.Body | None) -> Subjects | None:
         case tx.BidReveal():
             deal = f"bid {body.auction} {party} {body.reference}"
             return Subjects((body.cash_account, body.securities_account), deal)
-        case tx.Bid() | tx.Subscribe() | tx.Tender():
+        case tx.Bid() | tx.Subscribe() | tx.Tender() | tx.CreditDraw():
             return Subjects((body.cash_account, body.securities_account))
         case tx.Noop():
             return Subjects()
+    assert body is None or tx.TYPES[type(body)] in OPERATOR_TYPES, (
+        f"declare the order of {type(body).__name__} in subjects_of or OPERATOR_TYPES"
+    )
     return None
+
+
+def phase_of(step: Submission) -> int:
+    """A step's sort key within its instant. Steps of different phases never share a round."""
+    return _DAY_OPEN_PHASE if step.type == "DAY_OPEN" else PHASES.get(step.ordering, 0)
+
+
+def opens_day(step: Submission) -> bool:
+    """Whether a step is part of a day's opening, and so is awaited even from an absent party."""
+    return step.type == "DAY_OPEN" or step.ordering == "day-terms"
 
 
 def body_of(step: Submission) -> tx.Body | None:
@@ -96,7 +130,7 @@ def places(plan: Iterable[Submission], overlap_us: int) -> Iterator[Place | None
     don't wait for such recent ones on their accounts, so that the order limits no load.
     """
     placer = _Placer(overlap_us)
-    for _, instant in groupby(plan, attrgetter("at_us")):
+    for _, instant in groupby(plan, lambda step: (step.at_us, PHASES.get(step.ordering))):
         yield from placer.instant(list(instant))
 
 
@@ -122,7 +156,7 @@ class _Placer:
             subjects = subjects_of(step.party, body) if body else None
             read.append((step, body, subjects))
             is_operators = subjects is None and step.ordering != "none" and step.type != "DAY_OPEN"
-            is_own_round |= is_operators or step.ordering == "round"
+            is_own_round |= is_operators or step.ordering == "round" or step.ordering in PHASES
         self._is_round_open &= not is_own_round
         found = [None if it[0].ordering == "none" else self._place(*it) for it in read]
         self._is_round_open &= not is_own_round
@@ -136,7 +170,7 @@ class _Placer:
         overlaps = step.ordering == "overlapping"
         if isinstance(body, tx.Transfer):
             overlaps |= self._in_business.isdisjoint(subjects.accounts)
-        else:
+        elif step.ordering not in PHASES:
             self._in_business.update(subjects.accounts)
         if subjects.deal:
             accounts = self._deals.setdefault(subjects.deal, subjects.accounts)

@@ -20,6 +20,7 @@ from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.plan.membership import membership_changes
 from scenarios.plan.openings import hours_of, real_weeks_of
+from scenarios.plan.order import phase_of
 from scenarios.plan.unordered import earlier_ordering
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
@@ -30,12 +31,12 @@ _AT: Final = attrgetter("at_us")
 
 
 def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
-    """Yield all planned submissions in time order. Of those at one instant, a DAY_OPEN comes first,
-    and the others follow the order of the workloads."""
+    """Yield all planned submissions in time order. Those of one instant follow their phases, and
+    then the order of the workloads."""
     plans = [of_workload(scenario, genesis, keys, n) for n in range(len(scenario.workload))]
     plans += membership_changes(scenario, genesis, keys), revocations(scenario, genesis)
     for _, instant in groupby(heapq.merge(*plans, key=_AT), _AT):
-        yield from sorted(instant, key=lambda submission: submission.type != "DAY_OPEN")
+        yield from sorted(instant, key=phase_of)
 
 
 def plan_of(scenario: Scenario) -> list[Submission]:

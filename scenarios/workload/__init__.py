@@ -15,6 +15,7 @@ from scenarios.workload.coupons import Coupons
 from scenarios.workload.days import Days
 from scenarios.workload.dvp import Dvp
 from scenarios.workload.evidence import EvidenceDesk
+from scenarios.workload.intraday_credit import IntradayCredit
 from scenarios.workload.log import Log
 from scenarios.workload.market import Market
 from scenarios.workload.offer import Offer
@@ -34,6 +35,7 @@ WORKLOADS: Final[dict[str, type[Workload]]] = {
     "offer": Offer,
     "coupons": Coupons,
     "dvp": Dvp,
+    "intraday-credit": IntradayCredit,
     "commodity": Commodity,
     "onboarding": Onboarding,
     "evidence": EvidenceDesk,

@@ -15,7 +15,7 @@ from nodes.ledger.instruments.registry import term_problems
 from nodes.ledger.records import Series
 from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import TYPES, AnyBody, Transaction
-from nodes.ledger.versions import LATEST_RULES
+from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.business_days import Timetable
 from scenarios.errors import ScenarioError, unknown
 from scenarios.keys import Keys
@@ -135,13 +135,16 @@ class Context(msgspec.Struct, frozen=True):
 
 HOUR_US: Final = 3_600_000_000
 
-Ordering = Literal["usual", "round", "overlapping", "none"]
+Ordering = Literal["usual", "round", "overlapping", "none", "day-terms", "day-start", "day-end"]
 """The rule by which a step waits for earlier steps (see ``scenarios.plan.order``).
 
 - usual: by its type, as an operator's step or as business.
 - round: its instant is a round, whatever its type.
 - overlapping: as usual, but it doesn't wait for recent steps on its accounts; for bulk load.
 - none: it is sent at its planned time, and no step waits for it.
+- day-terms: it follows the DAY_OPEN of its instant, and no business is done without it.
+- day-start: it follows those, and precedes the other steps of its instant.
+- day-end: it follows the other steps of its instant.
 """
 
 
@@ -172,6 +175,8 @@ class Submission(msgspec.Struct, frozen=True):
     """The index of the workload that plans the submission; None if a fault does."""
     row: int | None = None
     """The index of the log's row that the submission replays; None for other workloads."""
+    cut_off_us: int = 0
+    """Until this time, the step also waits for absent parties and for steps without an order."""
 
     @classmethod
     def of(
@@ -202,6 +207,10 @@ class Workload(
     def ordering(self, context: Context) -> Ordering:
         """The ordering rule for this workload's steps, except those that state their own."""
         return "usual"
+
+    def rules_needed(self) -> int:
+        """The lowest default of ``genesis.rules_version``; may be called before validation."""
+        return RULES_V1
 
     def steady_count(
         self, hours: OpeningHours | None = None, weeks: RealWeeks | None = None

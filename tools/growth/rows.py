@@ -98,6 +98,13 @@ def days(n: int) -> Files:
     return scenario(n, _STATE, plan, day_s=1, genesis="none")
 
 
+def credit(n: int) -> Files:
+    """a business day with a draw and a repayment"""
+    bonds = table("genesis.accounts", id="d0/bonds", owner="d0", balance=["1000.00 PKR B"])
+    plan = workload("days", count=n) + workload("intraday-credit", haircut=10)
+    return scenario(2 * n, _STATE, bond("B"), bonds, plan, day_s=2, genesis="none")
+
+
 def _auction(id_: str, bids: int, opens_s: float, closes_s: float, settles_s: float) -> str:
     prices = (95 + i % 4 / 4 for i in range(bids))
     lines = "".join(f'{{ amount = "100000.00 PKR", price = {it:.2f} }},\n' for it in prices)
@@ -398,6 +405,7 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     backlog: 40,
     log: 120,
     days: 50,
+    credit: 25,
     bids: 160,
     auctions: 14,
     orders: 100,

@@ -21,4 +21,5 @@ which steps need recent money, and ``resending`` finds the refused steps that ge
 One that lacked funds is held until no earlier step is under way, and is sent again if ``timeline``
 shows that the steps planned before it have brought them.
 ``closing`` decides when an auction or offer closes, and ``auctions`` on what terms an auction does.
+``day_end`` holds the repayments of credit until the payments of the day have ended.
 """

@@ -10,6 +10,7 @@ from msgspec import UNSET
 
 from chainsim.simulation.dispatch.auctions import Auctions
 from chainsim.simulation.dispatch.closing import CLOSES, Closing
+from chainsim.simulation.dispatch.day_end import DayEnd
 from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.interface import (
     Alarm,
@@ -32,6 +33,7 @@ from consensus.types import Digest, NodeId
 from nodes.block import Block
 from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
+from scenarios.plan.order import opens_day
 from scenarios.plan.remedies import may_be_repeated
 
 
@@ -60,6 +62,7 @@ class Dispatcher:
         self._queues: Final = Queues()
         self._funds: Final = Funds(genesis.balances if genesis else ())
         self._resending: Final = Resending()
+        self._day_end: Final = DayEnd()
         self._auctions: Final = Auctions(genesis, settings.answer_us) if genesis else None
         self._closings: Final[dict[Step, Closing]] = {}
         """The closes of auctions and offers that are held."""
@@ -102,6 +105,8 @@ class Dispatcher:
             self._on_answer(now_us, event)
         if self._unfunded:
             self._decide_unfunded(now_us)
+        if self._day_end.waiting:
+            self._unexamined.extend(self._day_end.released(now_us))
         if self.held:
             self._set_alarms(now_us)
         effects, self._effects = self._effects, []
@@ -134,6 +139,8 @@ class Dispatcher:
 
     def _on_due(self, now_us: int, step: Step) -> None:
         if step.place is None:
+            if step.client in self._senders:
+                self._day_end.unordered[step] = None
             self._send(now_us, step)
             return
         self._queues.enter(step)
@@ -180,6 +187,11 @@ class Dispatcher:
             if not (is_free and self._is_funded(step)):
                 return None
             self._unfunded.remove(step)
+        if is_free and self._day_end.must_wait(now_us, step):
+            if not self._day_end.waiting:
+                self._effects.append(Alarm(step.plan.cut_off_us, "cut-off"))
+            self._day_end.waiting[step] = None
+            return None
         if is_free and self._waits_for_return(now_us, step):
             return None
         if closing := self._closings.get(step):
@@ -297,7 +309,9 @@ class Dispatcher:
                 self._review_withheld()
             if isinstance(step, Probe):
                 self._on_probed(now_us, step, code)
-            elif step is not None and step.place is not None and not self._is_early(step, code):
+            elif step is not None and step.place is None:
+                self._day_end.unordered.pop(step, None)
+            elif step is not None and not self._is_early(step, code):
                 self._on_result(now_us, step, code)
             if sender.is_absent:
                 self._set_absent(now_us, client, is_absent=False)
@@ -457,7 +471,7 @@ class Dispatcher:
         If ``absent`` is empty, make them wait for ``step`` again."""
         if bool(absent) == bool(step.absent):
             return
-        if step.plan.type == "DAY_OPEN":
+        if opens_day(step.plan):
             self._effects.append(Awaited(now_us, absent, step.index))
             return
         step.absent, step.last_absent = absent, absent or step.last_absent

@@ -11,10 +11,10 @@ from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.block import Block
 
-Timer = Literal["examine", "patience", "extension", "resume", "reply"]
+Timer = Literal["examine", "patience", "extension", "resume", "reply", "cut-off"]
 """``examine`` sends the next free step, and ``patience`` looks for absent clients. ``extension``
 reviews the held closes, ``resume`` the steps that wait for others to come back, and ``reply`` the
-wait for the reply to a step that has succeeded."""
+wait for the reply to a step that has succeeded. ``cut-off`` ends the wait for late payments."""
 
 
 class Due(msgspec.Struct, frozen=True, gc=False):

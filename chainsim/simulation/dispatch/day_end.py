@@ -1,0 +1,35 @@
+"""Holds the repayments of intraday credit until the day's payments have ended."""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from typing import Final
+
+from chainsim.simulation.dispatch.steps import Step
+
+
+class DayEnd:
+    """The steps that wait for stragglers: earlier steps that are deferred, or have no order.
+
+    Other steps go on without stragglers. A repayment can't, because it would take away the cash for
+    late business, and leave the debt that a late payment is about to cover.
+    """
+
+    def __init__(self) -> None:
+        self.unordered: Final[OrderedDict[Step, None]] = OrderedDict()
+        """The steps without an order that await their results, oldest first."""
+        self.waiting: Final[OrderedDict[Step, None]] = OrderedDict()
+
+    def must_wait(self, now_us: int, step: Step) -> bool:
+        """Whether a step still waits for a straggler."""
+        if now_us >= step.plan.cut_off_us:
+            return False
+        oldest = next(iter(self.unordered), None)
+        return step.would_overtake() or (oldest is not None and oldest.index < step.index)
+
+    def released(self, now_us: int) -> list[Step]:
+        """Remove and return the steps whose stragglers have ended, or whose cut-off has come."""
+        steps = []
+        while self.waiting and not self.must_wait(now_us, next(iter(self.waiting))):
+            steps.append(self.waiting.popitem(last=False)[0])
+        return steps

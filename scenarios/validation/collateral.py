@@ -1,0 +1,35 @@
+"""Warns where intraday credit is likely to be overstated."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from nodes.ledger.instruments.bonds import coupon_dates
+from scenarios.genesis import make_genesis
+from scenarios.schema import Scenario
+from scenarios.short_lists import listed
+from scenarios.timetable import timetable_of
+from scenarios.validation.genesis import cheap_keys
+from scenarios.workload.intraday_credit import NO_CREDIT, IntradayCredit
+
+
+def collateral_warnings(scenario: Scenario) -> Iterator[str]:
+    """Warn of bills that count at face value."""
+    for index, credit in enumerate(scenario.workload):
+        if not isinstance(credit, IntradayCredit) or credit.haircut == NO_CREDIT:
+            continue
+        genesis = make_genesis(scenario, cheap_keys(scenario))
+        held = {balance.asset for balance in genesis.balances}
+        # A bill that is issued during the run is pledged only from the next day on.
+        has_later_days = timetable_of(scenario, drawn=False).count_before(scenario.duration) > 1
+        unpriced = [
+            series.id
+            for series in genesis.series
+            if (has_later_days or series.id in held)
+            and not (series.metal or coupon_dates(series) or series.id in (credit.prices or ()))
+        ]
+        if unpriced:
+            yield (
+                f"workload[{index}]: bills without a price count at face value, which overstates "
+                f"the credit; add {listed(unpriced, 3)} to prices"
+            )

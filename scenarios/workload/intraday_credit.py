@@ -1,0 +1,244 @@
+"""``intraday-credit``: banks borrow against their bonds and bills for the length of each day.
+
+The plan states no amounts: the ledger pledges and repays as much as it can when a step executes.
+"""
+
+from __future__ import annotations
+
+import datetime
+from bisect import bisect_left
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from decimal import Decimal
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.calendar import next_business_day
+from nodes.ledger.instruments.schedule import redemption_day
+from nodes.ledger.records import MAX_AMOUNT, Series
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.settlement.credit import MAX_RELEASES
+from scenarios.business_days import Timetable
+from scenarios.errors import ScenarioError, unknown
+from scenarios.genesis_spec import PartyId
+from scenarios.real_weeks import RealWeeks
+from scenarios.syntax.conversion import whole
+from scenarios.units import Percent, UnitError, ten_thousandths
+from scenarios.workload.base import Context, Submission, Workload
+from scenarios.workload.days import Days
+from scenarios.workload.outlook import Holding, Outlook
+from scenarios.workload.script import Script
+
+PAR: Final = Decimal(100)
+NO_CREDIT: Final = Decimal(100)
+"""The haircut that leaves nothing to lend."""
+MAX_PRICE: Final = 1_000
+CUT_OFF_US: Final = 60_000_000
+"""The time that repayments get before a day or the run ends; at most a tenth of that day."""
+MIN_LAST_DAY_US: Final = 10_000_000
+"""A day that opens closer to the run's end gets no credit, since it might not be repaid in time."""
+
+
+class IntradayCredit(Workload, frozen=True, kw_only=True, tag="intraday-credit"):
+    """Banks borrow central-bank cash against their bonds and bills for each business day.
+
+    A bank pledges all that it doesn't deliver that day, and repays what it can once the day's
+    payments have ended.
+    """
+
+    haircut: Percent
+    """The part of a security's value that is not lent. 100 means no credit."""
+    parties: tuple[PartyId, ...] | None = None
+    """The banks that borrow. Left out: all."""
+    prices: dict[str, Decimal] | None = None
+    """The value of each series per 100 of face value, like ``{ TB91 = 97.5 }``; 0 makes it
+    ineligible. Other series count at 100."""
+
+    def submissions(self, context: Context) -> Iterator[Submission]:
+        if self.haircut < NO_CREDIT:
+            yield from _Planner(self, context).submissions()
+
+    def rules_needed(self) -> int:
+        return RuleSet.intraday_credit.since
+
+    def price(self, series: str) -> Decimal:
+        """The value of a series per 100 of face value."""
+        return (self.prices or {}).get(series, PAR)
+
+    def problems(self, context: Context) -> Iterator[ScenarioError]:
+        if not context.genesis.rules.intraday_credit:
+            needed = f"genesis.rules_version = {self.rules_needed()}"
+            yield ScenarioError("", f"intraday credit needs {needed} from the start")
+        yield from context.role_problems("sbp")
+        if any(isinstance(other, IntradayCredit) for other in context.workloads[: context.index]):
+            yield ScenarioError("", "only one intraday-credit workload is allowed; merge them")
+        if not any(map(_opens_days, context.workloads)):
+            yield ScenarioError("", 'credit needs business days; add a workload with kind = "days"')
+        if all(known.series.metal for known in context.definitions().values()):
+            yield ScenarioError("", "there is no bond or bill to pledge; add one to genesis.series")
+        yield from _range_problems("haircut", self.haircut, 100)
+        for series, price in (self.prices or {}).items():
+            yield from context.series_problems("prices", series)
+            yield from _range_problems(f"prices.{series}", price, MAX_PRICE)
+        for index, party in enumerate(self.parties or ()):
+            yield from unknown(f"parties[{index}]", "bank", party, _banks(context))
+
+
+def _banks(context: Context) -> list[str]:
+    return [party.id for party in context.genesis.parties if party.role == "dealer"]
+
+
+def _opens_days(workload: Workload) -> bool:
+    if isinstance(workload, Script):  # One with errors may open days once they are corrected.
+        return not whole(workload) or any(workload.openings())
+    return isinstance(workload, Days)
+
+
+def _range_problems(path: str, value: Decimal, highest: int) -> Iterator[ScenarioError]:
+    try:
+        if not 0 <= ten_thousandths(value) <= ten_thousandths(highest):
+            yield ScenarioError(path, f"expected a number from 0 to {highest:,}, got {value}")
+    except UnitError as error:
+        yield ScenarioError(path, str(error))
+
+
+class _Collateral(NamedTuple):
+    """An eligible holding, which its bank pledges on the days strictly between two dates."""
+
+    bank: str
+    account: str
+    series: Series
+    acquired: datetime.date
+    redeemed: datetime.date
+
+
+class _Planner:
+    """Plans the terms, draws and repayments around the business of the other workloads."""
+
+    def __init__(self, credit: IntradayCredit, context: Context) -> None:
+        self._credit: Final = credit
+        self._context: Final = context
+        self._closed: Final = context.closed()
+        self._outlook: Final = Outlook(context)
+        self._definitions: Final = context.definitions()
+        banks = set(_banks(context)) - context.attackers
+        if credit.parties is not None:
+            banks = set(credit.parties)
+        self._owners: Final = {
+            account.id: account.owner
+            for account in context.genesis.accounts
+            if account.owner in banks and account.verified
+        }
+        self._cash_accounts: Final = self._choose_cash_accounts()
+
+    def submissions(self) -> Iterator[Submission]:
+        """Yield the steps of all days, in time order."""
+        eligible = list(self._eligible())
+        announced: set[str] = set()
+        # A debt can outlast its day, so a bank that has drawn once repays on every later day.
+        pledged: dict[tuple[str, str], set[Holding]] = defaultdict(set)
+        for day, start_us, end_us in self._days():
+            today = [
+                held
+                for held in eligible
+                if held.acquired < day < held.redeemed
+                and self._definitions[held.series.id].at_us < start_us
+            ]
+            for series in sorted({held.series.id for held in today} - announced):
+                announced.add(series)
+                yield self._terms(start_us, series)
+            for held in today:
+                pledged[held.bank, held.series.currency].add((held.account, held.series.id))
+                yield self._draw(start_us, day, held)
+            at_us, cut_off_us = self._repayment_times(start_us, end_us)
+            for (bank, currency), holdings in pledged.items():
+                step = Submission.of(at_us, bank, self._repayment(day, bank, currency, holdings))
+                yield replace(step, ordering="day-end", cut_off_us=cut_off_us)
+
+    def _days(self) -> Iterator[tuple[datetime.date, int, int]]:
+        """Yield the date, the start and the end within the run of each day that gets credit."""
+        context, openings_us = self._context, self._outlook.openings_us
+        kind = RealWeeks if context.real_weeks else Timetable
+        first = context.genesis.first_business_day
+        timetable = kind(first, self._closed, context.day_us, list(openings_us.values()))
+        for number, (day, start_us) in enumerate(openings_us.items()):
+            end_us = timetable.end_of(number)
+            if min(end_us, start_us + MIN_LAST_DAY_US) <= context.duration_us:
+                yield day, start_us, min(end_us, context.duration_us)
+
+    def _eligible(self) -> Iterator[_Collateral]:
+        for (account, asset), acquired in sorted(self._outlook.held_after.items()):
+            if account in self._owners and asset in self._definitions:
+                series = self._definitions[asset].series
+                if not series.metal and self._credit.price(asset):
+                    redeemed = redemption_day(series, self._closed)
+                    yield _Collateral(self._owners[account], account, series, acquired, redeemed)
+
+    def _choose_cash_accounts(self) -> dict[tuple[str, str], str]:
+        """For each bank and currency, the account that gets the credit: the one that pays most.
+        Ties go to the larger opening balance, then to ``BANK/cash``, then to the first account."""
+        genesis = self._context.genesis
+        paid: Counter[Holding] = Counter()
+        for deliveries in self._outlook.deliveries.values():
+            paid.update(deliveries)
+        opening: Counter[Holding] = Counter()
+        for balance in genesis.balances:
+            opening[balance.account, balance.asset] += balance.amount
+
+        def rank(holding: Holding) -> tuple[int, int, bool]:
+            return paid[holding], opening[holding], holding[0].endswith("/cash")
+
+        chosen: dict[tuple[str, str], str] = {}
+        for currency in genesis.currencies:
+            holdings = [(account, currency) for account in self._owners]
+            for account, _ in sorted(holdings, key=rank, reverse=True):
+                chosen.setdefault((self._owners[account], currency), account)
+        return chosen
+
+    def _terms(self, at_us: int, series: str) -> Submission:
+        body = tx.CollateralSet(
+            series=series,
+            value_e4=ten_thousandths(self._credit.price(series)),
+            haircut_e4=ten_thousandths(self._credit.haircut),
+        )
+        step = Submission.of(at_us, self._context.sender("sbp"), body)
+        return replace(step, ordering="day-terms")
+
+    def _draw(self, at_us: int, day: datetime.date, held: _Collateral) -> Submission:
+        body = tx.CreditDraw(
+            cash_account=self._cash_accounts[held.bank, held.series.currency],
+            securities_account=held.account,
+            series=held.series.id,
+            keep=self._to_deliver(day, held.account, held.series.id),
+        )
+        return replace(Submission.of(at_us, held.bank, body), ordering="day-start")
+
+    def _repayment_times(self, start_us: int, end_us: int) -> tuple[int, int]:
+        """The planned time and the cut-off of a day's repayments. They follow the day's last step
+        of any kind, so that no step has to wait with them for an absent party."""
+        times_us, hours = self._outlook.times_us, self._context.hours
+        cut_off_us = end_us - min(CUT_OFF_US, (end_us - start_us + 9) // 10)
+        ended_us = times_us[bisect_left(times_us, end_us) - 1]
+        if hours:
+            ended_us = max(ended_us, hours.of_day_at(start_us)[1])
+        return min(ended_us, cut_off_us), cut_off_us
+
+    def _repayment(
+        self, day: datetime.date, bank: str, currency: str, pledged: set[Holding]
+    ) -> tx.CreditRepay:
+        next_day = next_business_day(day, self._closed)
+        first = [
+            tx.Release(account, tx.Money(series, face))
+            for account, series in sorted(pledged)
+            if (face := self._to_deliver(next_day, account, series))
+        ]
+        return tx.CreditRepay(
+            cash_account=self._cash_accounts[bank, currency],
+            currency=currency,
+            first=tuple(first[:MAX_RELEASES]),
+        )
+
+    def _to_deliver(self, day: datetime.date, account: str, series: str) -> int:
+        return min(self._outlook.deliveries[day][account, series], MAX_AMOUNT)

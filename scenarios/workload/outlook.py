@@ -1,0 +1,85 @@
+"""Reads from the other workloads what banks know in advance: days, deliveries and purchases."""
+
+from __future__ import annotations
+
+import datetime
+from collections import Counter, defaultdict
+from itertools import chain
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import OK
+from nodes.ledger.instruments.schedule import payment_day
+from scenarios.workload.base import Context
+
+Holding = tuple[str, str]
+"""(account, asset)."""
+
+
+class Outlook:
+    """The planned business of all workloads but the context's own, without expected refusals."""
+
+    def __init__(self, context: Context) -> None:
+        self.openings_us: Final[dict[datetime.date, int]] = {}
+        """The time of each business day's DAY_OPEN, in order."""
+        self.times_us: Final[list[int]] = []
+        """The times of all steps, in order."""
+        self.held_after: Final[dict[Holding, datetime.date]] = {}
+        """The day of the first step that may fill a holding; ``date.min`` for opening balances."""
+        self.deliveries: Final[dict[datetime.date, Counter[Holding]]] = defaultdict(Counter)
+        """The minor units that are to leave each free balance on each day."""
+        self._closed: Final = context.closed()
+        self._today = datetime.date.min
+        self._trades: Final[dict[str, tx.DvpPropose]] = {}
+        self._auctioned: Final[dict[str, str]] = {}
+
+        for balance in context.genesis.balances:
+            self._receive(balance.account, balance.asset)
+        plans = [
+            workload.submissions(replace(context, index=index))
+            for index, workload in enumerate(context.workloads)
+            if index != context.index
+        ]
+        steps = chain.from_iterable(plans)
+        for step in sorted(steps, key=lambda step: (step.at_us, step.type != "DAY_OPEN")):
+            self.times_us.append(step.at_us)
+            if step.expect_code in ("", OK) and (transaction := tx.decode(step.operation)):
+                self._enter(step.at_us, transaction.body)
+
+    def _enter(self, at_us: int, body: tx.Body) -> None:
+        match body:
+            case tx.DayOpen() if body.date > self._today:
+                self._today = body.date
+                self.openings_us[body.date] = at_us
+            case tx.Transfer() | tx.PaymentQueue():
+                self._deliver(self._today, body.source, body.amount)
+                self._receive(body.target, body.amount.asset)
+            case tx.DvpPropose():
+                self._trades.setdefault(body.id, body)
+            case tx.DvpAccept() | tx.DvpMatch() if body.id in self._trades:
+                trade = self._trades.pop(body.id)
+                day = self._today
+                # An acceptance reserves both legs at once, whatever the settlement date.
+                if isinstance(body, tx.DvpMatch) and trade.settlement_date:
+                    day = max(day, payment_day(trade.settlement_date, self._closed))
+                for leg in (trade.delivery, trade.payment):
+                    self._deliver(day, leg.source, leg.amount)
+                    self._receive(leg.target, leg.amount.asset)
+            case tx.Tender():
+                self._deliver(self._today, body.securities_account, body.amount)
+            case tx.Subscribe():
+                self._receive(body.securities_account, body.amount.asset)
+            case tx.ForcedTransfer():
+                self._receive(body.target, body.amount.asset)
+            case tx.AuctionOpen():
+                self._auctioned.setdefault(body.id, body.series)
+            case tx.Bid() | tx.BidReveal() if body.auction in self._auctioned:
+                self._receive(body.securities_account, self._auctioned[body.auction])
+
+    def _deliver(self, day: datetime.date, account: str, money: tx.Money) -> None:
+        self.deliveries[day][account, money.asset] += money.amount
+
+    def _receive(self, account: str, asset: str) -> None:
+        self.held_after.setdefault((account, asset), self._today)

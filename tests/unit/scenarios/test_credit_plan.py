@@ -1,0 +1,72 @@
+"""The draws and repayments that ``intraday-credit`` plans around the other workloads."""
+
+import pytest
+
+from scenarios import loader
+from scenarios.plan.order import body_of
+from scenarios.plan.submissions import plan_of
+from scenarios.validation.collateral import collateral_warnings
+from tests.simulation.market_day import HOUR, pay, scenario, script, step
+
+CREDIT = '{ kind = "intraday-credit", haircut = 20 }'
+
+
+def planned(type_, *business, duration="47h", settings=()):
+    """The hour and the body of each step of bank ``a`` with this type."""
+    workloads = ", ".join([CREDIT, *business])
+    plan = plan_of(scenario(workloads, duration=duration, settings=["schema=4", *settings]))
+    return [(s.at_us // HOUR, body_of(s)) for s in plan if (s.party, s.type) == ("a", type_)]
+
+
+TENDER = 'offer = "o", amount = "300.00 EUR B", cash_account = "a/main"'
+SALE = 'time = "10:00", from = "a", to = "c", quantity = "300.00 EUR B", amount = "1.00 EUR"'
+
+
+@pytest.mark.parametrize(
+    "business",
+    [
+        script(pay("30h", "a", "b", "100.00 EUR B"), pay("31h", "a", "c", "200.00 EUR B")),
+        script(step("30h", "a", "TENDER", f'{TENDER}, securities_account = "a/main"')),
+        f'{{ kind = "log", rows = [{{ {SALE}, date = 2027-03-23 }}] }}',
+        f'{{ kind = "log", rows = [{{ {SALE}, settlement_date = 2027-03-23 }}] }}',
+    ],
+    ids=["transfers", "tender", "trade", "next-day trade"],
+)
+def test_second_days_deliveries_are_released_first_and_then_kept_free(business):
+    assert [body.keep for _, body in planned("CREDIT_DRAW", business)] == [0, 300_00]
+    (_, monday), (_, tuesday) = planned("CREDIT_REPAY", business)
+    assert ([release.amount.amount for release in monday.first], tuesday.first) == ([300_00], ())
+
+
+def test_holidays_and_weekends_have_no_credit():
+    draws = planned("CREDIT_DRAW", duration="190h", settings=["genesis.calendar=[2027-03-23]"])
+    assert [hour // 24 for hour, _ in draws] == [0, 2, 3, 4, 7]
+
+
+def test_series_is_not_pledged_from_its_redemption_day_on():
+    settings = ["genesis.series[0].maturity_date=2027-03-24"]
+    draws = planned("CREDIT_DRAW", duration="95h", settings=settings)
+    assert [hour for hour, _ in draws] == [0, 24]
+
+
+def test_without_opening_hours_repayment_follows_the_days_last_step():
+    business = script(pay("11h", "c", "b"), pay("43h", "c", "b"))
+    assert [hour for hour, _ in planned("CREDIT_REPAY", business)] == [11, 43]
+
+
+@pytest.mark.parametrize("setting", ['parties=["b"]', "prices={ B = 0 }"])
+def test_excluded_bank_or_series_gets_no_credit(setting):
+    assert planned("CREDIT_DRAW", settings=[f"workload[1].{setting}"]) == []
+
+
+def test_auctioned_bill_is_pledged_the_next_day_at_its_price():
+    two_days = ["duration=44h"]
+    [warning] = collateral_warnings(loader.load("bonds-as-collateral", overrides=two_days))
+    assert "add BILL to prices" in warning
+    settings = [*two_days, "workload[1].prices={ BILL = 99 }"]
+    priced = loader.load("bonds-as-collateral", overrides=settings)
+    assert not list(collateral_warnings(priced))
+    tuesday = [body_of(s) for s in plan_of(priced) if s.at_us >= 24 * HOUR]
+    terms, draw = (body for body in tuesday if getattr(body, "series", "") == "BILL")
+    assert (terms.value_e4, terms.haircut_e4) == (99_0000, 10_0000)
+    assert (draw.cash_account, draw.securities_account) == ("bank-b/cash", "bank-b/bonds")
