@@ -408,6 +408,20 @@ METRICS: Final[dict[str, Metric]] = {
         per_asset=True,
         needs_baseline=True,
     ),
+    "urgent_unsettled": Metric(
+        "money",
+        "`value_unsettled` of the urgent payments; unknown without any",
+        label="unsettled value of urgent payments",
+        heading="urgent unsettled",
+        per_asset=True,
+    ),
+    "urgent_delay": Metric(
+        "duration",
+        "`mean_delay` of the urgent payments; unknown without any",
+        label="mean delay of urgent payments",
+        heading="urgent delay",
+        per_asset=True,
+    ),
     "dvp_settled": Metric("count", "settled deliveries versus payment", lower_is_worse=True),
     "reverted_blocks": Metric(
         "count",
@@ -488,6 +502,8 @@ METRICS: Final[dict[str, Metric]] = {
 }
 """All figures by name, in the order in which outputs show them."""
 MONEY_FIGURES: Final = tuple(name for name, metric in METRICS.items() if metric.per_asset)
+URGENT_FIGURES: Final = ("urgent_unsettled", "urgent_delay")
+"""The figures that tables show only if a run has urgent payments."""
 
 
 def comparable(name: str, value: int | str) -> int | None:

@@ -98,6 +98,8 @@ class Ledger:
     def settlements(self) -> Table:
         """One row per movement of value, and per holder of a payment to many."""
         stored = self.table("settlements")
+        # Releases without this column had no urgent payments.
+        stored["urgent"] = [bool(flag) for flag in stored.get("urgent", [0] * len(stored))]
         cash, delivered = stored["currency"], stored["delivery_asset"]
         valued = [it or series for it, series in zip(cash, stored["series"], strict=True)]
         return self._with_units(

@@ -9,7 +9,7 @@ from chainsim.planning.money import HARM
 from chainsim.planning.variation import Row
 from chainsim.results.money.summary.values import COLUMNS
 from chainsim.stress_testing.ranking import Ranking
-from scenarios.metrics import METRICS, MONEY_FIGURES
+from scenarios.metrics import METRICS, MONEY_FIGURES, URGENT_FIGURES
 
 FIGURES: Final = (
     *("seed", "offered_per_hour", "sent_per_hour", "final_per_hour"),
@@ -24,8 +24,11 @@ def csv_lines(rows: Sequence[Row]) -> list[dict[str, object]]:
     """The CSV cells of each run by heading. All runs have columns for the assets of any run."""
     assets = dict.fromkeys(it.asset for row in rows for it in row.money.totals)
     valued = dict.fromkeys(asset for row in rows for asset in row.money.assets)
+    has_urgent = any(harm.urgent for row in rows for harm in row.money.total_harm)
+    names = [name for name in MONEY_FIGURES if has_urgent or name not in URGENT_FIGURES]
     return [
-        dict((*cells(row), *_money_cells(row, assets), *_figure_cells(row, valued))) for row in rows
+        dict((*cells(row), *_money_cells(row, assets), *_figure_cells(row, names, valued)))
+        for row in rows
     ]
 
 
@@ -53,11 +56,13 @@ def rank_cells(
     return [it.row for it in places], further
 
 
-def _figure_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
+def _figure_cells(
+    row: Row, names: Sequence[str], assets: Iterable[str]
+) -> Iterator[tuple[str, object]]:
     """The figures of money in each asset, and the values that qualify them."""
     money = row.money
     for asset in assets:
-        for name in MONEY_FIGURES:
+        for name in names:
             yield _heading(name, asset), money.amount(asset, name)
         yield f"still_open_{asset}_minor", money.impact(asset).still_open if money.impacts else None
         hold_up = money.settlements.hold_up(asset)

@@ -20,7 +20,7 @@ from chainsim.planning.setting_labels import headings, labels
 from chainsim.planning.variation import Row
 from chainsim.stress_testing.ranking import DELAY, HELD_UP
 from chainsim.text.quantities import long_duration
-from scenarios.metrics import METRICS
+from scenarios.metrics import METRICS, URGENT_FIGURES
 
 HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}
 """The verdicts that replace ``holds`` if money came to harm."""
@@ -58,6 +58,7 @@ COSTS: Final[dict[str, Callable[[Row], int | None]]] = {
 NOTE: Final = "msgs, kB, signed and checked are per block"
 BRIEF: Final = (
     *("verdict", "result", *MONEY, METRICS[DELAY].heading, METRICS[HELD_UP].heading),
+    *(METRICS[name].heading for name in URGENT_FIGURES),
     *("p99", "p50", "final", "load", "down", "wait", "views", "MB"),
 )
 """The columns of the brief table; the last ones are left out first if it is too wide."""
@@ -104,7 +105,7 @@ def _columns(
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
     figures = [("verdict", *map(_verdict, groups)), *further, *_money(groups)]
-    figures += [*_hold_ups(groups), *_delays(groups)]
+    figures += [*_hold_ups(groups), *_delays(groups), *_urgent(groups)]
     for name, metric in METRICS.items():
         if metric.column:
             figures.append((metric.column, *(str(median_figure(name, it) or "-") for it in groups)))
@@ -204,6 +205,18 @@ def _delays(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
         suffix = f" ({asset})" if assets[1:] else ""
         delays = (median_figure(DELAY, runs, asset) for runs in groups)
         yield (METRICS[DELAY].heading, *(f"{delay}{suffix}" if delay else "-" for delay in delays))
+
+
+def _urgent(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
+    """The figures of urgent payments with the worst seed, in each asset that has such payments."""
+    for asset in _assets_with("urgent_delay", groups):
+        for name in URGENT_FIGURES:
+            yield (METRICS[name].heading, *(_highest(name, runs, asset) for runs in groups))
+
+
+def _highest(name: str, runs: Sequence[Row], asset: str) -> str:
+    figures = [figure for row in runs if (figure := row.figure(name, asset))]
+    return str(max(figures, key=lambda figure: figure.value)) if figures else "-"
 
 
 def _assets_with(name: str, groups: Collection[Sequence[Row]]) -> list[str]:

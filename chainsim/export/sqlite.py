@@ -76,7 +76,7 @@ RUN_TABLES: Final = {
     outcome TEXT NOT NULL, reason TEXT NOT NULL, planned_us INTEGER, due_us, settled_us INTEGER,
     late_us INTEGER NOT NULL, delay_us INTEGER, planned_at TEXT, due_at TEXT, settled_at TEXT,
     source TEXT NOT NULL, effect TEXT, cause TEXT, baseline_outcome TEXT, baseline_value,
-    baseline_settled_us INTEGER""",
+    baseline_settled_us INTEGER, urgent INTEGER NOT NULL""",
     "liquidity": """
     date TEXT, party TEXT NOT NULL, currency TEXT NOT NULL, used NOT NULL, baseline_used,
     lower_bound, upper_bound""",

@@ -195,6 +195,9 @@ def _money(summaries: Sequence[RunSummary]) -> Iterator[Row]:
     if all(money.total_harm for money in found):
         delays = [_delays(money.total_harm) for money in found]
         yield from _rows(MONEY, delays, [])
+    urgent = tuple(", ".join(wording.urgent(money)) for money in found)
+    if any(urgent):
+        yield Row(MONEY, "urgent payments", tuple(words or "none" for words in urgent))
 
 
 def _delays(harms: Sequence[TotalHarm]) -> dict[str, str]:

@@ -16,6 +16,7 @@ from chainsim.report.plain_words import plain
 from chainsim.report.style import Strokes
 from chainsim.results.measured import Measured
 from chainsim.results.money.summary.market_values import Auction
+from chainsim.results.money.summary.wording import urgent
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.terminal.log_delays import delay_lines
@@ -173,8 +174,10 @@ def settlement(summary: RunSummary) -> dict[str, list[tuple[str, ...]]]:
     """Table rows on payment queues and on a replayed payment log, keyed by table caption."""
     queues, log = summary.settlement.queues, summary.settlement.log
     decimals = summary.obligations.decimals
+    queued: list[tuple[str, ...]] = [*queue_rows(queues, ", ", decimals)] if queues else []
+    queued += [("urgent payments", words) for words in urgent(summary.money)]
     return {
-        "Queues": [*queue_rows(queues, ", ", decimals)] if queues else [],
+        "Queues": queued,
         "Replayed log": [
             (line,) for line in delay_lines(with_labels(log, summary.party_names), MAX_LOG_ROWS)
         ]

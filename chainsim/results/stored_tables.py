@@ -116,6 +116,7 @@ def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
                 *(*map(table.owner, batch.sides(account)), payer, payee, amount, batch.currency),
                 *(*leg, tax, batch.payout.tax_account if tax else "", *result, source),
                 *_comparison(batch.comparisons.get(account)),
+                int(batch.is_urgent),
             )
 
 

@@ -39,6 +39,7 @@ def _parts(
             )
     yield totals
     yield from (Text(f"because of the faults: {it}") for it in wording.impact(found))
+    yield from (Text(f"urgent payments: {words}") for words in wording.urgent(found))
     if limit := wording.SOURCES[found.source]:
         yield Text(limit, "dim")
     yield Group("", obligations_view(found.details, clock))

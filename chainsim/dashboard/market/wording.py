@@ -57,6 +57,8 @@ def subject(market: Market, item: Item) -> str:
         assert item.step is not None
         return _step(market, item.step)
     row = item.rows[0]
+    if row.is_urgent:
+        return f"urgent, {_sides(market, item)}"
     if row.kind in ("payment", "transfer"):
         return _sides(market, item)
     if row.kind == "auction":

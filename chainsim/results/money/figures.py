@@ -47,13 +47,21 @@ def _held_up(money: Settlements, asset: str) -> _Value:
     return None if hold_up is None else (hold_up.value_held_up, False)
 
 
-def _unsettled(money: Settlements, asset: str) -> _Value:
+def _harm(money: Settlements, asset: str, only_urgent: bool) -> TotalHarm | None:
     harm = money.harm(asset)
+    if harm and only_urgent:
+        # Without urgent payments the figure is unknown, so that a bound on it can't pass idly.
+        return harm.urgent or None
+    return harm
+
+
+def _unsettled(money: Settlements, asset: str, only_urgent: bool = False) -> _Value:
+    harm = _harm(money, asset, only_urgent)
     return None if harm is None else (harm.value_unsettled, harm.at_least)
 
 
-def _mean_delay(money: Settlements, asset: str) -> _Value:
-    harm = money.harm(asset)
+def _mean_delay(money: Settlements, asset: str, only_urgent: bool = False) -> _Value:
+    harm = _harm(money, asset, only_urgent)
     if harm is None or harm.mean_delay_us is None:
         return None
     return harm.mean_delay_us, harm.delay_at_least
@@ -68,4 +76,6 @@ MONEY_FORMULAS: Final[dict[str, Callable[[Settlements, str], _Value]]] = {
     "value_late": partial(_of_impact, "value_late"),
     "value_on_others": partial(_of_impact, "value_on_others"),
     "extra_liquidity": partial(_of_impact, "extra_liquidity"),
+    "urgent_unsettled": partial(_unsettled, only_urgent=True),
+    "urgent_delay": partial(_mean_delay, only_urgent=True),
 }

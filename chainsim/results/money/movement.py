@@ -120,6 +120,8 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """Whether the rows are obligations; a transfer or a bid is only requested."""
     is_binding: bool = True
     """False for an obligation that only the plan has, because the ledger never got that far."""
+    is_urgent: bool = False
+    """Whether this is a queued payment that goes before its payer's ordinary ones."""
     due: Due = Due()
     ending: Ending | None = None
     """None while the movement can still settle."""

@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import Final
 
+from msgspec import UNSET
+
 from chainsim.results.money.harm import SALES
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.values import COLUMN_OF, Column, TotalHarm
@@ -28,6 +30,8 @@ class _Tally:
         """The sum of value times delay."""
         self.at_least = False
         self.delay_at_least = False
+        self.urgent: _Tally | None = None
+        """The sums of the urgent payments alone, once there is one."""
 
     def add(self, column: Column, asset: str, minor: int | None, delay_us: int | None) -> None:
         if minor is None:
@@ -56,6 +60,7 @@ class _Tally:
             mean_delay_us=round(valuation.total(self.waited) / timed) if timed else None,
             at_least=self.at_least,
             delay_at_least=self.delay_at_least,
+            urgent=self.urgent.harm(unit, valuation) if self.urgent else UNSET,
         )
 
 
@@ -69,7 +74,11 @@ def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm,
         delay_us = _delay_us(table, row)
         for account in row.amounts:
             for asset, minor in valuation.amounts(row, account, row.value(account)):
-                tallies[valuation.unit_of(asset)].add(column, asset, minor, delay_us)
+                tally = tallies[valuation.unit_of(asset)]
+                tally.add(column, asset, minor, delay_us)
+                if row.is_urgent:
+                    tally.urgent = tally.urgent or _Tally()
+                    tally.urgent.add(column, asset, minor, delay_us)
     return tuple(tallies[unit].harm(unit, valuation) for unit in valuation.ordered(tallies))
 
 

@@ -17,6 +17,7 @@ from scenarios.metrics import METRICS
 from tests.unit.cli.stress_market import MARKET, RATE
 
 LOWEST = {"count": 0, "share": 0, "duration": "0s", "rate": "1/h", "money": "0.00 EUR"}
+URGENT = ("genesis.rules_version=7", "workload[1].steps[4].body.urgent=true")
 HALT = "faults[0].node=city:north"
 
 
@@ -26,12 +27,16 @@ def bounded_run():
         f'{{name="{name}", op="<=", value={LOWEST[metric.unit]!r}}}'
         for name, metric in METRICS.items()
     )
-    return chainsim.run(MARKET, [BESIDE, RATE, HALT, f"expect.metric=[{','.join(bounds)}]"])
+    return chainsim.run(
+        MARKET, [BESIDE, RATE, HALT, *URGENT, f"expect.metric=[{','.join(bounds)}]"]
+    )
 
 
 @cache
 def varied_runs():
-    return chainsim.vary(MARKET, {"faults[0].at": ["11h", "14h"]}, [BESIDE, RATE, HALT]).rows
+    return chainsim.vary(
+        MARKET, {"faults[0].at": ["11h", "14h"]}, [BESIDE, RATE, HALT, *URGENT]
+    ).rows
 
 
 def printed(*parts):

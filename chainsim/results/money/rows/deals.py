@@ -76,6 +76,7 @@ def payment(id_: str, order: tx.PaymentQueue, due_us: int | None, requested_us: 
         debtor=order.source,
         amounts={order.target: order.amount.amount},
         currency=order.amount.asset,
+        is_urgent=bool(order.urgent),
         due=Due(at_us=due_us, requested_us=requested_us),
     )
 

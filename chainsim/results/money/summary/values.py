@@ -190,6 +190,8 @@ class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
     not yet overdue, or because amounts are unknown."""
     delay_at_least: bool = False
     """Whether the delay is a lower bound, because what never settled counts until the end."""
+    urgent: TotalHarm | msgspec.UnsetType = msgspec.UNSET
+    """The same figures for the urgent payments alone; set if any were due."""
 
 
 class Settlements(msgspec.Struct, frozen=True, kw_only=True):

@@ -276,6 +276,21 @@ def impact(summary: Settlements) -> Iterator[str]:
         yield "; ".join(filter(None, (*words, conversion(it.per_usd_e4))))
 
 
+def urgent(summary: Settlements) -> Iterator[str]:
+    """A phrase on the urgent payments in each asset that has any."""
+    for total in summary.total_harm:
+        if not (harm := total.urgent):
+            continue
+        unsettled = rounded(summary, harm.value_unsettled, harm.asset)
+        words = f"{unsettled} of {rounded(summary, harm.value_due, harm.asset)} unsettled"
+        if harm.at_least:
+            words += ", and some still waited at the end"
+        if harm.mean_delay_us is not None:
+            bound = "at least " if harm.delay_at_least else ""
+            words += f"; mean delay {bound}{long_duration(harm.mean_delay_us)}"
+        yield words
+
+
 def conversion(per_usd_e4: Mapping[str, int]) -> str:
     """A phrase on the rates at which currencies were added; empty if there are none."""
     rates = (f"{Decimal(it).scaleb(-4).normalize():,f} {code}" for code, it in per_usd_e4.items())
