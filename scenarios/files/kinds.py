@@ -136,11 +136,12 @@ KINDS: Final[dict[str, Callable[[list[Sheet], Reading], Content]]] = {
 }
 
 _OF_AMOUNTS: Final = (*OF_TABLES, "decimal", "units", "rounding", "implied_decimals")
+_OF_LOGS: Final = ("names", "dates", "timezone", "time_format", "negative", "weekends", "urgent")
 OPTIONS: Final = {
     "bids": (*_OF_AMOUNTS, "names"),
     "balances": (*_OF_AMOUNTS, "names"),
     "steps": _OF_AMOUNTS,
-    "log": (*_OF_AMOUNTS, "names", "dates", "timezone", "time_format", "negative", "weekends"),
+    "log": (*_OF_AMOUNTS, *_OF_LOGS),
     "calendar": (*OF_TABLES, "dates"),
     "latency": matrix.OPTIONS,
 }

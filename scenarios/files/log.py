@@ -18,6 +18,7 @@ from scenarios.files.clock_times import ClockTimes
 from scenarios.files.follow_ups import PRICES
 from scenarios.files.log_columns import COLUMNS, SIDES, read_table
 from scenarios.files.log_parties import Sides, resolve_parties
+from scenarios.files.log_priorities import priority_of, urgent_values
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quotes import PERCENT, factor_of, unknown_word
 from scenarios.files.records import Entry, Record, Table
@@ -88,6 +89,7 @@ class _Reader:
         account_for(found, COLUMNS, options)
         names.refuse_unknown_assets(found, options)
         check_signs(found, options)
+        self._urgent: Final = urgent_values(found, options)
         if word := unknown_word(found.units.get("price", ""), {*PERCENT, "clean", "dirty"}):
             cause = f'unknown unit "{word}" of the price'
             options.doubt(cause, f"{PRICES}; for example", units={"price": "clean per 100"})
@@ -99,6 +101,11 @@ class _Reader:
         row["from"], row["to"] = self._sides.parties(
             record, has_securities="quantity" in row, is_trade=_kind(row) == "trades"
         )
+        if priority_of(record) in self._urgent:
+            if _kind(row) == "payments":
+                row["urgent"] = True
+            else:
+                self._options.summary.note("the priority of trades and deliveries has no effect")
         return row
 
     def _when(self, record: Record) -> dict[str, Any]:
@@ -213,6 +220,8 @@ class _Reader:
             summary.note(f'"{headers["time"]}" has no times, so rows are sent as their day begins')
         kinds = Counter(map(_kind, rows))
         summary.note(", ".join(f"{kind}: {count:,}" for kind, count in kinds.items()))
+        if self._options.urgent:
+            summary.note(f"urgent payments: {sum('urgent' in row for row in rows):,}")
         if self._sides.direction:
             summary.note(self._sides.direction)
         first, last = (

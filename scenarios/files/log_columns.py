@@ -77,6 +77,7 @@ COLUMNS: Final = (
                                                         "tx", "instruction")
                            for how in ("id", "ref", "reference", "no", "number"))),
            required=False),
+    Column("priority", (), required=False, meaning="marks urgent payments"),
     Column("role", (), required=False),
     *names.ASSET_COLUMNS,
     UNIT_COLUMN,

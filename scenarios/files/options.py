@@ -84,6 +84,8 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     """The meaning of each column, by header: a field, "ignore", or "only VALUE" to select rows."""
     lines: dict[str, Literal["total", "record"]] = {}
     """Whether a row that may be a total is one, by line: ``{ 14 = "total" }``."""
+    urgent: tuple[str | int, ...] = ()
+    """For a log: the values in the column ``priority`` that mark an urgent payment."""
 
 
 OF_TABLES: Final = (

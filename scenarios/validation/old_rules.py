@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from nodes.ledger.codes import OK
 from nodes.ledger.later_rules import refusals
 from nodes.ledger.transactions import RulesUpgrade, decode
-from nodes.ledger.versions import LATEST_RULES, RULES_V5
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.genesis import make_genesis, rules_version
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
@@ -21,8 +21,8 @@ def upgrade_warnings(scenario: Scenario) -> Iterator[str]:
     version, keys = rules_version(scenario), cheap_keys(scenario)
     if version == LATEST_RULES or any(isinstance(it, Market) for it in scenario.workload):
         return  # a market draws its own upgrades
-    if version == RULES_V5 and not any(any(load.definitions(keys)) for load in scenario.workload):
-        return  # only the definition of a series can need later rules
+    if not any(isinstance(load, Script) for load in scenario.workload):
+        return
     genesis = make_genesis(scenario, keys)
     steps = (
         (step, index)

@@ -13,6 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.rules import RuleSet
 from scenarios.errors import ScenarioError
 from scenarios.party_names import matches_note
 from scenarios.syntax.conversion import whole
@@ -28,6 +29,7 @@ from scenarios.workload.log_lookup import (
     FixableRow,
     UnknownName,
 )
+from scenarios.workload.urgency import urgency_problems
 
 MAX_PROBLEMS: Final = 20
 """The maximum number of different errors that are reported for one log."""
@@ -70,6 +72,8 @@ class LogRow(Table, frozen=True, kw_only=True, rename={"from_": "from"}, gc=Fals
     """Instead of ``amount``: the price per 100, including accrued interest."""
     settlement_date: datetime.date | None = None
     """The earliest day of settlement, if it is later than ``date``."""
+    urgent: bool | None = None
+    """With ``queue``: whether a payment goes before its payer's ordinary ones."""
 
     @property
     def is_trade(self) -> bool:
@@ -107,6 +111,14 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
     """The minimum time from the seller's proposal to the buyer's confirmation. The buyer also waits
     until the proposal is final."""
 
+    def rules_needed(self) -> int:
+        return RuleSet.urgent_payments.since if self._has_urgent_rows() else super().rules_needed()
+
+    def _has_urgent_rows(self) -> bool:
+        # The rules are chosen before validation, so the rows may still be malformed.
+        rows = self.rows if isinstance(self.rows, tuple) else ()
+        return any(isinstance(row, LogRow) and row.urgent for row in rows)
+
     def submissions(self, context: Context) -> Iterator[Submission]:
         planner = _Planner(self, context)
         planned = [it for index in range(len(self.rows)) for it in planner.submissions(index)]
@@ -128,6 +140,8 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
             return
         if self.queue and not context.genesis.rules.queues:
             yield ScenarioError("queue", "queued payments need genesis.rules_version = 2")
+        if self._has_urgent_rows():
+            yield from urgency_problems("rows", context, has_queue=self.queue)
         planner = _Planner(self, context)
         found: dict[str, list[tuple[int, BadRow]]] = {}
         for index in range(len(self.rows)):
@@ -205,6 +219,8 @@ class _Planner:
         at_us = self.time_us(row)
         if at_us is None:
             return None
+        if row.urgent and row.quantity is not None:
+            raise BadRow("urgent", "only payments can be urgent, but this row delivers securities")
         if row.is_trade:
             return at_us, *self._trade(index)
         if row.quantity is not None:
@@ -219,7 +235,13 @@ class _Planner:
             body = tx.Transfer(source=source.id, target=target.id, amount=moved)
             return at_us, source.owner, body
         id_ = self._ledger_id(index)
-        queued = tx.PaymentQueue(source=source.id, target=target.id, amount=moved, id=id_)
+        queued = tx.PaymentQueue(
+            source=source.id,
+            target=target.id,
+            amount=moved,
+            id=id_,
+            urgent=row.urgent or msgspec.UNSET,
+        )
         return at_us, source.owner, queued
 
     def time_us(self, row: LogRow) -> int | None:

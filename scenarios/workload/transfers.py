@@ -8,8 +8,11 @@ from collections.abc import Iterator
 from itertools import accumulate
 from typing import Final, Literal
 
+from msgspec import UNSET
+
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Account
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import Money as Quantity
 from nodes.ledger.transactions import PaymentQueue, Transfer
 from scenarios.errors import ScenarioError, unknown
@@ -18,6 +21,7 @@ from scenarios.rng import Stream
 from scenarios.units import Amount, Duration, Money, parse_amount
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
+from scenarios.workload.urgency import urgency_problems
 
 _SENDERS = ("dealer", "sbp")
 """Roles that may always transfer; a VASP may while it is licensed."""
@@ -57,6 +61,11 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
     ordered: bool | None = None
     """Whether cash transfers keep their planned order, as the payments of a log do. Left out: true
     in real days under schema 4, except in a search for capacity."""
+    urgent: bool | None = None
+    """With ``queue``: whether these payments go before their payer's ordinary ones."""
+
+    def rules_needed(self) -> int:
+        return RuleSet.urgent_payments.since if self.urgent else super().rules_needed()
 
     def _limits(self, genesis: Genesis) -> tuple[Amount, Amount]:
         """The smallest and the largest amount."""
@@ -101,7 +110,13 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
         if not self.queue:
             return Transfer(source=source, target=target, amount=amount)
         deadline_us = None if self.deadline is None else at_us + self.deadline
-        return PaymentQueue(source=source, target=target, amount=amount, deadline_us=deadline_us)
+        return PaymentQueue(
+            source=source,
+            target=target,
+            amount=amount,
+            deadline_us=deadline_us,
+            urgent=self.urgent or UNSET,
+        )
 
     def ordering(self, context: Context) -> Ordering:
         """In real days, a backlog drains in the planned order, so that the result doesn't depend
@@ -123,6 +138,8 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
             yield ScenarioError("smallest", "expected an amount above zero")
         if self.deadline is not None and not self.queue:
             yield ScenarioError("deadline", "only queued payments expire: set queue = true")
+        if self.urgent:
+            yield from urgency_problems("urgent", context, has_queue=bool(self.queue))
         known = {account.id for account in context.genesis.accounts}
         for index, name in enumerate(self.between):
             if name not in known:

@@ -68,6 +68,8 @@ class Wording:
         if self._findings.ranked_by == HELD_UP:
             nothing = f"{self._no_outage} holds up any {self.section.asset}"
             return sentences(self._harms()) or sentences([nothing])
+        if all(outage.value is None for outage in self.section.targets):
+            return sentences([f"{self.figure_name} is unknown", *self._harms()])
         if worst is None:  # this alone would read as if no outage mattered
             return sentences([f"{self._no_outage} causes any {self.figure_name}", *self._harms()])
         if not self._findings.scope.moves_outage:
