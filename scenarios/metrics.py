@@ -422,6 +422,15 @@ METRICS: Final[dict[str, Metric]] = {
         heading="urgent delay",
         per_asset=True,
     ),
+    "overnight_credit": Metric(
+        "money",
+        "the credit that banks had not repaid by midnight or the run's end, in the night when it "
+        "is highest",
+        label="overnight credit",
+        heading="overnight",
+        shows_zero=False,
+        per_asset=True,
+    ),
     "dvp_settled": Metric("count", "settled deliveries versus payment", lower_is_worse=True),
     "reverted_blocks": Metric(
         "count",
@@ -502,6 +511,7 @@ METRICS: Final[dict[str, Metric]] = {
 }
 """All figures by name, in the order in which outputs show them."""
 MONEY_FIGURES: Final = tuple(name for name, metric in METRICS.items() if metric.per_asset)
+OVERNIGHT: Final = "overnight_credit"
 URGENT_FIGURES: Final = ("urgent_unsettled", "urgent_delay")
 """The figures that tables show only if a run has urgent payments."""
 

@@ -27,6 +27,7 @@ from scenarios.schema import Scenario
 from scenarios.units import places_of
 
 _AMOUNT: Final = ("amount_minor", "amount_major")
+_PARTY_DAY: Final = ("date", "party", "currency")
 
 
 class Ledger:
@@ -108,11 +109,18 @@ class Ledger:
 
     def liquidity(self) -> Table:
         """One row per day, party and currency with a net debit."""
-        return self._daily("liquidity", ("used", "baseline_used", "lower_bound", "upper_bound"))
+        columns = (*_PARTY_DAY, "used", "baseline_used", "lower_bound", "upper_bound")
+        return self._daily(self.table("liquidity", columns))
 
-    def _daily(self, name: str, amounts: Sequence[str]) -> Table:
-        """Reads a table of ``amounts`` by day, party and currency."""
-        stored = self.table(name, ("date", "party", "currency", *amounts))
+    def credit(self) -> Table:
+        """One row per day, bank and currency with credit. A run without any stores no table."""
+        if self._select("PRAGMA table_info(credit)"):
+            return self._daily(self.table("credit"))
+        return self._daily(Table.of((*_PARTY_DAY, "line", "peak_use", "overnight"), ()))
+
+    def _daily(self, stored: Table) -> Table:
+        """Converts a table of amounts by day, party and currency."""
+        amounts = [column for column in stored if column not in _PARTY_DAY]
         stored["date"] = [day and _local(day) for day in stored["date"]]
         return self._with_units(stored, **dict.fromkeys(amounts, stored["currency"]))
 

@@ -127,6 +127,11 @@ class Run(Outcome):
         return self._ledger.liquidity()
 
     @cached_property
+    def credit(self) -> Table:
+        """Each bank's credit line, peak use and overnight debt of each day."""
+        return self._ledger.credit()
+
+    @cached_property
     def obligations(self) -> Table:
         """Every coupon, redemption, allotment, trade and queued payment, with its outcome."""
         return self._ledger.obligations()

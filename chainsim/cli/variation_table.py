@@ -20,7 +20,7 @@ from chainsim.planning.setting_labels import headings, labels
 from chainsim.planning.variation import Row
 from chainsim.stress_testing.ranking import DELAY, HELD_UP
 from chainsim.text.quantities import long_duration
-from scenarios.metrics import METRICS, URGENT_FIGURES
+from scenarios.metrics import METRICS, OVERNIGHT, URGENT_FIGURES
 
 HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}
 """The verdicts that replace ``holds`` if money came to harm."""
@@ -57,7 +57,8 @@ COSTS: Final[dict[str, Callable[[Row], int | None]]] = {
 """The per-block cost columns, in tenths; docs/reference/commands.md describes them."""
 NOTE: Final = "msgs, kB, signed and checked are per block"
 BRIEF: Final = (
-    *("verdict", "result", *MONEY, METRICS[DELAY].heading, METRICS[HELD_UP].heading),
+    *("verdict", "result", *MONEY),
+    *(METRICS[name].heading for name in (OVERNIGHT, DELAY, HELD_UP)),
     *(METRICS[name].heading for name in URGENT_FIGURES),
     *("p99", "p50", "final", "load", "down", "wait", "views", "MB"),
 )
@@ -105,6 +106,9 @@ def _columns(
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
     figures = [("verdict", *map(_verdict, groups)), *further, *_money(groups)]
+    for asset in _assets_with(OVERNIGHT, groups):
+        debts = (_highest(OVERNIGHT, runs, asset) for runs in groups)
+        figures.append((METRICS[OVERNIGHT].heading, *debts))
     figures += [*_hold_ups(groups), *_delays(groups), *_urgent(groups)]
     for name, metric in METRICS.items():
         if metric.column:

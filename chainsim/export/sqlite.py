@@ -80,6 +80,9 @@ RUN_TABLES: Final = {
     "liquidity": """
     date TEXT, party TEXT NOT NULL, currency TEXT NOT NULL, used NOT NULL, baseline_used,
     lower_bound, upper_bound""",
+    "credit": """
+    date TEXT, party TEXT NOT NULL, currency TEXT NOT NULL, line NOT NULL, peak_use NOT NULL,
+    overnight""",
     "party_names": "party TEXT NOT NULL, name TEXT NOT NULL",
     "log": """
     workload INTEGER NOT NULL, reference TEXT NOT NULL, date TEXT NOT NULL, time TEXT NOT NULL,

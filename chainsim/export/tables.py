@@ -27,6 +27,7 @@ TABLES: Final = (
     "service",
     "settlements",
     "liquidity",
+    "credit",
     "party_names",
 )
 

@@ -10,7 +10,7 @@ import msgspec
 from chainsim.report.compared_halts import Halt, changed_halts
 from chainsim.results.money import remedy
 from chainsim.results.money.remedy import Harm, Judgement
-from chainsim.results.money.summary import wording
+from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Column, TotalHarm
 from chainsim.results.outcome import outcome_of
 from chainsim.results.story.recovery import interruptions
@@ -93,10 +93,11 @@ def money_result(
     clauses = []
     if effect and all(effect.harm):
         judgement = effect.judgement
-        if any(breaches) or judgement.improved or judgement.worsened:
+        if any(breaches) or judgement.improved or judgement.worsened or judgement.overnight:
             show = _amounts(summaries)
             clauses = [*remedy.clauses(judgement, show), *_other_business(effect, show)]
-    if not any(breaches):
+    has_debt = any("overnight" in outcome_of(run).concerns for run in summaries)
+    if not any(breaches) and (clauses or not has_debt):
         clauses.append(f"nothing failed or was late in {'any' if names[2:] else 'either'} run")
     elif all(own == breaches[0] for own in breaches) and len(set(map(_harm, summaries))) == 1:
         clauses.append(f"in {'all' if names[2:] else 'both'} runs, {_harm(summaries[0])}")
@@ -112,7 +113,8 @@ def _breaches(run: RunSummary) -> dict[str, object]:
 
 def _harm(run: RunSummary) -> str:
     phrases = (phrase(run.money) for phrase in (wording.failed, wording.late, wording.still_open))
-    return "; ".join(filter(None, phrases)) or "nothing failed or was late"
+    harm = "; ".join(filter(None, phrases)) or "nothing failed or was late"
+    return "; ".join(filter(None, (harm, credit_wording.overnight(run.money))))
 
 
 def _amounts(summaries: Sequence[RunSummary]) -> remedy.ShowAmount:

@@ -24,7 +24,7 @@ from chainsim.report.comparison_words import change_between, in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.results.measured import FORMATS
-from chainsim.results.money.summary import wording
+from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Line, TotalHarm
 from chainsim.results.story.settings import Settings
 from chainsim.results.summary import RunSummary
@@ -198,6 +198,9 @@ def _money(summaries: Sequence[RunSummary]) -> Iterator[Row]:
     urgent = tuple(", ".join(wording.urgent(money)) for money in found)
     if any(urgent):
         yield Row(MONEY, "urgent payments", tuple(words or "none" for words in urgent))
+    credit = tuple("; ".join(credit_wording.totals(money)) for money in found)
+    if any(credit):
+        yield Row(MONEY, "intraday credit", tuple(words or "none" for words in credit))
 
 
 def _delays(harms: Sequence[TotalHarm]) -> dict[str, str]:

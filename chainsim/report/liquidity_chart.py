@@ -13,7 +13,7 @@ from chainsim.planning.setting_labels import headings, labels
 from chainsim.planning.variation import Row
 from chainsim.report.figure_files import literal
 from chainsim.results.measured import Measured
-from scenarios.metrics import METRICS
+from scenarios.metrics import METRICS, OVERNIGHT
 from scenarios.syntax.overrides import parse_value
 
 FIGURES: Final = ("value_unsettled", "mean_delay")
@@ -33,10 +33,11 @@ def plot_liquidity(figure: Figure, rows: Sequence[Row]) -> None:
     label, curves = _curves(rows)
     home = rows[0].money.assets[0]
     shown = [(name, home) for name in FIGURES]
-    # Assets without a rate to the home currency can't share its axis.
+    # Debts, and losses in assets without a rate to the home currency, get panels if they occur.
     for asset in dict.fromkeys(asset for row in rows for asset in row.money.assets):
-        if asset != home and any(row.money.amount(asset, FIGURES[0]) for row in rows):
-            shown.append((FIGURES[0], asset))
+        for name in ("value_unsettled", OVERNIGHT):
+            if (name, asset) not in shown and any(row.money.amount(asset, name) for row in rows):
+                shown.append((name, asset))
     figure.set_figheight(max(6, 2.5 * len(shown)))
     panels = figure.subplots(len(shown), 1, sharex=True)
     for axes, (name, asset) in zip(panels, shown, strict=True):

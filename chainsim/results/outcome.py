@@ -48,6 +48,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "unpaid": money.count("unpaid") > 0,
         "failed": money.count("failed", "unsold") > 0,
         "late": timed.count("late") > 0,
+        "overnight": any(credit.overnight for credit in run.money.credit or ()),
         "changed": run.changes is not None and run.changes.balance_count > 0,
         "open": run.ended != "interrupted" and bool(run.value_date.waiting and money.count("open")),
         "missed-bids": run.money.missed_bids > 0,

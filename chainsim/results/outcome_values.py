@@ -10,6 +10,7 @@ Concern = Literal[
     "unpaid",
     "failed",
     "late",
+    "overnight",
     "changed",
     "open",
     "missed-bids",
@@ -25,7 +26,7 @@ Concern = Literal[
 """A fact that leads the verdict although no check fails, most serious first. ``unpaid``, ``failed``
 and ``late`` are outcomes of settlements; ``changed`` means that the faults changed a balance, and
 ``open`` that money which was planned to move by the end still waits. ``extended`` means that the
-operator kept a day open after its close."""
+operator kept a day open after its close, and ``overnight`` that credit outlasted its day."""
 Failure = Literal["safety", "liveness"]
 
 

@@ -137,6 +137,13 @@ def liquidity_rows(table: SettlementTable, clock: Clock) -> Iterator[Row]:
         yield *head, need.used, need.baseline_used, *own
 
 
+def credit_rows(table: SettlementTable) -> Iterator[Row]:
+    """Yields a table row for each day, bank and currency with credit."""
+    for day in table.credit:
+        head = day.date and day.date.isoformat(), day.party, day.currency
+        yield *head, day.line, day.peak_use, day.overnight
+
+
 def obligation_rows(batches: Iterable[Movement], day_us: int, stamp: Stamp) -> Iterator[Row]:
     """Yields a table row for each amount that one account owed another."""
     for batch in batches:

@@ -9,7 +9,7 @@ from typing import Final, Literal, NamedTuple
 
 from chainsim.exit_codes import ExitCode
 from chainsim.results.changes.wording import outage_of
-from chainsim.results.money.summary import wording
+from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, idle_faults, outcome_of
 from chainsim.results.outcome_values import Concern, Failure, Outcome
@@ -191,6 +191,8 @@ def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
     yield from (Phrase("money", words) for words in before if words)
     if causes:
         yield Phrase("money", wording.main_cause(causes), outage_of(causes[0]))
+    if owed := credit_wording.overnight(totals):
+        yield Phrase("money", owed)
     if overflow := wording.queue_overflow(totals):
         yield Phrase("money", overflow)
     yield from (Phrase("money", words) for words in after if words)

@@ -24,6 +24,7 @@ from chainsim.results.money.summary.market import settlement
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.stored_tables import (
+    credit_rows,
     liquidity_rows,
     obligation_rows,
     request_rows,
@@ -220,6 +221,8 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     write_table(path, "service", service_rows(tables.service, stamp))
     write_table(path, "settlements", settlement_rows(tables.settlements, stamp))
     write_table(path, "liquidity", liquidity_rows(tables.settlements, result.clock))
+    if tables.settlements.credit:
+        write_table(path, "credit", credit_rows(tables.settlements))
     if names := obscured_names(merged(scenario).parties):
         write_table(path, "party_names", names.items())
     if result.log_delays is not None:

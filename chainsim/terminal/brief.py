@@ -8,6 +8,7 @@ from typing import Final
 from rich.table import Table
 from rich.text import Text
 
+from chainsim.results.money.summary import credit_wording
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary import wording as settlements
 from chainsim.results.money.summary.market_values import Auction
@@ -48,6 +49,7 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
         "log delays": delay_lines(settlement.log, MAX_LINES - 1) if settlement.log else [],
         "auctions": _capped(_auctions(settlement.auctions)),
         "liquidity": list(_liquidity(money)),
+        "credit": _capped(list(credit_wording.totals(money))),
         "changed": _changes(summary),
         "outages": list(_outages(summary.service, summary.clock)),
         "transactions": list(_transactions(summary, gap)),

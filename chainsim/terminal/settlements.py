@@ -72,3 +72,16 @@ def liquidity_table(found: Settlements) -> Table:
         )
         table.add_row(Text(it.party), str(it.date or "whole run"), *amounts)
     return table
+
+
+def credit_table(money: Settlements) -> Table:
+    """A table of the banks' largest overnight debts and uses of credit."""
+    table = grid("bank", "day", ">credit line", ">peak use", ">overnight")
+    for credit in money.credit or ():
+        for day in credit.banks[:MAX_SHOWN]:
+            amounts = (
+                "unknown" if minor is None else wording.rounded(money, minor, day.currency)
+                for minor in (day.line, day.peak_use, day.overnight)
+            )
+            table.add_row(Text(day.party), str(day.date or "whole run"), *amounts)
+    return table

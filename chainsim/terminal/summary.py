@@ -32,7 +32,7 @@ from chainsim.terminal.layout import ASCII, COLOURS, UNICODE, Marks, figure_rows
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.queues import queue_rows
 from chainsim.terminal.service import service_table
-from chainsim.terminal.settlements import liquidity_table, settlements_view
+from chainsim.terminal.settlements import credit_table, liquidity_table, settlements_view
 from chainsim.terminal.stall import observations
 from chainsim.text.moments import Clock
 from chainsim.text.names import fit_names, shown_node
@@ -97,6 +97,8 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
         )
     if money.liquidity:
         yield section("Largest needs of liquidity", liquidity_table(money))
+    if money.credit:
+        yield section("Largest uses of intraday credit", credit_table(money))
     if log := summary.settlement.log:
         lines = delay_lines(log, len(log.longest) + len(log.unsettled))
         lines.append("Under Settlements, a row is on time if it settles within its day.")

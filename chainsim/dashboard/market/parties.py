@@ -24,6 +24,8 @@ class Party(NamedTuple):
     """The overdue and held-up value that the party has to pay, whether it was sent or not."""
     absence: str
     """The reason why the party can't send anything, such as ``down``; empty if it is connected."""
+    debt: int = 0
+    """The credit that the party has drawn and not repaid; ``cash`` includes what is left of it."""
 
 
 def read_parties(
@@ -45,6 +47,7 @@ def read_parties(
             sum(balances.get((account, home), 0) for account in books.accounts_of.get(id_, ())),
             Sum.of(owed[id_]),
             absence(world, client, cut_off),
+            books.debts[id_, home],
         )
         for client, id_ in run.simulation.context.clients.items()
     }

@@ -9,7 +9,7 @@ from chainsim.dashboard.market.wording import sales, totals
 from chainsim.dashboard.rows import Row, row, span, wrapped
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import bar
-from chainsim.results.money.summary import wording
+from chainsim.results.money.summary import credit_wording, wording
 
 MIN_CHART_ROWS: Final = 3
 
@@ -24,6 +24,7 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
     gauge = span(f" {bar(settled, due, 10)}", "ok" if settled == due else "warn")
     progress = row(gauge, f" {part} settled of {whole} due so far")
     texts = list(sales(market))
+    texts += [f"credit: {figures}" for figures in credit_wording.totals(money)]
     for line in money.totals:
         outcomes = totals(market, line.asset, is_exact=False)
         texts.append(f"whole run: {', '.join(outcomes)}")

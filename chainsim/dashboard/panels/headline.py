@@ -17,7 +17,7 @@ from chainsim.dashboard.view_causes import causes, fault_words, why
 from chainsim.dashboard.wording import stamp, with_names
 from chainsim.results.coalitions import Coalition
 from chainsim.results.measured import Measured
-from chainsim.results.money.summary import wording
+from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Column
 from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, State
 from chainsim.text.quantities import plural, seconds
@@ -309,6 +309,7 @@ def _harm(scene: Scene, width: int) -> str:
         harm = market_wording.harm(market)
         if harm and len(harm + SAFE) <= width:
             harm += SAFE
+    harm = harm or credit_wording.overnight(market.money)
     return harm or (wording.delayed(market.money) if market.is_delayed else "")
 
 
@@ -329,6 +330,7 @@ def _final_harm(scene: Scene, width: int) -> str:
         )
     if not words and scene.market.held:
         words = wording.still_open(found)
+    words = words or credit_wording.overnight(found)
     return words or (wording.changed(changes) if changes else "")
 
 

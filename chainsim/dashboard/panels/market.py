@@ -20,6 +20,8 @@ AMOUNT: Final = 18
 """The width of a column of amounts."""
 STATE: Final = 7
 """The width of the column of states."""
+WIDE: Final = 120
+"""The width from which a party's row has room for both its value to pay and its credit."""
 
 
 def due(scene: Scene, width: int, height: int) -> list[Row]:
@@ -127,7 +129,7 @@ def _time(scene: Scene, at_us: int) -> str:
 
 
 def parties(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws each party's cash, value to pay and connection. The selected one is always shown."""
+    """Draws each party's cash, debts and connection. The selected one is always shown."""
     market, home = scene.market, scene.market.books.genesis.currency
     clients = list(market.parties)[:height]
     if clients and scene.party not in clients:
@@ -137,6 +139,9 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
         party, is_selected = market.parties[client], client == scene.party
         name = cells(market.name(party.id), min(30, max(10, width - 2 * AMOUNT - 26)))
         to_pay = amounts.in_assets(market.money, {home: party.to_pay})
+        credit = ""
+        if party.debt and (not to_pay or width >= WIDE):
+            credit = f"  credit {amounts.rounded(market.money, party.debt, home):>{AMOUNT}}"
         rows.append(
             row(
                 "▸" if is_selected else " ",
@@ -145,6 +150,7 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
                 span(" cash ", "dim"),
                 f"{amounts.rounded(market.money, party.cash, home):>{AMOUNT}}",
                 span(to_pay and f"  to pay {to_pay:>{AMOUNT}}", "warn"),
+                span(credit, "dim"),
             )
         )
     return rows

@@ -74,6 +74,9 @@ def _costs(balances: Iterable[ChangedBalance], join: Join) -> list[Cost]:
     differences, delayed = Counter[Holding](), join.received_later
     for it in balances:
         differences[it.party, it.asset] += it.disturbed - it.undisturbed
+    # Borrowed cash is no gain, and must not hide a loss.
+    for (account, currency), debt in join.extra_credit.items():
+        differences[join.table.owner(account), currency] -= debt
     return [
         Cost(
             party=it[0],

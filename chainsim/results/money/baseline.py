@@ -38,6 +38,9 @@ class Join:
         self.received_later: Final = Counter[Holding]()
         """The net amounts that parties received in both runs, but later in this one."""
         self.longest_delays_us: Final = Counter[Holding]()
+        self.extra_credit: Final = Counter(table.lent)
+        """The unpaid credit beyond that of the run without faults, by (account, currency)."""
+        self.extra_credit.subtract(baseline.lent)
         twins = dict(_keyed(baseline))
         matches = [Match(*row, twins.pop(key, (None,))[0]) for key, row in _keyed(table)]
         shares, positions, rows = harms(matches, twins.values()), count(), []

@@ -67,6 +67,12 @@ def _mean_delay(money: Settlements, asset: str, only_urgent: bool = False) -> _V
     return harm.mean_delay_us, harm.delay_at_least
 
 
+def _overnight(money: Settlements, asset: str) -> _Value:
+    harm = money.harm(asset)
+    is_open = any(credit.is_open for credit in money.credit or ())
+    return None if harm is None else (harm.overnight_credit, is_open)
+
+
 MONEY_FORMULAS: Final[dict[str, Callable[[Settlements, str], _Value]]] = {
     "value_held_up": _held_up,
     "mean_delay": _mean_delay,
@@ -78,4 +84,5 @@ MONEY_FORMULAS: Final[dict[str, Callable[[Settlements, str], _Value]]] = {
     "extra_liquidity": partial(_of_impact, "extra_liquidity"),
     "urgent_unsettled": partial(_unsettled, only_urgent=True),
     "urgent_delay": partial(_mean_delay, only_urgent=True),
+    "overnight_credit": _overnight,
 }

@@ -1,7 +1,8 @@
 """Each party's largest net debit of each day, from the postings of the chain.
 
 This is the "daily maximum intraday liquidity usage" of the Basel Committee's monitoring tools
-(BCBS 248, 2013). Cash counts as spent from the moment at which it is reserved.
+(BCBS 248, 2013). Cash counts as spent from the moment at which it is reserved. Credit is a way to
+fund a net debit, so neither a draw nor a repayment changes it.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from datetime import date
 from typing import Final
 
 from chainsim.checks.money.books import Books
+from chainsim.results.money.credit import debt_changes
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.ledger.receipts import Receipt
@@ -57,6 +59,8 @@ class LiquidityMeter:
                 self._debits[position] -= posting.delta
                 if posting.delta < 0:
                     debited.append(position)
+        for change in debt_changes(self._books, receipt):
+            self._debits[change.bank, change.currency] += change.amount
         for position in debited:
             if (debit := self._debits[position]) > self.peaks.get(key := (self._day, *position), 0):
                 self.peaks[key] = debit

@@ -1,8 +1,8 @@
 """Judges one setting against another by total harm, for ``compare`` and for stress tests.
 
-A change helps if the unsettled value, the late value or the mean delay falls, and none of them
-rises. Differences of up to 1 % don't count, nor does a second of delay. Figures and assets are
-never weighed against each other: if some fall and others rise, that is a trade-off.
+A change helps if the unsettled value, the late value, the mean delay or the overnight credit falls,
+and none of them rises. Differences of up to 1 % don't count, nor does a second of delay. Figures
+and assets are never weighed against each other: if some fall and others rise, that is a trade-off.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from chainsim.text.quantities import long_duration, seconds
 
 Harm = Sequence[TotalHarm]
 """The total harm in each unit of valuation, the home currency first; empty if it is unknown."""
-Figure = Literal["value_unsettled", "value_settled_late", "mean_delay"]
+Figure = Literal["value_unsettled", "value_settled_late", "mean_delay", "overnight_credit"]
 Verdict = Literal["helps", "worse", "no-difference", "trade-off", "unknown"]
 ShowAmount = Callable[[int, str], str]
 """Formats minor units of an asset."""
@@ -33,6 +33,7 @@ NOUNS: Final[dict[Figure, str]] = {
     "value_unsettled": "unsettled value",
     "value_settled_late": "late value",
     "mean_delay": "mean delay",
+    "overnight_credit": "overnight credit",
 }
 _HEADLINES: Final[dict[Verdict, str]] = {
     "helps": "{} helped",
@@ -69,6 +70,8 @@ class Judgement(msgspec.Struct, frozen=True, kw_only=True):
     """False if settlements were still open under a setting, or had unknown amounts."""
     has_delay: bool = True
     """False if the delay is unknown, as in runs up to release 0.7.0."""
+    overnight: dict[str, int] = {}
+    """The credit that stays overnight after the change, by asset, whether or not it changed."""
 
 
 def average(outages: Sequence[Harm]) -> tuple[TotalHarm, ...]:
@@ -85,6 +88,7 @@ def average(outages: Sequence[Harm]) -> tuple[TotalHarm, ...]:
             value_due=_mean([harm.value_due for harm in harms]),
             value_unsettled=_mean([harm.value_unsettled for harm in harms]),
             value_settled_late=_mean([harm.value_settled_late for harm in harms]),
+            overnight_credit=_mean([harm.overnight_credit for harm in harms]),
             mean_delay_us=_mean(delays_us) if delays_us else None,
             at_least=any(harm.at_least for harm in harms),
             delay_at_least=any(harm.delay_at_least for harm in harms),
@@ -152,6 +156,7 @@ def judge(before: Harm, after: Harm) -> Judgement:
         assets=assets,
         is_final=is_final,
         has_delay=has_delay,
+        overnight={harm.asset: harm.overnight_credit for harm in after if harm.overnight_credit},
     )
 
 
@@ -164,6 +169,7 @@ def figures(harm: TotalHarm) -> dict[Figure, tuple[int, bool]]:
     known: dict[Figure, tuple[int, bool]] = {
         "value_unsettled": (harm.value_unsettled, harm.at_least),
         "value_settled_late": (harm.value_settled_late, harm.at_least),
+        "overnight_credit": (harm.overnight_credit, False),
     }
     if harm.mean_delay_us is not None:
         known["mean_delay"] = (harm.mean_delay_us, harm.delay_at_least)
@@ -215,6 +221,10 @@ def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change")
         # Money comes before delays, which would otherwise crowd out a second currency.
         shown += sorted(side, key=lambda shift: shift.figure == "mean_delay")[:MAX_SHIFTS]
     words += [_shift(shift, show, names_asset=len(judgement.assets) > 1) for shift in shown]
+    stated = {shift.asset for shift in shown if shift.figure == "overnight_credit"}
+    for asset, minor in judgement.overnight.items():
+        if asset not in stated:
+            words.append(f"{show(minor, asset)} of credit stays overnight")
     if judgement.offset:
         words.append("that change in late value doesn't count, because late is better than never")
     if rest := [shift.asset for shift in shifts if shift not in shown]:
@@ -254,7 +264,7 @@ def _bounded(text: str, at_least: bool) -> str:
 
 def losses(harm: Harm, show: ShowAmount) -> str:
     """One setting's losses: ``5.00 EUR unsettled and a mean delay of at least 2 h``. It is empty
-    if nothing is unsettled or late, and the mean delay is at most a second."""
+    if nothing is unsettled, late or owed overnight, and the mean delay is at most a second."""
     words = []
     for part in harm:
         for value, state in (
@@ -263,6 +273,8 @@ def losses(harm: Harm, show: ShowAmount) -> str:
         ):
             if value:
                 words.append(f"{_bounded(show(value, part.asset), part.at_least)} {state}")
+        if part.overnight_credit:
+            words.append(f"{show(part.overnight_credit, part.asset)} of overnight credit")
         if part.mean_delay_us and part.mean_delay_us > DELAY_TOLERANCE_US:
             delay = _bounded(_delay(part.mean_delay_us), part.delay_at_least)
             asset = f" in {part.asset}" if len(harm) > 1 else ""

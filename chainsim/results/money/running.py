@@ -78,6 +78,7 @@ class RunningTable:
             details=replace(Settlements().details, decimals=rest.details.decimals),
             units=dict(table.units),
             exchanges=rest.exchanges,
+            credit=rest.credit,
         )
         return Update(finished, table, steps, money)
 

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from chainsim.checks import CheckSuite
 from chainsim.checks.money.settlements import Reconciliation
 from chainsim.results.money.clock import BusinessClock, RealCalendar, planned_openings, starts_of
+from chainsim.results.money.credit import CreditMeter
 from chainsim.results.money.deadlines import Deadlines
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.liquidity import LiquidityMeter, Peaks
@@ -23,6 +24,7 @@ from chainsim.results.money.rows.planned import Trades, linked, missing_rows
 from chainsim.results.money.rows.register import Register
 from chainsim.results.money.rows.requested import Requested
 from chainsim.results.money.rows.sales import Sales
+from chainsim.results.money.summary.credit import CreditDay, credit_totals
 from chainsim.results.money.summary.obligations import Obligations
 from chainsim.results.money.summary.subjects import summarise
 from chainsim.results.money.summary.values import Curve, HoldUp, Impact, Settlements, TotalHarm
@@ -68,6 +70,9 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The hold-up in each asset, the home currency first; empty if that is unknown."""
     curves: tuple[Curve, ...] = ()
     """The value settled during one day, in the assets of ``hold_ups``; only for real days."""
+    credit: Sequence[CreditDay] = ()
+    lent: Mapping[tuple[str, str], int] = {}
+    """The draws of credit less the repayments, by (account, currency)."""
 
     def owner(self, account: str) -> str:
         """The party that owns an account; the account itself if the ledger doesn't have it."""
@@ -98,11 +103,12 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             impacts=self.impacts,
             total_harm=self.total_harm,
             hold_ups=self.hold_ups,
+            credit=credit_totals(self.credit) or msgspec.UNSET,
         )
 
     def moved(self) -> dict[tuple[str, str], int]:
-        """The net amounts that the settled rows moved, by (account, asset)."""
-        net = defaultdict[tuple[str, str], int](int)
+        """The net amounts that the settled rows and credit moved, by (account, asset)."""
+        net = defaultdict[tuple[str, str], int](int, self.lent)
         for row in self.rows:
             for account in row.amounts if row.settled_us is not None else ():
                 for source, target, asset, amount in row.legs(account):
@@ -136,6 +142,8 @@ class SettlementLog:
         day_at = (lambda _at_us: books.today) if plan is None else clock_of(scenario).business_date
         self.liquidity: Final = LiquidityMeter(books, day_at)
         suite.audit.followers.extend((self._requested.on_receipt, self.liquidity.on_receipt))
+        self.credit: Final = CreditMeter(books, None if plan is None else clock_of(scenario))
+        suite.audit.followers.append(self.credit.on_receipt)
         self.calendar: RealCalendar | None = None
         """Set for a deployment, whose payment days also end in real time."""
 
@@ -192,7 +200,15 @@ class SettlementLog:
             units={id_: unit_of(security.terms) for id_, security in books.securities.items()},
             decimals=dict(tokens_of(books.genesis)),
             liquidity=dict(self.liquidity.peaks),
+            credit=self._credit_days(requests.end_us, is_idle),
+            lent=dict(self.credit.lent),
         )
+
+    def _credit_days(self, now_us: int, is_idle: bool) -> Sequence[CreditDay]:
+        end_us = self._scenario.duration
+        is_over = self._openings is not None and (is_idle or now_us >= end_us)
+        # A run that ends at midnight doesn't begin another day.
+        return self.credit.days(min(now_us, end_us - 1), is_over=is_over)
 
     def _deadlines(self, requests: Requests, is_idle: bool) -> Deadlines:
         """The judge of the rows. What is unpaid stays so until the end of the window. In an idle

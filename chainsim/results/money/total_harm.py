@@ -8,6 +8,7 @@ look good by what the outage adds.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from datetime import date
 from typing import Final
 
 from msgspec import UNSET
@@ -28,6 +29,8 @@ class _Tally:
         """The value of the rows that have a delay."""
         self.waited: Final = Counter[str]()
         """The sum of value times delay."""
+        self.debts: Final = defaultdict[date | None, Counter[str]](Counter)
+        """The credit that stayed overnight after each day."""
         self.at_least = False
         self.delay_at_least = False
         self.urgent: _Tally | None = None
@@ -58,6 +61,7 @@ class _Tally:
             value_unsettled=round(valuation.total(self.values["failed"])),
             value_settled_late=round(valuation.total(self.values["late"])),
             mean_delay_us=round(valuation.total(self.waited) / timed) if timed else None,
+            overnight_credit=round(max(map(valuation.total, self.debts.values()), default=0)),
             at_least=self.at_least,
             delay_at_least=self.delay_at_least,
             urgent=self.urgent.harm(unit, valuation) if self.urgent else UNSET,
@@ -67,6 +71,8 @@ class _Tally:
 def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm, ...]:
     """The total harm in the home currency, and in each other asset that has no rate to it."""
     tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
+    for day in table.credit:
+        tallies[valuation.unit_of(day.currency)].debts[day.date][day.currency] += day.overnight or 0
     for row in table.rows:
         column = COLUMN_OF.get(row.outcome)
         if column is None:

@@ -8,7 +8,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.changes.values import Cause, joint
-from chainsim.results.money.summary import wording
+from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.setbacks import plain_cause
 from chainsim.results.money.summary.values import Settlements, Usage
@@ -65,6 +65,7 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     """The cause of the changed balances, if they share one."""
     recovery: Recovery
     caveats: tuple[str, ...]
+    credit: tuple[str, ...] = ()
 
 
 def story_of(
@@ -99,7 +100,13 @@ def story_of(
         has_faulty_leader=any(line.leader and line.behaviour for line in summary.effective_faults),
         has_planned_faults=bool(summary.faults),
         money=replace(
-            money, payers=(), payees=(), liquidity=(), details=details, setbacks=setbacks
+            money,
+            payers=(),
+            payees=(),
+            liquidity=(),
+            details=details,
+            setbacks=setbacks,
+            credit=msgspec.UNSET,
         ),
         delayed=wording.delayed(money),
         holdings=holdings(summary) if summary.has_assets and "safety" in outcome.violated else "",
@@ -111,6 +118,7 @@ def story_of(
         changed=_changed(summary, names),
         cause_of_change=_cause_of_change(summary, names),
         recovery=recovery_of(summary, outcome),
+        credit=tuple(credit_wording.story(money, names.party)),
         caveats=tuple(caveats(summary, outcome)),
     )
 

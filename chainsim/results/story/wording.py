@@ -25,6 +25,7 @@ AMBER: Final[dict[Concern, str]] = {
     "unpaid": "unpaid settlements",
     "failed": "failed settlements",
     "late": "late settlements",
+    "overnight": "overnight credit",
     "changed": "changed balances",
     "open": "open settlements",
     "missed-bids": "missed bids",
@@ -60,6 +61,7 @@ def sentences_of(story: Story, *, has_objectives: bool = False) -> tuple[str, ..
         story.rulings,
         *network,
         cost,
+        story.credit,
         closing,
     )
     return tuple(filter(None, map(sentences, paragraphs)))

@@ -15,7 +15,7 @@ from chainsim.stress_testing.outages.untried import Gap
 from chainsim.stress_testing.ranking import BY_MONEY, HELD_UP, MAX_ASSETS, Ranking
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural, seconds
-from scenarios.metrics import METRICS, MONEY_FIGURES
+from scenarios.metrics import METRICS, MONEY_FIGURES, OVERNIGHT
 
 MAX_DIFFERENCES: Final = 5
 """The number of runs whose differences from their screened result are listed."""
@@ -44,6 +44,7 @@ def notes(ranking: Ranking) -> Iterator[Note]:
             runs = plural(len(broken), "run")
             yield Note("bad", f"{verdict}: {harm} is violated in {runs}, as in", broken[0])
     yield from (Note("warning", it) for it in _gaps(ranking))
+    yield from _overnight(ranking)
     if ranking.is_screened:
         yield from _screening(ranking)
     if unmet := [row for row in rows if row.verdict == "unmet"]:
@@ -65,6 +66,17 @@ def notes(ranking: Ranking) -> Iterator[Note]:
         yield Note(
             "good", "Each asset has its own order, because the scenario states no rate for it."
         )
+
+
+def _overnight(ranking: Ranking) -> Iterator[Note]:
+    """An outage whose failures credit turns into debts would otherwise look harmless."""
+    for asset in dict.fromkeys(asset for row in ranking.rows for asset in row.money.assets):
+        debts = [(row.money.amount(asset, OVERNIGHT) or 0, row) for row in ranking.rows]
+        largest, worst = max(debts, key=lambda pair: pair[0])
+        if largest:
+            runs = plural(sum(debt > 0 for debt, _ in debts), "run")
+            amount = "an estimated " * worst.is_screened + worst.money.spoken(largest, asset)
+            yield Note("warning", f"Credit stayed overnight in {runs}: up to {amount}, in", worst)
 
 
 def _gaps(ranking: Ranking) -> Iterator[str]:

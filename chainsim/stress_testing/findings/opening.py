@@ -36,7 +36,19 @@ def tested(findings: Findings) -> str:
 
 
 def without_outage(findings: Findings, money: Money) -> str:
-    """Say what fails or is late anyway, which no finding includes."""
+    """Say what fails or is late anyway, which no finding includes, and what banks then owe."""
+    text = _settled_without_outage(findings, money)
+    debts = [
+        money.spoken(harm.overnight_credit, harm.asset)
+        for harm in findings.without_outage
+        if harm.overnight_credit
+    ]
+    if debts:
+        text += f" Banks owe the central bank {listed(debts)} overnight even without an outage."
+    return text.lstrip()
+
+
+def _settled_without_outage(findings: Findings, money: Money) -> str:
     due, losses = [], []
     for harm in findings.without_outage:
         if harm.value_due:

@@ -29,6 +29,7 @@ GAINS: Final[dict[remedy.Figure, str]] = {
     "value_unsettled": "less money fails",
     "value_settled_late": "less money misses its deadline",
     "mean_delay": "money waits less on average",
+    "overnight_credit": "less credit stays overnight",
 }
 """The phrase for each improved figure, the most important first."""
 
@@ -174,11 +175,7 @@ def verdict_on(setting: Setting, first: Setting, money: Money) -> tuple[str, str
         return sentences([verdict]), "The settings have no complete set of outages in common."
 
     # "Helped" alone would let a reader believe that all harm is gone.
-    if judgement.verdict == "helps":
-        improved = {shift.figure for shift in judgement.improved}
-        verdict += ": " + next(GAINS[figure] for figure in GAINS if figure in improved)
-        if "value_unsettled" not in improved and any(part.value_unsettled for part in setting.mean):
-            verdict += ", but as much fails"
+    verdict += _gain_and_rest(judgement, setting.mean)
     if judgement.verdict in ("helps", "worse", "trade-off") and setting.outages > 1:
         scope = "on average over the same outages"
         if any(harm.value_unsettled for harm in (*first.without_outage, *setting.without_outage)):
@@ -192,6 +189,22 @@ def verdict_on(setting: Setting, first: Setting, money: Money) -> tuple[str, str
         reasons.append(f"an outage of {outage} now leaves {amount} more unsettled")
     reasons += _other_business(first, setting, money)
     return sentences([verdict]), sentences(reasons)
+
+
+def _gain_and_rest(judgement: Judgement, harm: Harm) -> str:
+    """The end of a verdict's sentence, on the main gain and on the ``harm`` that remains."""
+    improved = {shift.figure for shift in judgement.improved}
+    worsened = {shift.figure for shift in judgement.worsened}
+    # Credit that turns failures into debts is the one trade-off that a few words can state.
+    if judgement.verdict not in ("helps", "trade-off") or worsened - {"overnight_credit"}:
+        return ""
+    gain = next(GAINS[figure] for figure in GAINS if figure in improved)
+    rest = []
+    if "value_unsettled" not in improved and any(part.value_unsettled for part in harm):
+        rest.append("as much fails")
+    if judgement.overnight:
+        rest.append("banks owe the central bank overnight")
+    return f": {gain}, but {listed(rest)}" if rest else f": {gain}"
 
 
 def _halts(before: Setting, after: Setting) -> Iterator[str]:

@@ -18,13 +18,13 @@ from chainsim.stress_testing.outages.points import roles_of
 from chainsim.stress_testing.ranking import BY_MONEY, DELAY, HELD_UP, Ranking
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural
-from scenarios.metrics import METRICS, URGENT_FIGURES
+from scenarios.metrics import METRICS, OVERNIGHT, URGENT_FIGURES
 
 SHOWN: Final = 10
 """The number of runs, and of targets, that are shown for each asset."""
 NAMES_WIDTH: Final = 160
 MORE: Final = " and {} more"
-OPTIONAL: Final = (HELD_UP, DELAY, *URGENT_FIGURES, "time_down", "extra_liquidity")
+OPTIONAL: Final = (OVERNIGHT, HELD_UP, DELAY, *URGENT_FIGURES, "time_down", "extra_liquidity")
 """The figures that a narrow table may leave out, the most important first."""
 STILL_OPEN: Final = "still_open"
 """The column that explains why failed and late value is only a lower bound. It is no figure."""
@@ -83,6 +83,8 @@ class StressTables:
             names.append("value_unsettled")
         if ranking.figure == HELD_UP or any(row.money.has_queue for row in self._rows):
             names.append(DELAY)
+        if any(row.money.amount(self._asset, OVERNIGHT) for row in self._rows):
+            names.append(OVERNIGHT)
         for name in URGENT_FIGURES:
             if any(row.figure(name, self._asset) for row in self._rows):
                 names.append(name)

@@ -19,8 +19,11 @@ from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import long_duration, plural
 from scenarios.schema import Scenario, seats
 from scenarios.validation.placement import city_warnings
+from scenarios.workload import Workload
 from scenarios.workload.auction import Auction
+from scenarios.workload.intraday_credit import NO_CREDIT, IntradayCredit
 from scenarios.workload.log import Log
+from scenarios.workload.script import Script
 
 
 def basis(analysis: Analysis) -> str:
@@ -39,12 +42,26 @@ def basis(analysis: Analysis) -> str:
         clauses.append("no remedy was tested")
     if findings.without_outage:
         clauses += [
-            "banks have no intraday credit, and don't change their plans",
+            f"{_credit(analysis.scenarios.values())}, and don't change their plans",
             "what fails never settles"
             + (", and unsold bonds count at face value" if has_auction else ""),
             "amounts are gross values, not financial losses",
         ]
     return sentences([*clauses, "details and the method follow on the next sheets"])
+
+
+def _credit(scenarios: Iterable[Scenario]) -> str:
+    lends = {any(map(_draws_credit, scenario.workload)) for scenario in scenarios}
+    if True not in lends:
+        return "banks have no intraday credit"
+    scope = " under some settings" if False in lends else ""
+    return f"banks borrow against securities without interest{scope}"
+
+
+def _draws_credit(workload: Workload) -> bool:
+    if isinstance(workload, Script):
+        return any(step.tx == "CREDIT_DRAW" for step in workload.steps)
+    return isinstance(workload, IntradayCredit) and workload.haircut < NO_CREDIT
 
 
 def assumed_cities(analysis: Analysis) -> list[str]:

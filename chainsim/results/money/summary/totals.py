@@ -17,6 +17,7 @@ from chainsim.results.changes.values import MAX_CAUSES, Cause
 from chainsim.results.money.liquidity import PartyDay
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.overtime import extension_of
+from chainsim.results.money.summary.credit import credit_totals
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.setbacks import setbacks_of
 from chainsim.results.money.summary.subjects import in_turns, limit_of, summarise
@@ -80,6 +81,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         total_harm=table.total_harm,
         baseline_harm=table.baseline_harm,
         hold_ups=table.hold_ups,
+        credit=credit_totals(table.credit) or msgspec.UNSET,
         curves=table.curves or msgspec.UNSET,
         extension=extension_of(table) or msgspec.UNSET,
         queue_overflow=overflow or msgspec.UNSET,

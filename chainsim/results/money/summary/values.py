@@ -10,6 +10,7 @@ import msgspec
 
 from chainsim.results.changes.values import Cause
 from chainsim.results.money.extension import Extension
+from chainsim.results.money.summary.credit import Credit
 from chainsim.results.money.summary.obligations import BREACHES, FAILURES, Obligations, Outcome
 from chainsim.results.money.summary.setback_values import Setback
 
@@ -192,6 +193,8 @@ class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the delay is a lower bound, because what never settled counts until the end."""
     urgent: TotalHarm | msgspec.UnsetType = msgspec.UNSET
     """The same figures for the urgent payments alone; set if any were due."""
+    overnight_credit: int = 0
+    """The credit that banks had not repaid, in the night when it is highest."""
 
 
 class Settlements(msgspec.Struct, frozen=True, kw_only=True):
@@ -240,6 +243,8 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The failed, late and delayed rows, by origin and reason; unset up to release 0.7.0."""
     curves: tuple[Curve, ...] | msgspec.UnsetType = msgspec.UNSET
     """The curves of ``hold_ups``; set if days are real and anything settles without faults."""
+    credit: tuple[Credit, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The intraday credit in each currency; set if a bank had any."""
 
     def count(self, part: Part) -> int:
         """The number of rows of one part, in all assets."""
