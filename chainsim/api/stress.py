@@ -26,6 +26,7 @@ from chainsim.stress_testing.outages.grid import Load, OutageGrid
 from chainsim.stress_testing.outages.points import path_of
 from chainsim.stress_testing.outages.variants import Variants, Varied
 from chainsim.stress_testing.page.sheets import stress_page
+from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.runs import Progress, Runs
 from chainsim.stress_testing.selection import quoted_rows
 from chainsim.text.quantities import long_duration, plural
@@ -60,12 +61,15 @@ class StressJob:
         *,
         say: Callable[[str], None] = lambda _text: None,
         progress: Progress = lambda _done, _total: None,
+        preview: Callable[[Analysis], None] | None = None,
         program: str = "chainsim",
     ) -> None:
-        """``load`` applies overrides to the user's scenario, and ``program`` starts chainsim."""
+        """``load`` applies overrides to the user's scenario, and ``program`` starts chainsim.
+        ``preview`` receives the analysis of the screened rows, before any is confirmed."""
         _check(options)
         self._options: Final = options
         self._say: Final = say
+        self._preview: Final = preview
         self._program: Final = program
         grid = OutageGrid(
             lambda point: load((*options.overrides, *point)),
@@ -98,8 +102,17 @@ class StressJob:
         self.runs = Runs(self.variants, options.seeds, say)
         if not options.full:
             self.runs = ScreenedRuns(
-                self.variants, options.seeds, say, confirms=[quoted_rows], falls_back=True
+                self.variants,
+                options.seeds,
+                say,
+                confirms=[quoted_rows],
+                falls_back=True,
+                preview=self._on_screened,
             )
+
+    def _on_screened(self, ranking: Ranking) -> None:
+        if self._preview:
+            self._preview(Analysis(ranking, self.variants.scenarios))
 
     def run(self, jobs: int, where: str, progress: Progress | None, *, resume: bool) -> None:
         """Run the outages, as ``Runs.run`` does, and keep each row in the folder's journal."""

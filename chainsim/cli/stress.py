@@ -100,7 +100,7 @@ def command(
     from chainsim.cli import vary as varying
     from chainsim.cli.junit_file import collecting
     from chainsim.cli.progress import until_stopped
-    from chainsim.cli.stress_view import show_findings
+    from chainsim.cli.stress_view import show_findings, show_provisional
     from chainsim.cli.sweeping import watching
     from chainsim.explore.sweep.executors import LOCAL
 
@@ -129,6 +129,7 @@ def command(
                 out,
                 say=output.note,
                 progress=show,
+                preview=show_provisional,
                 program=output.invocation(),
             )
         if chosen.full and (

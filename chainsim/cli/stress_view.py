@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from io import StringIO
 from typing import Final
 
 from rich.console import Console
 from rich.text import Text
 
+from chainsim.cli import output
 from chainsim.cli.ranking_table import STYLES
 from chainsim.cli.variation_table import shortened, table_of, width_of
 from chainsim.planning.variation import Row
@@ -52,6 +54,26 @@ def show_findings(
             console.print(note.text, style=STYLES[note.tone])
         if note.example:
             console.print(f"   {command(note.example)}", soft_wrap=True)
+
+
+def show_provisional(analysis: Analysis) -> None:
+    """Print the worst targets by their screened amounts, on standard error."""
+    first = wordings(analysis)[0]
+    if not first.section.worst:
+        return
+    console = Console(
+        file=StringIO(),
+        width=output.console(stderr=True).width,
+        color_system=None,
+        markup=False,
+        emoji=False,
+    )
+    with console.capture() as table:
+        _show_targets(console, first)
+    setting = " before the change" if analysis.findings.remedies else ""
+    output.note(
+        f"Provisional ranking{setting}, which full runs may correct:\n{table.get().rstrip()}"
+    )
 
 
 def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> None:

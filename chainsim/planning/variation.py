@@ -27,6 +27,7 @@ from chainsim.results.complaints import complaints
 from chainsim.results.measured import Measured
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.outcome import Outcome, outcome_of
+from chainsim.results.run_result import RunResult
 from chainsim.results.summary import FaultLine
 from chainsim.runs.build import build
 from chainsim.stopping import abandonable, checkpoint
@@ -191,44 +192,61 @@ def measure(
     ``steady`` is the load of a capacity search, whose backlog and rates are measured. Without it,
     the backlog is that of the load that stops last, and rates cover the whole run. Raises
     ``Abandoned`` after the deadline."""
-    searched, steady = steady, steady or steady_load(scenario)
-    meter = Meter(scenario)
     with abandonable():
-        simulation = build(scenario, meter.recorder, memoise=True, baseline="shared")
-        period = (0, scenario.duration) if steady is None else steady.second_half
-        utilisation = Utilisation(simulation, *period)
-        result = simulation.run(progress)
-    figures, outcome = result.measures.figures, outcome_of(result)
-    metrics = result.metrics | (searched.rates(result.measures.tables) if searched else {})
-    inner = list(product(meter.work, meter.work))
-    halt = result.measures.tables.service.of_network.longest_outage()
-    row = Row(
-        point=point,
-        seed=scenario.seed,
-        exit_code=int(result.exit_code),
-        verdict=_verdict(outcome),
-        metrics=metrics,
-        rising=frozenset(name for name, figure in figures.items() if figure.at_least),
-        idle=tuple(_idle(result.measures.faults)),
-        offered_per_hour=metrics.get("offered_rate"),
-        sent_per_hour=metrics.get("sent_rate"),
-        final_per_hour=metrics.get("final_rate"),
-        bytes_sent=meter.bytes.total(),
-        agreement_messages=sum(meter.messages[link] for link in inner),
-        agreement_bytes=sum(meter.bytes[link] for link in inner),
-        signatures=sum(work.signatures for work in meter.work.values()),
-        verifications=sum(work.verifications for work in meter.work.values()),
-        load_us=None if steady is None else steady.length_us,
-        backlog=None if steady is None else steady.backlog(result.measures.tables.requests),
-        bottleneck=identify(utilisation),
-        failures=tuple(complaints(result, scenario.expect)),
-        undecided=outcome.undecided,
-        at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
-        money=money_of(result, Valuation(scenario, simulation.genesis)),
-        halt_us=halt.length_us if halt else 0,
-    )
-    simulation.discard()
+        run = MeteredRun(scenario, steady)
+        result = run.simulation.run(progress)
+    row = run.row(point, result)
+    run.simulation.discard()
     return row
+
+
+class MeteredRun:
+    """A simulation with the meters that its row needs."""
+
+    def __init__(self, scenario: Scenario, searched: SteadyLoad | None = None) -> None:
+        self._searched: Final = searched
+        self._steady: Final = searched or steady_load(scenario)
+        self._meter: Final = Meter(scenario)
+        self.simulation: Final = build(
+            scenario, self._meter.recorder, memoise=True, baseline="shared"
+        )
+        period = (0, scenario.duration) if self._steady is None else self._steady.second_half
+        self._utilisation: Final = Utilisation(self.simulation, *period)
+
+    def row(self, point: Point, result: RunResult) -> Row:
+        """The row of the finished simulation."""
+        scenario, meter, steady = self.simulation.scenario, self._meter, self._steady
+        figures, outcome = result.measures.figures, outcome_of(result)
+        metrics = result.metrics | (
+            self._searched.rates(result.measures.tables) if self._searched else {}
+        )
+        inner = list(product(meter.work, meter.work))
+        halt = result.measures.tables.service.of_network.longest_outage()
+        return Row(
+            point=point,
+            seed=scenario.seed,
+            exit_code=int(result.exit_code),
+            verdict=_verdict(outcome),
+            metrics=metrics,
+            rising=frozenset(name for name, figure in figures.items() if figure.at_least),
+            idle=tuple(_idle(result.measures.faults)),
+            offered_per_hour=metrics.get("offered_rate"),
+            sent_per_hour=metrics.get("sent_rate"),
+            final_per_hour=metrics.get("final_rate"),
+            bytes_sent=meter.bytes.total(),
+            agreement_messages=sum(meter.messages[link] for link in inner),
+            agreement_bytes=sum(meter.bytes[link] for link in inner),
+            signatures=sum(work.signatures for work in meter.work.values()),
+            verifications=sum(work.verifications for work in meter.work.values()),
+            load_us=None if steady is None else steady.length_us,
+            backlog=None if steady is None else steady.backlog(result.measures.tables.requests),
+            bottleneck=identify(self._utilisation),
+            failures=tuple(complaints(result, scenario.expect)),
+            undecided=outcome.undecided,
+            at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
+            money=money_of(result, Valuation(scenario, self.simulation.genesis)),
+            halt_us=halt.length_us if halt else 0,
+        )
 
 
 def screened_row(point: Point, seed: int, money: Money, halt_us: int = 0) -> Row:

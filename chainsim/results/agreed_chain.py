@@ -19,8 +19,8 @@ KEPT: Final = 5_000
 
 _ENCODER: Final = msgspec.msgpack.Encoder()
 
-_Span = tuple[int, int]
-"""A block's (offset, length) in the file."""
+_Span = tuple[IO[bytes], int, int]
+"""A block's file, offset and length."""
 
 
 class AgreedChain(Sequence[Block]):
@@ -34,6 +34,8 @@ class AgreedChain(Sequence[Block]):
         self._size = 0
         """Requests and votes in the blocks in memory."""
         self._file: IO[bytes] | None = None
+        self._writer_pid = 0
+        """The process that appends to the file. A fork grows its own chain, in its own file."""
         self._decoder: msgspec.msgpack.Decoder[Block] | None = None
 
     def add(self, height: int, block: Block) -> bool:
@@ -49,7 +51,8 @@ class AgreedChain(Sequence[Block]):
 
     def _spill(self) -> None:
         """Moves the older half of the blocks in memory to the file."""
-        if self._file is None:
+        if self._file is None or self._writer_pid != os.getpid():
+            self._writer_pid = os.getpid()
             self._file = tempfile.TemporaryFile(prefix="chainsim-")  # noqa: SIM115 - lives on
             weakref.finalize(self, _close, self._file)
         while self._size > self._kept:
@@ -59,7 +62,7 @@ class AgreedChain(Sequence[Block]):
             if self._decoder is None:  # a chain has one protocol, hence one type of certificate
                 self._decoder = msgspec.msgpack.Decoder(Block[type(block.certificate)])  # type: ignore[misc]
             data = _ENCODER.encode(block)
-            self._blocks[height] = (self._file.seek(0, os.SEEK_END), len(data))
+            self._blocks[height] = (self._file, self._file.seek(0, os.SEEK_END), len(data))
             self._file.write(data)
             self._size -= _size(block)
         self._file.flush()
@@ -67,11 +70,10 @@ class AgreedChain(Sequence[Block]):
     def _read(self, block: Block | _Span) -> Block:
         if isinstance(block, Block):
             return block
-        assert self._file is not None
         assert self._decoder is not None
-        start, length = block
+        file, start, length = block
         # Forked processes share the file's position, so a read must not depend on it.
-        return self._decoder.decode(os.pread(self._file.fileno(), length, start))
+        return self._decoder.decode(os.pread(file.fileno(), length, start))
 
     def __len__(self) -> int:
         return len(self._blocks)

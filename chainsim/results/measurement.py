@@ -32,6 +32,7 @@ from chainsim.results.money.table import SettlementLog, SettlementTable
 from chainsim.results.money.total_harm import total_harm
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.observers import Watchers
+from chainsim.results.reference import Reference
 from chainsim.results.request_log import RequestLog
 from chainsim.results.requests import Requests, read_requests
 from chainsim.results.run_result import Receipts, RunResult
@@ -77,7 +78,7 @@ class Measurement:
         ``downtime`` computes the expected downtime per year, which takes further simulations."""
         context, audit = suite.cluster.context, suite.audit
         assert audit is not None, "a run has a genesis"
-        self._scenario: Final = scenario
+        self._scenario = scenario
         self._world: Final = world
         self._suite: Final = suite
         self._context: Final[CheckContext] = context
@@ -107,6 +108,10 @@ class Measurement:
         self._chain: Final = AgreedChain()
         self._sealed: Tables | None = None
         """The tables at the end of the measured run; None unless the run continued."""
+
+    def adopt(self, scenario: Scenario) -> None:
+        """Judge the run by a scenario that differs only in faults and expectations."""
+        self._scenario = scenario
 
     def listen(self, recorder: Recorder) -> None:
         evidence = Equivocations(self.history, self._context)
@@ -176,7 +181,7 @@ class Measurement:
         ended: Ending,
         closing: Reading,
         last: Reading,
-        baseline: RunResult | None = None,
+        baseline: Reference | None = None,
         instead: Sequence[CheckResult] = (),
     ) -> RunResult:
         """Builds the run's result from snapshots at its end (``closing``) and after the extra time
@@ -200,7 +205,7 @@ class Measurement:
             nodes=end.nodes,
             messages=messages,
             watchers=self._watchers.lines(),
-            baseline=baseline.measures.tables if baseline else None,
+            baseline=baseline.tables if baseline else None,
         )
         measures, planned = Measures(tables), tables.requests.planned
         obligations = replace(tables.settlements.owed, decimals=dict(decimals_of(scenario)))
@@ -248,17 +253,17 @@ class Measurement:
             checks=checks,
         )
 
-    def _compared(self, tables: Tables, baseline: RunResult) -> tuple[Tables, Changes]:
+    def _compared(self, tables: Tables, baseline: Reference) -> tuple[Tables, Changes]:
         """Join the tables with those of the run without faults, and list the differences."""
         if baseline.digest == self._world.recorder.digest():  # no fault has begun
             return tables, Changes(decimals=dict(tables.settlements.decimals))
-        other = baseline.measures.tables
-        runs = Outcomes(other.requests, baseline.chain), Outcomes(tables.requests, self._chain)
+        other = baseline.tables
+        runs = baseline.outcomes, Outcomes(tables.requests, self._chain)
         causes = Causes(*runs, self._context, self.service.late_us)
         join = Join(tables.settlements, other.settlements, causes)
         return replace(tables, settlements=join.table), compare(*runs, self._context, causes, join)
 
-    def _valued(self, tables: Tables, baseline: RunResult | None) -> SettlementTable:
+    def _valued(self, tables: Tables, baseline: Reference | None) -> SettlementTable:
         """The table of settlements with its total harm and, if known, with what the faults cost."""
         audit = self._suite.audit
         assert audit is not None
@@ -266,7 +271,7 @@ class Measurement:
         table = replace(tables.settlements, total_harm=total_harm(tables.settlements, valuation))
         if baseline is None:
             return table
-        undisturbed = baseline.measures.tables.settlements
+        undisturbed = baseline.tables.settlements
         table = replace(
             table,
             impacts=impacts(table, tables.requests, self._scenario, valuation),
@@ -289,8 +294,8 @@ class Measurement:
         return tuple(given.get(check.name, check) for check in verdicts)
 
 
-def _beside(tables: Tables, baseline: RunResult, changes: Changes | None) -> Baseline:
-    paces = pace(tables), pace(baseline.measures.tables)
+def _beside(tables: Tables, baseline: Reference, changes: Changes | None) -> Baseline:
+    paces = pace(tables), pace(baseline.tables)
     return Baseline(
         disturbed=paces[0], undisturbed=paces[1], digest=baseline.digest, changes=changes
     )

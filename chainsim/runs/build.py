@@ -7,13 +7,14 @@ from functools import partial
 from typing import Final
 
 from msgspec import UNSET
-from msgspec.structs import replace
+from msgspec.structs import force_setattr, replace
 
 from chainsim.checks import CheckSuite, checks_of
 from chainsim.exit_codes import ExitCode
 from chainsim.results import final_state
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.measurement import Measurement, Reading
+from chainsim.results.reference import Reference, reference_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import Ending
@@ -79,6 +80,9 @@ class Simulation(Setup):
         self.recorder: Final = recorder
         self.memo: Final = memo
         self.baseline_use: BaselineUse = "own"
+        self._given_baseline: Callable[[], Reference] | None = None
+        self._has_settled_early = False
+        """Whether ``run_before`` has reached the point at which ``run`` would have stopped."""
         self.world.add_faults(scenario.faults)
         if hostile is None:
             hostile = hostile_validators(self.world, scenario, self._dry_run)
@@ -156,6 +160,28 @@ class Simulation(Setup):
         if record.step is not UNSET and (item := self.plan[record.step]).fault is not None:
             self.world.faults.order(item.fault, item.party, record.ticket)
 
+    def run_before(self, at_us: int, progress: Callable[[Progress], None] | None = None) -> None:
+        """Runs the part of ``run`` that precedes ``at_us``."""
+
+        def is_over() -> bool:
+            self._has_settled_early = self.settled()
+            return self._has_settled_early
+
+        if at_us > 0 and not self._has_settled_early:
+            self.world.run(at_us - 1, stop=is_over, progress=progress)
+
+    def adopt(self, scenario: Scenario, baseline: Callable[[], Reference] | None = None) -> None:
+        """Turns a run without faults into that of ``scenario``, which may add outages that have not
+        begun yet. ``baseline`` is called at the end, in place of a second run."""
+        assert not self.scenario.faults
+        self.scenario = scenario
+        self._given_baseline = baseline
+        self.measurement.adopt(scenario)
+        force_setattr(self.context, "faults", scenario.faults)  # every check holds this context
+        self.world.add_faults(scenario.faults)
+        if scenario.faults:  # a run waits for them
+            self._has_settled_early = False
+
     def run(
         self, progress: Callable[[Progress], None] | None = None, *, until_failed: str = ""
     ) -> RunResult:
@@ -178,7 +204,8 @@ class Simulation(Setup):
         else:
             self.world.scheduler.chunk = EXTERNAL_CHUNK
         with gc_disabled():
-            self.world.run(self.scenario.duration, stop=is_over, progress=progress)
+            if not self._has_settled_early:
+                self.world.run(self.scenario.duration, stop=is_over, progress=progress)
             result = self.finish("interrupted") if has_failed() else self.conclude()
         self.release_child()
         return result
@@ -257,13 +284,15 @@ class Simulation(Setup):
             result = replace(result, nondeterminism=warning)
         return result
 
-    def _baseline(self) -> RunResult | None:
+    def _baseline(self) -> Reference | None:
         if self.scenario.expect.beside is None or self.baseline_use == "unread":
             return None
+        if self._given_baseline:
+            return self._given_baseline()
         run = partial(run_undisturbed, progress=self._progress, memoise=self.memo is not None)
         if self.baseline_use == "shared":
-            return SHARED.result_of(undisturbed(self.scenario), run)
-        return run(undisturbed(self.scenario))
+            return reference_of(SHARED.result_of(undisturbed(self.scenario), run))
+        return reference_of(run(undisturbed(self.scenario)))
 
     def discard(self) -> None:
         """Frees the memory of a finished run; only its result stays usable."""

@@ -57,7 +57,7 @@ class Setup:
     ) -> None:
         """``genesis`` is given for a deployed network, whose keys don't derive from the seed.
         A ``plan`` replaces that of the workloads."""
-        self.scenario: Final = scenario
+        self.scenario = scenario
         self.legacy: Final = legacy
         self.keys: Final = Keys(scenario.seed, scenario.consensus.signatures)
         self.verifier: Final[Verifier] = self.keys.scheme.verifier()

@@ -17,7 +17,7 @@ from chainsim.runs.build import run_undisturbed
 from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.runs import Runs
-from chainsim.stress_testing.screening.forks import Forks
+from chainsim.stress_testing.screening.forks import Forks, exit_if_orphaned
 from chainsim.stress_testing.screening.refusals import (
     NewValidators,
     NotScreenable,
@@ -25,12 +25,15 @@ from chainsim.stress_testing.screening.refusals import (
 )
 from chainsim.stress_testing.screening.rows import screen, screened
 from chainsim.stress_testing.selection import leading_rows, longest_halts
+from chainsim.stress_testing.shared_run import SharedRun, can_branch, start_us
 
 Selection = Callable[[Ranking], Iterable[Row]]
 _Stage = Callable[[Sequence[int]], None]
 
 MAX_BATCH: Final = 64
 """The most rows that a cluster's worker screens at once. Each batch repeats the undisturbed day."""
+MAX_SHARED_RUNS: Final = 8
+"""The most markets whose shared runs stay in memory, however many jobs there are."""
 CONFIRMING: Final = "All rows are screened; the worst now run in full. Ctrl-C keeps the ranking."
 
 
@@ -45,14 +48,20 @@ class ScreenedRuns(Runs):
         *,
         confirms: Sequence[Selection] = (leading_rows,),
         falls_back: bool = False,
+        preview: Callable[[Ranking], None] = lambda _ranking: None,
     ) -> None:
         """``confirms`` selects the full runs, besides the longest halts. What can't be screened
-        raises ``Refused``, unless the test ``falls_back`` on full runs."""
+        raises ``Refused``, unless the test ``falls_back`` on full runs. ``preview`` receives the
+        screened ranking before it is confirmed."""
         if not falls_back:
             require_screenable(variants.figure, variants.scenarios.values())
         super().__init__(variants, seeds, say)
         self._selections: Final = (*confirms, longest_halts)
         self._tolerated: Final = NotScreenable if falls_back else NewValidators
+        self._preview: Final = preview
+        self._markets: Final = self._by_baseline()
+        self._shared: Final[dict[int, SharedRun]] = {}
+        """The shared runs in memory, by the number of their market."""
 
     @property
     def is_complete(self) -> bool:
@@ -61,7 +70,11 @@ class ScreenedRuns(Runs):
     def _work(self, jobs: int, where: str) -> None:
         if where == LOCAL:
             with Forks[Row](jobs, self._report) as forks:
-                self._test(partial(self._screen_here, forks), partial(self._run_here, forks))
+                try:
+                    self._test(partial(self._screen_here, forks), partial(self._run_here, forks))
+                finally:
+                    while self._shared:
+                        self._shared.popitem()[1].close()
         else:
             with workers(jobs, where, say=self._say) as (executor, count):
                 screen_rows = partial(self._screen_on, executor, count)
@@ -69,7 +82,7 @@ class ScreenedRuns(Runs):
 
     def _test(self, screen_rows: _Stage, run_in_full: _Stage) -> None:
         obstacles = set()
-        for market in self._by_baseline():
+        for market in self._markets:
             try:
                 require_screenable(self._variants.figure, (self._tasks[n][0] for n in market))
                 if missing := self._restore(market, is_screened=True):
@@ -80,6 +93,7 @@ class ScreenedRuns(Runs):
                     self._say(f"Outages run in full, without screening, because {error.obstacle}.")
                 run_in_full(self._restore(market, is_screened=False))
         if self._unconfirmed():
+            self._preview(self.ranking(asks_screening=True))
             self._say(CONFIRMING)
         # A full run may cost less than its estimate, which brings another row to the top.
         while wanted := self._unconfirmed():
@@ -90,19 +104,58 @@ class ScreenedRuns(Runs):
         ranking = Ranking(self._variants.figure or "", self.rows)
         selected = chain.from_iterable(select(ranking) for select in self._selections)
         wanted = [row for row in selected if row.is_screened]
-        return [index for index in chain(*self._by_baseline()) if self._finished[index] in wanted]
+        return [index for index in chain(*self._markets) if self._finished[index] in wanted]
 
     def _screen_here(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
+        # Among several markets, it is still unknown which will need full runs.
+        if forks.jobs > 1 and len(self._markets) == 1 and self._can_share(0):
+            self._share(forks, [0])
         screen({index: self._tasks[index] for index in indexes}, forks, self._save)
         forks.wait()
 
     def _run_here(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
+        wanted = set(indexes)
+        branches: dict[int, list[int]] = {}
+        for market, tasks in enumerate(self._markets):
+            own = [index for index in tasks if index in wanted]
+            if own and self._can_share(market):
+                branches[market] = own
+            else:
+                self._run_from_start(forks, own)
+        # The shared runs of an earlier round are used before others displace them.
+        markets = sorted(branches, key=lambda market: market not in self._shared)
+        room = _room_for_shared_runs(forks)
+        for first in range(0, len(markets), room):
+            batch = markets[first : first + room]
+            self._share(forks, batch)
+            runs = {index: self._shared[market] for market in batch for index in branches[market]}
+            # The longest branches begin first, so that the jobs end at about the same time.
+            for index in sorted(runs, key=lambda index: start_us(self._tasks[index][0])):
+                runs[index].start(index, partial(self._save, index))
+            forks.wait()
+        forks.wait()
+
+    def _can_share(self, market: int) -> bool:
+        return all(can_branch(self._tasks[index][0]) for index in self._markets[market])
+
+    def _share(self, forks: Forks[Row], markets: Sequence[int]) -> None:
+        """Begin the shared runs of these markets, in place of others if there is no room."""
+        for market in markets:
+            if market in self._shared:
+                continue
+            if len(self._shared) == _room_for_shared_runs(forks):
+                self._shared.pop(max(self._shared.keys() - markets)).close()
+            tasks = {index: self._tasks[index] for index in self._markets[market]}
+            self._shared[market] = SharedRun(tasks, forks)
+            forks.wait_for_room()
+
+    def _run_from_start(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
         for index in indexes:
             scenario, point = self._tasks[index]
             # The forks inherit the run without faults, instead of each repeating it.
             SHARED.result_of(undisturbed(scenario), partial(run_undisturbed, progress=self._report))
-            forks.start(partial(measure, scenario, point), partial(self._save, index))
-        forks.wait()
+            run = partial(measure, scenario, point, progress=exit_if_orphaned)
+            forks.start(run, partial(self._save, index))
 
     def _screen_on(self, executor: Executor, count: int, indexes: Sequence[int]) -> None:
         def save(rows: Mapping[int, Row]) -> None:
@@ -119,3 +172,7 @@ class ScreenedRuns(Runs):
         finally:
             for future in futures:
                 future.cancel()
+
+
+def _room_for_shared_runs(forks: Forks[Row]) -> int:
+    return min(forks.jobs, MAX_SHARED_RUNS)

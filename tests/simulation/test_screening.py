@@ -193,7 +193,7 @@ def test_a_long_stress_test_suggests_screening():
     ],
 )
 def test_the_failure_of_a_child_is_raised_in_its_parent(task, error):
-    with Forks(1, lambda: None) as forks:
+    with Forks(2, lambda: None) as forks:
         forks.start(task, print)
         with pytest.raises(error):
             forks.wait()
@@ -250,20 +250,22 @@ body = { change = "remove", validator = "v5" }
 @pytest.mark.parametrize(
     ("victim", "number", "expected"),
     [
-        (os.getpid, signal.SIGKILL, 70),
-        (os.getpid, signal.SIGTERM, 70),
-        (os.getppid, signal.SIGTERM, 143),
-        (os.getppid, signal.SIGHUP, 129),
+        ("worker", signal.SIGKILL, 70),
+        ("worker", signal.SIGTERM, 70),
+        ("main", signal.SIGTERM, 143),
+        ("main", signal.SIGHUP, 129),
     ],
 )
 def test_a_killed_worker_or_a_signal_keeps_the_finished_rows(
     tmp_path, capsys, monkeypatch, victim, number, expected
 ):
+    main_pid = os.getpid()
+
     def full_run_in_a_child(*_arguments):
-        os.kill(victim(), number)
+        os.kill(main_pid if victim == "main" else os.getpid(), number)
         signal.pause()
 
-    monkeypatch.setattr("chainsim.stress_testing.confirmation.measure", full_run_in_a_child)
+    monkeypatch.setattr("chainsim.planning.variation.MeteredRun.row", full_run_in_a_child)
     before = signal.signal(signal.SIGHUP, signal.SIG_DFL)  # the suite may run under nohup
     code, rows, notes = run_screened(tmp_path, capsys)
     signal.signal(signal.SIGHUP, before)

@@ -21,6 +21,7 @@ from chainsim.processes.local.commands import Read
 from chainsim.processes.local.supervisor import SILENT_US
 from chainsim.processes.local.world import RealWorld
 from chainsim.results.measurement import Reading
+from chainsim.results.reference import reference_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import Ending
 from chainsim.runs.baseline import undisturbed
@@ -107,7 +108,8 @@ class RealRun:
         world.processes.close()
         baseline = None if self._interrupted else (yield from self._baseline())
         ended = "interrupted" if self._interrupted else ended
-        self.result = simulation.measurement.judge(ended, closing or last, last, baseline)
+        reference = reference_of(baseline) if baseline else None
+        self.result = simulation.measurement.judge(ended, closing or last, last, reference)
 
     def _connect(self) -> Steps[None]:
         since_ns = wall_clock.now_ns()

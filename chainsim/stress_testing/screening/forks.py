@@ -10,72 +10,166 @@ import os
 import signal
 import traceback
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures.process import BrokenProcessPool
+from contextlib import contextmanager
+from contextvars import ContextVar
 from multiprocessing.connection import Connection, Pipe, wait
 from typing import Any, Final, Generic, NoReturn, Self, TypeVar
 
-from chainsim.stopping import POLL_S, sigint_blocked
+from chainsim.stopping import POLL_S
 
 T = TypeVar("T")
 
+_parent: Final = ContextVar[int]("parent")
+"""In a child, the id of the process that forked it."""
+
+
+class Children:
+    """The child processes of this process. In a child, the same object holds that child's own."""
+
+    def __init__(self) -> None:
+        self._ending_signals: Final[dict[int, signal.Signals]] = {}
+        """The signal that ends each child, by its process id."""
+
+    def fork(self, task: Callable[[], object], *, is_parent: bool = False) -> int:
+        """Run ``task`` in a child, and return its id. A child that ``is_parent`` may use this
+        object too, and ends its children before itself."""
+        parent = os.getpid()
+        with _signals_postponed(), warnings.catch_warnings():
+            warnings.simplefilter("ignore", DeprecationWarning)  # about threads; see above
+            if not (pid := os.fork()):
+                try:
+                    self._become_child(parent)
+                    task()
+                finally:
+                    self._exit()
+            self._ending_signals[pid] = signal.SIGTERM if is_parent else signal.SIGKILL
+        return pid
+
+    def end(self, pid: int) -> None:
+        with _signals_postponed():
+            os.kill(pid, self._ending_signals.pop(pid))
+            os.kill(pid, signal.SIGCONT)  # a stopped child would never handle SIGTERM
+            os.waitpid(pid, 0)
+
+    def end_all(self) -> None:
+        with _signals_postponed():
+            for pid in list(self._ending_signals):
+                self.end(pid)
+
+    def reap(self) -> None:
+        """Forget the children that have exited."""
+        with _signals_postponed():
+            for pid in list(self._ending_signals):
+                if os.waitpid(pid, os.WNOHANG)[0]:
+                    del self._ending_signals[pid]
+
+    def _become_child(self, parent: int) -> None:
+        _parent.set(parent)
+        self._ending_signals.clear()
+        # The parent's handlers would take a signal to this child for one to the whole command.
+        # Ctrl-C stays blocked, because only the main process decides what it means.
+        signal.signal(signal.SIGTERM, self._exit)
+        if callable(signal.getsignal(signal.SIGHUP)):
+            signal.signal(signal.SIGHUP, self._exit)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGTERM, signal.SIGHUP})
+
+    def _exit(self, *_signal: object) -> NoReturn:
+        """Exit without the main process's handlers and buffers."""
+        try:
+            self.end_all()
+        finally:
+            os._exit(0)
+
 
 class Forks(Generic[T]):
-    """A limited number of child processes. Leaving the context kills those that still run."""
+    """A limited number of jobs in other processes. Leaving the context kills its children."""
 
     def __init__(self, jobs: int, on_wait: Callable[[], None]) -> None:
         """``on_wait`` is called regularly while this process waits, and may raise."""
-        self._jobs: Final = jobs
+        self.jobs: Final = jobs
         self._on_wait: Final = on_wait
-        self._children: Final[dict[Connection, tuple[int, Callable[[T], None]]]] = {}
+        self._children: Final = Children()
+        self._pids: Final[dict[Connection, int]] = {}
+        self._receivers: Final[dict[Connection, Callable[[T], None] | None]] = {}
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_details: object) -> None:
-        for reader in list(self._children):
-            self._end(reader)
+        self._children.end_all()
+        for reader in self._receivers:
+            reader.close()
 
     def start(self, task: Callable[[], T], on_result: Callable[[T], None]) -> None:
-        """Run ``task`` in a child once there is room. ``on_result`` runs in this process."""
-        self.wait(leaving=self._jobs - 1)
+        """Run ``task`` in a child, and wait for room. ``on_result`` runs in this process."""
         reader, writer = Pipe(duplex=False)
-        with sigint_blocked(), writer, warnings.catch_warnings():
-            warnings.simplefilter("ignore", DeprecationWarning)  # about threads; see above
-            if not (pid := os.fork()):
-                reader.close()
-                _serve(task, writer)
-            self._children[reader] = pid, on_result
 
-    def wait(self, leaving: int = 0) -> None:
-        """Collect results until at most ``leaving`` children run. Raises a task's exception."""
-        while len(self._children) > leaving:
-            ready = wait(list(self._children), POLL_S)
-            for reader in [reader for reader in self._children if reader in ready]:
-                self._children[reader][1](_result(reader))
-                self._end(reader)
-            self._on_wait()
+        def serve() -> None:
+            reader.close()
+            send_result(task, writer)
 
-    def _end(self, reader: Connection) -> None:
-        pid, _ = self._children.pop(reader)
-        os.kill(pid, signal.SIGKILL)
-        os.waitpid(pid, 0)
+        with writer:
+            self._pids[reader] = self._children.fork(serve)
+        self.expect(reader, on_result)
+        self.wait_for_room()
+
+    def expect(self, reader: Connection, on_result: Callable[[T], None] | None) -> None:
+        """Count a job until ``send_result`` answers on ``reader``. A job without ``on_result``
+        runs in the background: ``wait`` doesn't wait for it."""
+        self._receivers[reader] = on_result
+
+    def forget(self, reader: Connection) -> None:
+        self._receivers.pop(reader, None)
+        if reader in self._pids:
+            self._children.end(self._pids.pop(reader))
         reader.close()
 
+    def wait_for_room(self) -> None:
+        """Collect results until a job is free, in which this process prepares the next task."""
+        while len(self._receivers) >= self.jobs:
+            self._collect()
 
-def _serve(task: Callable[[], object], writer: Connection) -> NoReturn:
-    """Send the task's result or exception, and exit without the parent's handlers and buffers."""
+    def wait(self) -> None:
+        """Collect all results. Raises a task's exception."""
+        while any(self._receivers.values()):
+            self._collect()
+
+    def _collect(self) -> None:
+        ready = wait(list(self._receivers), POLL_S)
+        for reader in [reader for reader in self._receivers if reader in ready]:
+            result = _result(reader)
+            if on_result := self._receivers[reader]:
+                on_result(result)
+            self.forget(reader)
+        self._on_wait()
+
+
+def exit_if_orphaned(_progress: object = None) -> None:
+    """Exit a child whose parent was killed. It can serve as a run's progress callback."""
+    if os.getppid() != _parent.get():
+        signal.raise_signal(signal.SIGTERM)
+
+
+def send_result(task: Callable[[], object], writer: Connection) -> None:
+    """Send the task's result or its exception."""
     try:
-        # The parent's handlers would take a signal to this child for one to the whole command.
-        for number in (signal.SIGTERM, signal.SIGHUP):
-            if callable(signal.getsignal(number)):
-                signal.signal(number, signal.SIG_DFL)
         writer.send(task())
     except BaseException as error:
         error.add_note(traceback.format_exc())
         writer.send(error)
+
+
+@contextmanager
+def _signals_postponed() -> Iterator[None]:
+    """Keep handlers from running while the list of children is out of date."""
+    stopping = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, stopping)
+    try:
+        yield
     finally:
-        os._exit(0)
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
 def _result(reader: Connection) -> Any:

@@ -1,0 +1,205 @@
+"""One full run without faults, from which outages branch off, and which ends as their baseline.
+
+    snapshot at 09:00 ──> snapshot at 11:00 ──> … ──> the rest of the baseline
+        └─> outage            ├─> outage
+                              └─> outage
+
+Each of these is a process. Just before a start, the run continues in a fork, and its old process
+sleeps as a snapshot. So the run can begin before the worst outages are known. On request, a
+snapshot forks a branch, which adds an outage's faults and sends its row to the main process.
+
+The simulation never looks at future faults (``simulation.skipping``), so a branch equals a run that
+had them from the start. ``can_branch`` excludes faults that affect how a simulation is built.
+"""
+
+from __future__ import annotations
+
+import copyreg
+import os
+import pickle
+import socket
+import tempfile
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from functools import partial
+from math import ceil
+from mmap import mmap
+from multiprocessing.connection import Connection, Pipe, wait
+from types import MappingProxyType
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.planning.variation import MeteredRun, Point, Row, measure
+from chainsim.results.reference import Reference, reference_of
+from chainsim.runs.baseline import undisturbed
+from chainsim.runs.build import run_undisturbed
+from chainsim.simulation.scheduler import gc_disabled
+from chainsim.stopping import POLL_S
+from chainsim.stress_testing.screening.forks import Children, Forks, exit_if_orphaned, send_result
+from chainsim.stress_testing.screening.refusals import obstacle_in
+from consensus.protocol import declaration_of
+from scenarios.plan.clients import active_parties
+from scenarios.schema import Scenario
+
+MAX_SNAPSHOTS: Final = 8
+"""The limit for one run. Each snapshot keeps a copy of the memory that changes until the next."""
+_INDEX_BYTES: Final = 4
+
+
+def start_us(scenario: Scenario) -> int:
+    """The time before which the scenario's run equals that without faults."""
+    starts_us = (fault.begins_us() or 0 for fault in scenario.faults)
+    return min(scenario.duration, min(starts_us, default=0))
+
+
+def can_branch(scenario: Scenario) -> bool:
+    """Whether a shared run gives exactly this scenario's run, and exactly its baseline."""
+    # The checks are built with the deadline, but a baseline has none.
+    return not obstacle_in(scenario) and scenario.expect.within is None
+
+
+class SharedRun:
+    """The full runs of one market and seed. Call ``close`` to end its processes."""
+
+    def __init__(self, tasks: Mapping[int, tuple[Scenario, Point]], forks: Forks[Row]) -> None:
+        """Begin the run as one of the jobs of ``forks``. All ``tasks`` must be able to branch."""
+        self._tasks: Final = tasks
+        self._forks: Final = forks
+        first, _ = next(iter(tasks.values()))
+        self._market: Final = _without_faults(first)
+        self._baseline: Final = _BaselineFile(undisturbed(first))
+        self._children: Final = Children()
+        self._requests: Final[dict[int, socket.socket]] = {}
+        """The main process's connection to each snapshot, by its start."""
+        self._inboxes: Final[dict[int, socket.socket]] = {}
+        """The other ends. Each stays open only in its snapshot, so a lost one is noticed."""
+        for at_us in _spread(start_us(scenario) for scenario, _ in tasks.values()):
+            self._requests[at_us], self._inboxes[at_us] = socket.socketpair()
+        self._outcome, self._outcome_writer = Pipe(duplex=False)
+        self._children.fork(partial(send_result, self._begin, self._outcome_writer), is_parent=True)
+        self._close_run_ends()
+        forks.expect(self._outcome, None)
+
+    def start(self, index: int, on_row: Callable[[Row], None]) -> None:
+        """Run one of the tasks, as ``Forks.start`` would."""
+        own_us = start_us(self._tasks[index][0])
+        snapshot = self._requests[max(at_us for at_us in self._requests if at_us <= own_us)]
+        reader, writer = Pipe(duplex=False)
+        with writer, suppress(ConnectionError):  # the reader then reports a lost worker
+            socket.send_fds(snapshot, [index.to_bytes(_INDEX_BYTES)], [writer.fileno()])
+        self._forks.expect(reader, on_row)
+        self._forks.wait_for_room()
+
+    def close(self) -> None:
+        self._children.end_all()
+        self._forks.forget(self._outcome)
+        self._baseline.close()
+        for connection in self._requests.values():
+            connection.close()
+
+    def _close_run_ends(self) -> None:
+        """Close the connections that belong to the fork in which the run continues."""
+        self._outcome_writer.close()
+        for inbox in self._inboxes.values():
+            inbox.close()
+
+    # The methods below run in forks.
+
+    def _begin(self) -> None:
+        with gc_disabled():  # a collection would copy every page that a fork shares
+            self._continue(MeteredRun(self._market))
+
+    def _continue(self, run: MeteredRun) -> None:
+        """Become the next snapshot, or finish the baseline after the last one."""
+        simulation = run.simulation
+        if not self._inboxes:
+            simulation.adopt(undisturbed(self._market))
+            self._baseline.write(reference_of(simulation.run(exit_if_orphaned)))
+            return
+        at_us = min(self._inboxes)
+        simulation.run_before(at_us, exit_if_orphaned)
+        inbox = self._inboxes.pop(at_us)
+
+        def continue_run() -> None:
+            inbox.close()
+            send_result(partial(self._continue, run), self._outcome_writer)
+
+        self._children.fork(continue_run, is_parent=True)
+        self._close_run_ends()
+        self._serve(run, inbox)
+
+    def _serve(self, run: MeteredRun, inbox: socket.socket) -> None:
+        """Fork a branch for each request, until this process is ended."""
+        while True:
+            _await(inbox)
+            self._children.reap()
+            index, (descriptor,), _, _ = socket.recv_fds(inbox, _INDEX_BYTES, 1)
+            with Connection(descriptor, readable=False) as writer:
+                branch = partial(self._branch, run, *self._tasks[int.from_bytes(index)])
+                self._children.fork(partial(send_result, branch, writer))
+
+    def _branch(self, run: MeteredRun, scenario: Scenario, point: Point) -> Row:
+        simulation = run.simulation
+        # In a large market, a party that sends nothing has a client only if a fault names it.
+        clients = active_parties(scenario, simulation.plan)
+        has_same_nodes = clients == active_parties(self._market, simulation.plan)
+        if not has_same_nodes or _without_faults(scenario) != self._market:
+            return measure(scenario, point, progress=exit_if_orphaned)
+        simulation.adopt(scenario, self._baseline.read)
+        return run.row(point, simulation.run(exit_if_orphaned))
+
+
+class _BaselineFile:
+    """Passes the baseline to branches, which are forks of a time at which it didn't exist."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self._scenario: Final = scenario
+        self._file: Final = tempfile.TemporaryFile(prefix="chainsim-")  # noqa: SIM115 - see close
+        # No process takes the message out of this pipe, so that all of them see it.
+        self._written, self._announcer = Pipe(duplex=False)
+
+    def write(self, baseline: Reference) -> None:
+        protocol = self._scenario.consensus.protocol
+        pickler = pickle.Pickler(self._file)
+        pickler.dispatch_table = {
+            **copyreg.dispatch_table,
+            MappingProxyType: lambda mapping: (dict, (dict(mapping),)),
+            type(declaration_of(protocol)): lambda _declared: (declaration_of, (protocol,)),
+        }
+        try:
+            pickler.dump(baseline)
+            self._file.flush()
+        except (pickle.PicklingError, AttributeError, TypeError, OSError):
+            # The disk is full, or a user's protocol has values that can't leave their process.
+            os.ftruncate(self._file.fileno(), 0)
+        self._announcer.send(None)
+
+    def read(self) -> Reference:
+        """Wait for the baseline, and run it again if it couldn't be written."""
+        _await(self._written)
+        if not os.fstat(self._file.fileno()).st_size:
+            return reference_of(run_undisturbed(self._scenario, exit_if_orphaned))
+        # Forks share the file's position, so a read must not depend on it.
+        with mmap(self._file.fileno(), 0) as data:
+            baseline: Reference = pickle.loads(data)
+        return baseline
+
+    def close(self) -> None:
+        for each in (self._file, self._written, self._announcer):
+            each.close()
+
+
+def _await(source: Connection | socket.socket) -> None:
+    while not wait([source], POLL_S):
+        exit_if_orphaned()
+
+
+def _without_faults(scenario: Scenario) -> Scenario:
+    return replace(scenario, faults=(), warnings=None)
+
+
+def _spread(starts_us: Iterable[int]) -> list[int]:
+    """The starts that get a snapshot: the first one, and others at even steps."""
+    distinct = sorted(set(starts_us))
+    return distinct[:: ceil(len(distinct) / MAX_SNAPSHOTS)]
