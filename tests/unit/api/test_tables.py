@@ -19,6 +19,7 @@ TABLES = (
     "obligations",
     "settlements",
     "liquidity",
+    "credit",
     "outages",
     "checks",
 )
