@@ -170,6 +170,10 @@ class Mempool:
             self._cursor = client
         return tuple(chosen)
 
+    def pass_turn(self, client: NodeId) -> None:
+        """Go on after a client whose request was executed without entering the pool."""
+        self._cursor = client
+
     def unproposed(self, limit: int) -> tuple[Request, ...]:
         """Return each client's oldest unproposed request, and more while the total fits ``limit``
         requests and the size of one block. None is marked as selected."""

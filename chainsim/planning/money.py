@@ -36,6 +36,10 @@ from scenarios.units import places_of
 Harm = Literal["failed", "late", "changed", "open", "after hours"]
 """The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""
 
+ScreeningPath = Literal["fast", "ordinary", "fallback"]
+"""The way in which a run was screened. ``fallback`` is the ordinary path, taken because the fast
+one did not reproduce the run without faults."""
+
 PHRASES: Final[dict[Harm, str]] = {
     "failed": "money failed to settle",
     "late": "money settled late",
@@ -85,6 +89,8 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the plan has payments or trades that wait in the queue if cash is short."""
     overruns: tuple[Overrun, ...] = ()
     """The value that the faults delayed until after a close."""
+    screening_path: ScreeningPath | msgspec.UnsetType = msgspec.UNSET
+    """Set in the estimate of a screened run."""
 
     @property
     def settlements(self) -> Settlements:

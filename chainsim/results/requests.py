@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
+from itertools import count
 from operator import attrgetter
 from typing import Final, Literal, NamedTuple
 
@@ -218,9 +219,10 @@ def read_requests(
     service: Service,
     plan: Iterable[tuple[Submission, NodeId]] = (),
     window: int = 64,
+    positions: Iterable[int] | None = None,
 ) -> Requests:
     """Build the table of requests at ``end_us`` from the request log and the ``plan``, a list of
-    (planned transaction, client)."""
+    (planned transaction, client). If that is only a part of the plan, it has ``positions``."""
     later = {ticket: row for ticket, row in log.rows.items() if row.open}
     rows = log.rows | {ticket: copy(row) for ticket, row in later.items()} if later else log.rows
     held = {
@@ -228,7 +230,7 @@ def read_requests(
         for n, it in log.held.items()
     }
     planned, due = [], [*rows.values(), *held.values()]
-    for index, (submission, client) in enumerate(plan):
+    for index, (submission, client) in zip(positions or count(), plan, strict=False):
         row = rows[log.steps[index]] if index in log.steps else held.get(index)
         if row is None:
             row = RequestRow(client, _NOT_DUE + index, submission.at_us, step=index)

@@ -25,7 +25,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.governance import validators
 from nodes.ledger.kinds import Key, Kind, Parts, ReadKey, Value, entry_of
 from nodes.ledger.memo import Execution, Memo
-from nodes.ledger.plain_payments import PlainPayments
+from nodes.ledger.plain_payments import Order, PlainPayments
 from nodes.ledger.receipts import (
     DVP_EXPIRE,
     EPOCH_END,
@@ -209,7 +209,7 @@ class Ledger:
         block = BlockScope(self.genesis, self._state, self.height, 0, None, self._protocol)
         return TxContext(block, None)
 
-    def plain_payments(self) -> PlainPayments:
+    def plain_payments(self) -> PlainPayments[Order]:
         """A way to settle payments between the blocks of a new ledger that has no roots."""
         assert not self._has_roots, "such payments are in no block"
         return PlainPayments(self._state)

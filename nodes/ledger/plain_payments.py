@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
-from typing import Final
+from typing import Final, Generic, TypeVar
 
 import msgspec
 from msgspec.structs import replace
@@ -36,6 +36,9 @@ class PlainPayment(msgspec.Struct, frozen=True, gc=False):
     is_urgent: bool
 
 
+Order = TypeVar("Order", bound=PlainPayment)
+
+
 class _Balances(dict[Holding, int]):
     """Free balances, each read from the state when it is first needed."""
 
@@ -47,7 +50,7 @@ class _Balances(dict[Holding, int]):
         return free
 
 
-class PlainPayments:
+class PlainPayments(Generic[Order]):
     """The payment queue of a state that isn't hashed, is never paused, and gets all its queued
     payments from here."""
 
@@ -56,7 +59,7 @@ class PlainPayments:
         self._rules: Final = QueueRules()
         self.free: Final[dict[Holding, int]] = _Balances(state)
         """The present balances. It lists those that were used since the last ``store``."""
-        self.waiting: Final[dict[str, tuple[PlainPayment, Payment]]] = {}
+        self.waiting: Final[dict[str, tuple[Order, Payment]]] = {}
         """The queued payments with their records, by id."""
         self._unstored: Final[dict[str, Payment | None]] = {}
         """The records that the state lacks, and None for those that it must drop."""
@@ -73,12 +76,13 @@ class PlainPayments:
             return False
         return True
 
-    def enter(self, order: PlainPayment, time_us: int, is_last: bool) -> bool:
+    def enter(self, order: Order, time_us: int, is_last: bool) -> bool:
         """Queue a payment, or raise ``Refused``. If it ``is_last`` before the next ``settle``, it
         may be paid at once instead; return whether it was."""
         rules = self._rules
         rules.check_deadline(order.deadline_us, time_us)
         rules.check_room(order.payer, self._counts[order.payer], self._total)
+        self._entered += 1
         free = self.free[order.source]
         if is_last and rules.settles_at_once(order.source, order.amount, free):
             self.free[order.source] = free - order.amount
@@ -86,7 +90,6 @@ class PlainPayments:
             if self.waiting:
                 rules.fund(order.target, self.free[order.target])
             return True
-        self._entered += 1
         self._total += 1
         self._counts[order.payer] += 1
         payment = Payment(
@@ -102,7 +105,7 @@ class PlainPayments:
         rules.add(payment, free)
         return False
 
-    def settle(self, time_us: int) -> tuple[list[PlainPayment], list[PlainPayment]]:
+    def settle(self, time_us: int) -> tuple[list[Order], list[Order]]:
         """End a block; return the payments that expire, and those that settle."""
         rules = self._rules
         expired = list(map(self._finish, rules.overdue(time_us)))
@@ -119,7 +122,7 @@ class PlainPayments:
         rules.woken.clear()
         return expired, settled
 
-    def may_fund_trade(self, settled: Iterable[PlainPayment]) -> bool:
+    def may_fund_trade(self, settled: Iterable[Order]) -> bool:
         """Whether a matched trade may settle after these payments, which takes a real block."""
         if self._total == len(self.waiting):
             return False
@@ -154,9 +157,9 @@ class PlainPayments:
         self.free.clear()
         self._unstored.clear()
 
-    def load(self, receipts: Iterable[Receipt]) -> tuple[list[PlainPayment], list[PlainPayment]]:
+    def load(self, receipts: Iterable[Receipt]) -> tuple[list[Order], list[Order]]:
         """Follow a block that the ledger has executed; return the same as ``settle``."""
-        ended: dict[str, list[PlainPayment]] = {PAYMENT_EXPIRE: [], PAYMENT_SETTLE: []}
+        ended: dict[str, list[Order]] = {PAYMENT_EXPIRE: [], PAYMENT_SETTLE: []}
         parties = {party for party, count in self._counts.items() if count}
         self.free.clear()
         for receipt in receipts:
@@ -175,7 +178,7 @@ class PlainPayments:
         self._total = values[QUEUE,].waiting
         return ended[PAYMENT_EXPIRE], ended[PAYMENT_SETTLE]
 
-    def _finish(self, payment: Payment) -> PlainPayment:
+    def _finish(self, payment: Payment) -> Order:
         self._rules.remove(payment)
         self._total -= 1
         self._counts[payment.payer] -= 1

@@ -17,7 +17,7 @@ from chainsim.exit_codes import Refused
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
 from chainsim.stress_testing.outages.variants import Variants
-from chainsim.stress_testing.screening import estimates
+from chainsim.stress_testing.screening import estimates, rows
 from chainsim.stress_testing.screening.estimates import Undisturbed
 from chainsim.stress_testing.screening.forks import Forks
 from chainsim.stress_testing.screening.market import Market
@@ -68,15 +68,15 @@ def test_a_screened_test_has_the_values_worked_out_by_hand_and_confirms_the_wors
 
 @pytest.mark.slow
 def test_a_row_that_its_full_run_demotes_lets_the_next_one_be_confirmed(monkeypatch):
-    true_estimate = Undisturbed.estimate
+    true_row = rows.screened_row
 
-    def exaggerated(*arguments):
-        money = true_estimate(*arguments)
+    def exaggerated(point, seed, money, halt_us):
         (impact,) = money.impacts
         value = impact.value_failed_or_late or 10**9
-        return replace(money, impacts=(replace(impact, value_failed_or_late=value),))
+        money = replace(money, impacts=(replace(impact, value_failed_or_late=value),))
+        return true_row(point, seed, money, halt_us)
 
-    monkeypatch.setattr(Undisturbed, "estimate", exaggerated)
+    monkeypatch.setattr(rows, "screened_row", exaggerated)
     result = vary(DAY, AT_THE_CLOSE, screen=True, jobs=2)
     assert [target for target, (_, is_screened) in values(result).items() if is_screened] == ["c"]
     assert (result.table["rank_value"][-1], result.table["screened_value"][-1]) == (0, 10**9)
@@ -87,7 +87,7 @@ def test_a_row_that_stops_early_has_the_figures_of_one_that_runs_to_the_end(monk
     early, market = estimate(load(DAY))
     assert market.now_us < 12 * 60 * MINUTE_US
     assert early.impact("EUR").extra_liquidity == (200 - 5 - 45) * 100
-    monkeypatch.setattr(estimates, "_state", lambda _market: None)
+    monkeypatch.setattr(estimates, "state_of", lambda _market: None)
     whole, market = estimate(load(DAY))
     assert market.now_us > 16 * 60 * MINUTE_US
     # After the outage, the network has a pace of its own, which differs by microseconds.

@@ -173,8 +173,13 @@ class Audit:
             if receipt.type == DVP_SETTLE:
                 self._judge_settlement(record, queues.Cycle(self._books), receipt)
             elif receipt.type in CYCLE_TYPES:
-                self._books.post(receipt)
-                self._forward(record, receipt)
+                self.book_on_trust(record, receipt)
+
+    def book_on_trust(self, record: Executed, receipt: Receipt) -> None:
+        """Book a receipt of the payment queue without judging it."""
+        assert self._trusts_queue
+        self._books.post(receipt)
+        self._forward(record, receipt)
 
     def _judge_settlement(self, record: Executed, cycle: queues.Cycle, receipt: Receipt) -> None:
         step = Step(self._books, replace(receipt, client="the ledger"), None)

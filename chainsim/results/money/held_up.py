@@ -27,7 +27,7 @@ _Flow = list[tuple[int, int]]
 """(time, amount) of each settlement of one business in one asset."""
 
 
-class _Wait(NamedTuple):
+class Wait(NamedTuple):
     """An amount that was held up from ``from_us`` until just before ``until_us``."""
 
     from_us: int
@@ -63,10 +63,15 @@ class DayValues:
         return self._clock.today(at_us)
 
 
-def hold_ups(table: SettlementTable, days: DayValues, valuation: Valuation) -> tuple[HoldUp, ...]:
+def hold_ups(
+    table: SettlementTable, days: DayValues, valuation: Valuation, more: Iterable[Wait] = ()
+) -> tuple[HoldUp, ...]:
     """The hold-up in the home currency, and in each other affected asset that has no rate to it.
-    ``table`` is joined with that of the run without faults, which has these ``days``."""
-    waits = defaultdict[str, list[_Wait]](list, {valuation.home: []})
+    ``table`` is joined with that of the run without faults, which has these ``days``.
+    ``more`` has the waits above the threshold of payments that the table lacks."""
+    waits = defaultdict[str, list[Wait]](list, {valuation.home: []})
+    for wait in more:
+        waits[valuation.unit_of(wait.asset)].append(wait)
     expected, actual = _flows(table, valuation)
     for (business, asset), flow in expected.items():
         for wait in _waits(asset, flow, actual.get((business, asset), [])):
@@ -98,7 +103,7 @@ def _flows(
     return expected, actual
 
 
-def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[_Wait]:
+def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[Wait]:
     """Pair what a business was to settle with what it did settle, first with first."""
     arrivals = iter(sorted(actual))
     arrived_us = available = 0
@@ -109,13 +114,13 @@ def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[_Wait]:
                 arrived_us, available = next(arrivals, (NEVER_US, missing))
             part = min(missing, available)
             if part:
-                yield _Wait(expected_us, arrived_us, asset, part)
+                yield Wait(expected_us, arrived_us, asset, part)
             missing -= part
             available -= part
 
 
 def _hold_up(
-    unit: str, waits: Sequence[_Wait], days: DayValues, valuation: Valuation, threshold_us: int
+    unit: str, waits: Sequence[Wait], days: DayValues, valuation: Valuation, threshold_us: int
 ) -> HoldUp:
     if not waits:
         return HoldUp(asset=unit)
@@ -134,7 +139,7 @@ def _hold_up(
     )
 
 
-def _peak_us(waits: Sequence[_Wait], valuation: Valuation, threshold_us: int) -> int:
+def _peak_us(waits: Sequence[Wait], valuation: Valuation, threshold_us: int) -> int:
     """The first moment at which the most value waits."""
     # Whole weights in the ratio of the rates are exact, and much faster to add than fractions.
     rates = {asset: valuation.worth(1, asset) for asset in {wait.asset for wait in waits}}
@@ -153,7 +158,7 @@ def _peak_us(waits: Sequence[_Wait], valuation: Valuation, threshold_us: int) ->
     return peak_us
 
 
-def _mean_wait_us(waits: Sequence[_Wait], valuation: Valuation) -> int:
+def _mean_wait_us(waits: Sequence[Wait], valuation: Valuation) -> int:
     """The mean length of these waits, weighted by value; 0 if there are none."""
     amounts = Counter[str]()
     weighted = Counter[str]()
@@ -163,7 +168,7 @@ def _mean_wait_us(waits: Sequence[_Wait], valuation: Valuation) -> int:
     return round(valuation.total(weighted) / valuation.total(amounts)) if waits else 0
 
 
-def _value(waits: Iterable[_Wait], valuation: Valuation) -> int:
+def _value(waits: Iterable[Wait], valuation: Valuation) -> int:
     amounts = Counter[str]()
     for wait in waits:
         amounts[wait.asset] += wait.minor

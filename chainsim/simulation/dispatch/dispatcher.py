@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
 from msgspec import UNSET
@@ -20,6 +20,7 @@ from chainsim.simulation.dispatch.interface import (
     Due,
     Effect,
     Event,
+    Netted,
     Submit,
     Withheld,
 )
@@ -33,7 +34,7 @@ from consensus.types import Digest, NodeId
 from nodes.block import Block
 from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
-from scenarios.plan.order import opens_day
+from scenarios.plan.order import Holding, opens_day
 from scenarios.plan.remedies import may_be_repeated
 
 
@@ -93,10 +94,13 @@ class Dispatcher:
             return []
         elif isinstance(event, Alarm):
             self._on_alarm(now_us, event)
-        elif isinstance(event, Appended):
+        elif isinstance(event, (Appended, Netted)):
             if event.is_full:
                 self._congested_until_us = now_us + self._settings.patience_us
-            self._on_block(now_us, event.block)
+            if isinstance(event, Appended):
+                self._on_block(now_us, event.block)
+            else:
+                self._on_netted(now_us, event)
         elif isinstance(event, Conditions):
             self._is_disturbed |= bool(now_us and (event.offline or event.impaired))
             for client in self._patience.on_conditions(event):
@@ -111,6 +115,16 @@ class Dispatcher:
             self._set_alarms(now_us)
         effects, self._effects = self._effects, []
         return effects
+
+    def is_clear_for(self, now_us: int, client: NodeId) -> bool:
+        """Whether no step is under way, and a client's next payment would be sent at once."""
+        sender = self._senders.get(client)
+        is_absent = sender is not None and sender.is_absent
+        return not (is_absent or self._queues.first()) and self._patience.is_served(now_us, client)
+
+    def set_balances(self, free: Mapping[Holding, int]) -> None:
+        """Take over the free balances that plain payments have changed outside any block."""
+        self._funds.set_balances(free)
 
     def _set_alarms(self, now_us: int) -> None:
         if self._unexamined and not self._will_examine:
@@ -272,23 +286,38 @@ class Dispatcher:
             if receipt.code == OK and self._auctions:
                 self._auctions.books.enter(receipt.client, receipt.type, request.operation)
             if step := self._unexecuted.pop(request.digest, None):
-                step.executed_us = self._senders[step.client].served_us = now_us
+                self._on_executed(now_us, step, receipt.code)
                 if step.place is not None:
                     positions[number] = step.index
-                    if self._is_disturbed and step.state == "sent":
-                        self._resending.watch(step, receipt.code)
-                if receipt.code != OK:
-                    continue
-                self._funds.on_ended(step)
-                if self._resending.was_deferred(step):  # its client may never get the reply
-                    self._effects.append(Alarm(now_us + self._settings.answer_us, "reply", step))
         if self._is_disturbed:
-            timeline = self._funds.timeline
-            timeline.enter(block, positions)
-            for account, position in timeline.credits() if self._resending.awaits_credit else ():
-                for parked in self._resending.on_credit(account, position):
-                    self._hold_unfunded(now_us, parked)
-                self._release_displaced(now_us, account)
+            self._funds.timeline.enter(block, positions)
+            self._release_credited(now_us)
+
+    def _on_netted(self, now_us: int, netted: Netted) -> None:
+        for digest, code in netted.codes.items():
+            if step := self._unexecuted.pop(digest, None):
+                self._on_executed(now_us, step, code)
+        if self._is_disturbed and (netted.positions or netted.settled):
+            self._funds.timeline.enter_payments(netted.positions, netted.settled)
+            self._release_credited(now_us)
+
+    def _on_executed(self, now_us: int, step: Step, code: str) -> None:
+        step.executed_us = self._senders[step.client].served_us = now_us
+        if step.place is not None and self._is_disturbed and step.state == "sent":
+            self._resending.watch(step, code)
+        if code == OK:
+            self._funds.on_ended(step)
+            if self._resending.was_deferred(step):  # its client may never get the reply
+                self._effects.append(Alarm(now_us + self._settings.answer_us, "reply", step))
+
+    def _release_credited(self, now_us: int) -> None:
+        """Review the refused steps to which the latest block has brought money."""
+        if not self._resending.awaits_credit:
+            return
+        for account, position in self._funds.timeline.credits():
+            for parked in self._resending.on_credit(account, position):
+                self._hold_unfunded(now_us, parked)
+            self._release_displaced(now_us, account)
 
     def _on_answer(self, now_us: int, answer: Answer) -> None:
         client = answer.node

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from chainsim.simulation.dispatch.steps import Step
@@ -43,6 +43,10 @@ class Funds:
             for posting in receipt.postings:
                 if posting.partition == "free":
                     self._free[posting.account, posting.asset] += posting.delta
+
+    def set_balances(self, free: Mapping[Holding, int]) -> None:
+        for holding, amount in free.items():
+            self._free[holding] = amount
 
     def on_ended(self, step: Step) -> None:
         """Note that a block contains the step's success, or that the step is done."""

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from typing import Literal
 
 import msgspec
 
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.trace import records
-from consensus.types import NodeId
+from consensus.types import Digest, NodeId
 from nodes.block import Block
+from nodes.ledger.plain_payments import PlainPayment
 
 Timer = Literal["examine", "patience", "extension", "resume", "reply", "cut-off"]
 """``examine`` sends the next free step, and ``patience`` looks for absent clients. ``extension``
@@ -45,6 +47,18 @@ class Appended(msgspec.Struct, frozen=True):
     """Whether it reached a size limit, and so may have left requests waiting."""
 
 
+class Netted(msgspec.Struct):
+    """Stands for a block of plain payments, which screening settles without receipts."""
+
+    at_us: int
+    codes: Mapping[Digest, str]
+    """The results of the requests that the dispatcher has sent."""
+    is_full: bool
+    positions: Mapping[str, int] = {}
+    """The positions in the plan of the payments that arrived, by id."""
+    settled: Sequence[PlainPayment] = ()
+
+
 class Alarm(msgspec.Struct, frozen=True):
     """As an effect, it asks to be handed back as an event at ``at_us``."""
 
@@ -72,5 +86,5 @@ Answer = records.Submitted | records.Final | records.Refused
 Note = records.Offered | records.Held | records.Deferred | records.Awaited
 """A record to add to the trace."""
 
-Event = Due | Answer | Conditions | Appended | Alarm
+Event = Due | Answer | Conditions | Appended | Netted | Alarm
 Effect = Submit | Alarm | Withheld | Note

@@ -69,6 +69,12 @@ class Patience:
         """Until when a client that has come back waits for others to do the same."""
         return self._grace_until_us.get(client, 0)
 
+    def is_served(self, now_us: int, client: NodeId) -> bool:
+        """Whether the network serves, and a client is neither waiting, offline nor just back."""
+        if not self.is_running or client in self._heard or client in self._conditions.offline:
+            return False
+        return now_us >= self._grace_until_us.get(client, 0)
+
     def on_answer(self, answer: Answer) -> None:
         if answer.node in self._honest:
             numbers = self._open.setdefault(answer.node, set())

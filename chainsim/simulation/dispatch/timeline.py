@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from nodes.block import Block
+from nodes.ledger.plain_payments import PlainPayment
 from nodes.ledger.receipts import Receipt
 from scenarios.plan.order import Holding
 
@@ -103,6 +104,22 @@ class Timeline:
                 settled.append((self._queued.pop((field, data[field]), 0), _changes(receipt)))
             elif receipt.type != "NETTING":  # whose payments follow one by one
                 booked.append((position, _changes(receipt)))
+        self._append(booked, settled)
+
+    def enter_payments(self, positions: Mapping[str, int], paid: Iterable[PlainPayment]) -> None:
+        """Book a block of plain payments, given the positions of the new ones by id."""
+        self._latest = max([self._latest, *positions.values()])
+        for id_, position in positions.items():
+            self._queued["payment", id_] = position
+        settled = []
+        for payment in paid:
+            changes = [(payment.source, -payment.amount), (payment.target, payment.amount)]
+            settled.append((self._queued.pop(("payment", payment.id), 0), changes))
+        self._append([], settled)
+
+    def _append(
+        self, booked: list[tuple[int, list[Change]]], settled: list[tuple[int, list[Change]]]
+    ) -> None:
         free = {holding: self._free[holding] for _, changes in settled for holding, _ in changes}
         self._unsorted.append(_Entered(booked, settled, free))
 

@@ -7,8 +7,10 @@ Only the rows that end in between are compared; all others are those of the undi
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, Literal, NamedTuple
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.planning.money import Money, has_queue
@@ -19,14 +21,18 @@ from chainsim.results.money.liquidity import Peaks
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.overrun import overruns
 from chainsim.results.money.summary.totals import condense
+from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.total_harm import total_harm
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.spans import NEVER_US
+from chainsim.results.spans import NEVER_US, Spans
 from chainsim.runs.build import Simulation
 from chainsim.stopping import checkpoint
 from chainsim.stress_testing.screening.market import Market
+from chainsim.stress_testing.screening.punctual import Punctual
 from chainsim.stress_testing.screening.schedule import Pace, Schedule
+from consensus.types import NodeId
 from nodes.ledger import kinds
+from nodes.ledger.market_records import Instruction
 
 LANDMARKS: Final = 100
 """The approximate number of landmarks, which are spread evenly over the steps of the plan."""
@@ -42,9 +48,23 @@ class _Landmark(NamedTuple):
 
     at_us: int
     state: object
-    """The result of ``_state``."""
+    """The result of ``state_of``."""
     peaks: Peaks
     """The largest net debits from this landmark to the next."""
+
+
+class Window(NamedTuple):
+    """The part of a run from an outage's start until the market has recovered, if it does."""
+
+    start_us: int
+    stop_us: int
+
+    def may_change(self, row: Movement) -> bool:
+        """Whether a row may differ between the runs with and without the outage."""
+        if (ended_us := row.ended_us) is None:
+            return self.stop_us == NEVER_US
+        is_past = ended_us < self.start_us and row.kind in _SELF_CONTAINED
+        return ended_us < self.stop_us and not is_past
 
 
 class Undisturbed:
@@ -52,78 +72,123 @@ class Undisturbed:
 
     def __init__(self, setup: Simulation, pace: Pace) -> None:
         self._setup: Final = setup
-        self._landmarks: Final[list[_Landmark]] = []
+        self.landmarks: Final[list[_Landmark]] = []
         market, stride = Market(setup, pace), len(setup.plan) // LANDMARKS + 1
         validators = market.ledger.configuration
         for at_us in sorted({0, *(step.at_us for step in setup.plan[::stride])}):
             checkpoint()
             market.run(at_us)
-            peaks = market.settlements.liquidity.peaks = {}
-            self._landmarks.append(_Landmark(at_us, _state(market), peaks))
+            self.landmarks.append(_Landmark(at_us, state_of(market), market.restart_peaks()))
         market.run()
         self.changes_validators: Final = market.ledger.configuration != validators
         """If so, the probe's network, which has the validators of genesis, is the wrong one."""
-        self._table: Final = replace(market.tables()[1], liquidity=self._peaks_from(0, {}))
-        self._unchanged: Final = Join(self._table, self._table, None).table.rows
+        requests, table = market.tables()
+        self.requests: Final = requests
+        self.table: Final = replace(table, liquidity=self._peaks_from(0, {}))
+        self.unchanged: Final = _joined_with_itself(self.table)
+        """The rows as a joined table has them if an outage doesn't change them."""
         self._valuation: Final = Valuation(setup.scenario, setup.genesis)
-        self._harm: Final = total_harm(self._table, self._valuation)
-        self._days: Final = DayValues(self._table, self._valuation)
+        self._harm: Final = total_harm(self.table, self._valuation)
+        self._days: Final = DayValues(self.table, self._valuation)
 
     def estimate(self, market: Market, schedule: Schedule) -> Money:
         """The cost of ``schedule`` to a market that has run without faults until its start."""
-        start_us, scenario = market.now_us, self._setup.scenario
+        window = self.run_outage(market, schedule)
+        _, own = market.tables(window.may_change)
+        twins = list(filter(window.may_change, self.table.rows))
+        unchanged = (row for row in self.unchanged if not window.may_change(row))
+        return self.money(self.joined(own, twins, unchanged, window), schedule.away, Punctual())
+
+    def run_outage(self, market: Market, schedule: Schedule) -> Window:
+        """Let a market follow ``schedule`` until it has recovered, or else to its end."""
+        start_us = market.now_us
         market.disturb(schedule)
-        stop_us = self._run_until_recovered(market, schedule.end_us)
+        return Window(start_us, self._run_until_recovered(market, schedule.end_us))
 
-        def may_differ(row: Movement) -> bool:
-            if (ended_us := row.ended_us) is None:
-                return stop_us == NEVER_US
-            return ended_us < stop_us and (ended_us >= start_us or row.kind not in _SELF_CONTAINED)
-
-        requests, own = market.tables(may_differ)
-        twins = replace(self._table, rows=list(filter(may_differ, self._table.rows)))
-        table = Join(own, twins, None).table
-        table = replace(
+    def joined(
+        self,
+        own: SettlementTable,
+        twins: Sequence[Movement],
+        unchanged: Iterable[Movement],
+        window: Window,
+    ) -> SettlementTable:
+        """The table of a whole run, from its ``own`` rows that may differ from their ``twins``."""
+        table = Join(own, replace(self.table, rows=twins), None).table
+        return replace(
             table,
-            rows=[*table.rows, *(row for row in self._unchanged if not may_differ(row))],
-            units={**self._table.units, **table.units},
-            liquidity=self._peaks_from(stop_us, table.liquidity),
+            rows=[*table.rows, *unchanged],
+            units={**self.table.units, **table.units},
+            liquidity=self._peaks_from(window.stop_us, table.liquidity),
         )
+
+    def money(
+        self, table: SettlementTable, away: Mapping[NodeId, Spans], punctual: Punctual
+    ) -> Money:
+        """The figures of a joined table, and of the ``punctual`` payments that it lacks."""
+        scenario = self._setup.scenario
+        requests = replace(self.requests, away=away)  # only their plan is read
+        whole = replace(table, rows=[*table.rows, *punctual.equivalent_rows()])
         totals = condense(table, with_parties=False)
+        lines = punctual.added_to(totals.totals)
+        lines.sort(key=lambda line: (line.asset in table.units, line.asset))
         return Money(
             harms=tuple(harm for harm in _HARMS if totals.count(harm)),
-            totals=totals.totals,
+            totals=tuple(lines),
             queue_overflow=totals.queue_overflow,
             units=totals.units,
             decimals=totals.details.decimals,
             impacts=impacts(table, requests, scenario, self._valuation),
-            total_harm=total_harm(table, self._valuation),
+            total_harm=total_harm(whole, self._valuation),
             has_queue=has_queue(requests),
             overruns=overruns(table, self._valuation),
             baseline_harm=self._harm,
-            hold_ups=hold_ups(table, self._days, self._valuation),
+            hold_ups=hold_ups(table, self._days, self._valuation, punctual.waits),
         )
 
     def _run_until_recovered(self, market: Market, served_us: int) -> int:
         """Return the time of the landmark at which the market stopped, or else ``NEVER_US``."""
-        for landmark in self._landmarks:
+        for landmark in self.landmarks:
             if landmark.at_us > max(served_us, market.now_us) and landmark.state is not None:
                 market.run(landmark.at_us)
-                if _state(market) == landmark.state:
+                if state_of(market) == landmark.state:
                     return landmark.at_us
         market.run()
         return NEVER_US
 
     def _peaks_from(self, at_us: int, earlier: Peaks) -> Peaks:
         """The largest net debits of a run that had ``earlier`` ones, and then was undisturbed."""
-        peaks = dict(earlier)
-        for landmark in self._landmarks:
-            for key, debit in landmark.peaks.items() if landmark.at_us >= at_us else ():
-                peaks[key] = max(debit, peaks.get(key, 0))
-        return peaks
+        return highest([earlier, *(mark.peaks for mark in self.landmarks if mark.at_us >= at_us)])
 
 
-def _state(market: Market) -> object:
+def highest(periods: Iterable[Peaks]) -> Peaks:
+    """The largest net debits of several periods together."""
+    peaks: Peaks = {}
+    for period in periods:
+        for key, debit in period.items():
+            if debit > peaks.get(key, 0):
+                peaks[key] = debit
+    return peaks
+
+
+def _joined_with_itself(table: SettlementTable) -> list[Movement]:
+    # The join would leave a payment that is on time as it is, and most rows are such.
+    skipped: list[Movement] = []
+    rows: list[Movement] = []
+    for row in table.rows:
+        is_plain = row.kind in _SELF_CONTAINED and row.outcome == "on-time"
+        (skipped if is_plain else rows).append(row)
+    rest = replace(table, rows=rows)
+    return [*Join(rest, rest, None).table.rows, *skipped]
+
+
+def _timeless(entry: object) -> object:
+    """A ledger entry without the arrival of a trade that has left the queue."""
+    if isinstance(entry, Instruction) and entry.status != "MATCHED":
+        return replace(entry, arrival=UNSET)
+    return entry
+
+
+def state_of(market: Market) -> object:
     """All that decides the rest of an undisturbed run; None while a step is under way."""
     if not market.is_quiet:
         return None
@@ -133,5 +198,9 @@ def _state(market: Market) -> object:
     return (
         market.settlements.liquidity.positions(),
         [(payment.lot, payment.clock_us, payment.urgent) for payment in queued],
-        {key: entry for key, entry in ledger.entries().items() if key[0] not in _HISTORY},
+        {
+            key: _timeless(entry)
+            for key, entry in ledger.entries().items()
+            if key[0] not in _HISTORY
+        },
     )

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from heapq import heappop, heappush
-from itertools import count
+from itertools import chain, count
 from sys import maxsize
 from typing import Final, NamedTuple
 
@@ -14,9 +14,10 @@ from msgspec.structs import replace
 from chainsim.checks import CheckSuite
 from chainsim.checks.money.audit import Audit
 from chainsim.results.history import History
+from chainsim.results.money.liquidity import Peaks
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.table import SettlementLog, SettlementTable
-from chainsim.results.request_log import RequestLog
+from chainsim.results.request_log import RequestLog, RequestRow
 from chainsim.results.requests import Requests, read_requests
 from chainsim.results.service.periods import Period, Service
 from chainsim.results.spans import NEVER_US
@@ -24,16 +25,18 @@ from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import drive
 from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, Note, Submit
+from chainsim.simulation.dispatch.steps import Step
 from chainsim.stress_testing.screening.schedule import Pace, Schedule
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from consensus.messages import Batch, Request
 from consensus.types import NodeId
+from nodes.block import Block
 from nodes.ledger.execution import Ledger
 from nodes.mempool import Mempool
 
 
-class _Waiting(NamedTuple):
+class Waiting(NamedTuple):
     """A request on its way to the pool, ordered by the first time at which it can be executed."""
 
     ready_us: int
@@ -56,6 +59,9 @@ class Market:
         self._chain: Final = BareChain(self.ledger, setup.keys)
         self._dispatcher: Final = setup.new_dispatcher()
         self._steps: Final = list(setup.new_steps())
+        self._logged = self._steps
+        """The steps that have rows in the table of requests."""
+        self._times_us: Final = [*(step.at_us for step in setup.plan), NEVER_US]
         self._recorder: Final = Recorder()
         self._log: Final = RequestLog(History(context.committee, context.protocol, context.honest))
         self._log.listen(self._recorder)
@@ -70,7 +76,7 @@ class Market:
         self._replaced_us = 0
         self._order: Final = count()
         self._events: Final[list[tuple[int, int, Event | Pace]]] = []
-        self._waiting: Final[list[_Waiting]] = []
+        self._waiting: Final[list[Waiting]] = []
         self._pool: Final = Mempool(per_client_limit=maxsize, total_limit=maxsize)
         """A validator's pool, which takes turns among the clients. It has no limit, because clients
         send again what a real one has no room for."""
@@ -92,11 +98,11 @@ class Market:
 
     def run(self, until_us: int = NEVER_US) -> None:
         """Carry out all that happens before ``until_us``, and within the scenario's duration."""
-        events, steps = self._events, self._steps
+        events = self._events
         until_us = min(until_us, self._setup.scenario.duration + 1)
         while True:
             event_us = events[0][0] if events else NEVER_US
-            step_us = steps[self._due].plan.at_us if self._due < len(steps) else NEVER_US
+            step_us = self._times_us[self._due]
             block_us = self._next_block_us() if self._waiting or self._pool else NEVER_US
             if (now_us := min(event_us, step_us, block_us)) >= until_us:
                 return
@@ -105,21 +111,40 @@ class Market:
                 self._on_event(heappop(events)[2])
             elif now_us == step_us:
                 self._due += 1
-                drive(self._dispatcher, self, Due(now_us, steps[self._due - 1]))
+                next_us = min(event_us, self._times_us[self._due], until_us)
+                self._on_due(self._steps[self._due - 1], next_us)
             else:
                 self._execute_block()
 
+    def restart_peaks(self) -> Peaks:
+        """Return a mapping that will hold the largest net debits from now until the next call."""
+        peaks = self.settlements.liquidity.peaks = {}
+        return peaks
+
     def tables(
-        self, wanted: Callable[[Movement], bool] | None = None
+        self,
+        wanted: Callable[[Movement], bool] | None = None,
+        more_steps: Sequence[RequestRow] = (),
+        more_rows: Sequence[Movement] = (),
     ) -> tuple[Requests, SettlementTable]:
-        """The requests and the ``wanted`` settlements, as if the run ended in its present state."""
+        """The requests and the ``wanted`` settlements, as if the run ended in its present state.
+        ``more_steps`` and ``more_rows`` are requests and obligations that are in no block."""
         duration_us = self._setup.scenario.duration
         is_idle = self.is_quiet and self._due == len(self._steps)
         service = Service((Period("unknown", 0, duration_us),))
-        plan = ((step.plan, step.client) for step in self._steps)
-        requests = read_requests(self._log, self.now_us if is_idle else duration_us, service, plan)
-        requests = replace(requests, away=self._schedule.away)
-        return requests, self.settlements.read(requests, is_idle=is_idle, wanted=wanted)
+        requests = read_requests(
+            self._log,
+            self.now_us if is_idle else duration_us,
+            service,
+            ((step.plan, step.client) for step in self._logged),
+            positions=(step.index for step in self._logged),
+        )
+        planned = [*requests.planned, *more_steps]
+        requests = replace(requests, away=self._schedule.away, planned=planned)
+        ended = list(chain(*self.settlements.ended, more_rows))
+        return requests, self.settlements.read(
+            requests, is_idle=is_idle, wanted=wanted, ended=ended
+        )
 
     def set_alarm(self, alarm: Alarm) -> None:
         self._post(alarm)
@@ -132,18 +157,30 @@ class Market:
 
     def submit(self, order: Submit, now_us: int, _event_id: int) -> None:
         client = order.client
-        pace = self._pace
         number = self._numbers[client] = self._numbers[client] + 1
-        party = self._setup.clients[client]
-        request = self._chain.request(party, number, order.operation, order.cosigners)
-        ready_us = now_us + pace.links_us[client] + pace.agreement_us
-        ready_us = max(
+        request = self._request(order, number)
+        ready_us = self._ready_us(client, now_us)
+        heappush(self._waiting, Waiting(ready_us, next(self._order), request))
+        self._unanswered += 1
+        sent = records.Submitted(now_us, client, number, request.digest)
+        if isinstance(request, Request):  # the fast path's payments are in no table
+            self._recorder.detail(sent)
+        drive(self._dispatcher, self, sent)
+
+    def _on_due(self, step: Step, _next_us: int) -> None:
+        """Send or hold a step. No other step or event comes before ``_next_us``."""
+        drive(self._dispatcher, self, Due(self.now_us, step))
+
+    def _request(self, order: Submit, number: int) -> Request:
+        party = self._setup.clients[order.client]
+        return self._chain.request(party, number, order.operation, order.cosigners)
+
+    def _ready_us(self, client: NodeId, now_us: int) -> int:
+        """The first time at which a request that is sent now can be executed."""
+        ready_us = now_us + self._pace.links_us[client] + self._pace.agreement_us
+        return max(
             ready_us, self._schedule.served_from(client, now_us), self._led_from_us(client, now_us)
         )
-        heappush(self._waiting, _Waiting(ready_us, next(self._order), request))
-        self._unanswered += 1
-        self._recorder.detail(sent := records.Submitted(now_us, client, number, request.digest))
-        drive(self._dispatcher, self, sent)
 
     def _led_from_us(self, client: NodeId, now_us: int) -> int:
         """The time from which there is a leader. The first request that reaches the validators
@@ -168,8 +205,10 @@ class Market:
         drive(self._dispatcher, self, event)
 
     def _next_block_us(self) -> int:
+        return self._block_from_us(0 if self._pool else self._waiting[0].ready_us)
+
+    def _block_from_us(self, ready_us: int) -> int:
         interval_us = self._pace.interval_us
-        ready_us = 0 if self._pool else self._waiting[0].ready_us
         at_us = max(ready_us, self._block_us + interval_us, self.now_us)
         return at_us + (self._block_us - at_us) % interval_us if self._is_periodic else at_us
 
@@ -177,18 +216,28 @@ class Market:
         now_us = self._block_us = self.now_us
         while self._waiting and self._waiting[0].ready_us <= now_us:
             self._pool.add(heappop(self._waiting).request)
-        batch = Batch(now_us - self._pace.agreement_us, self._pool.select(self._block_room))
-        self._pool.remove(batch.requests)
+        requests = self._pool.select(self._block_room)
+        self._pool.remove(requests)
+        self._execute(requests)
+
+    def _execute(self, requests: tuple[Request, ...]) -> None:
+        self._append(requests)
+
+    def _append(self, requests: tuple[Request, ...]) -> Block:
+        """Let the ledger execute a block, and tell all that follow it."""
+        now_us = self.now_us
+        batch = Batch(now_us - self._pace.agreement_us, requests)
         record, results = self._chain.execute(batch, now_us)
         assert record.block is not None
         self._recorder.detail(record)
         self._audit.on_block(record, record.block)
         for receipt, result in zip(record.block.receipts, results, strict=True):
-            client = self._clients[receipt.client]
-            final_us = now_us + self._pace.links_us[client]
-            self._post(
-                records.Final(final_us, client, receipt.number, receipt.code, 0, result or b"")
-            )
-        drive(
-            self._dispatcher, self, Appended(now_us, record.block, len(results) == self._block_room)
-        )
+            self._reply(receipt.client, receipt.number, receipt.code, result or b"")
+        is_full = len(requests) == self._block_room
+        drive(self._dispatcher, self, Appended(now_us, record.block, is_full))
+        return record.block
+
+    def _reply(self, party: str, number: int, code: str, result: bytes) -> None:
+        client = self._clients[party]
+        final_us = self.now_us + self._pace.links_us[client]
+        self._post(records.Final(final_us, client, number, code, 0, result))

@@ -4,18 +4,25 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import partial
+from typing import NamedTuple
 
+from msgspec.structs import replace
+
+from chainsim.planning.money import Money, ScreeningPath
 from chainsim.planning.variation import Point, Row, screened_row
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation, build
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.stopping import checkpoint
 from chainsim.stress_testing.screening.estimates import Undisturbed
+from chainsim.stress_testing.screening.fast_estimates import FastEstimates
+from chainsim.stress_testing.screening.fast_market import FastMarket
 from chainsim.stress_testing.screening.forks import Forks
 from chainsim.stress_testing.screening.market import Market
+from chainsim.stress_testing.screening.plain_plan import plain_payments
 from chainsim.stress_testing.screening.probe import Probe
 from chainsim.stress_testing.screening.refusals import NewValidators, light_pace
-from chainsim.stress_testing.screening.schedule import Schedule
+from chainsim.stress_testing.screening.schedule import Pace, Schedule
 from scenarios.schema import Scenario
 
 Tasks = Mapping[int, tuple[Scenario, Point]]
@@ -43,13 +50,34 @@ def screened(tasks: Tasks) -> dict[int, Row]:
     return rows
 
 
+class _Path(NamedTuple):
+    """A market that can ``advance`` to a time without faults, and ``estimate`` an outage there."""
+
+    name: ScreeningPath
+    advance: Callable[[int], None]
+    estimate: Callable[[Schedule], Money]
+
+
+def _choose_path(setup: Simulation, pace: Pace, baseline: Undisturbed) -> _Path:
+    """Take the fast path if the payments are plain, and if it reproduces the undisturbed run."""
+    name: ScreeningPath = "ordinary"
+    if payments := plain_payments(setup.genesis, baseline.requests):
+        estimates = FastEstimates(baseline, payments)
+        if estimates.is_reproduced_by(FastMarket(setup, pace, payments)):
+            fast = FastMarket(setup, pace, payments)
+            return _Path("fast", fast.advance, partial(estimates.estimate, fast))
+        name = "fallback"
+    market = Market(setup, pace)
+    return _Path(name, market.run, partial(baseline.estimate, market))
+
+
 def _fork_each(setup: Simulation, tasks: Tasks, forks: Forks[Row], keep: Keep) -> None:
     probe = Probe(setup)
     pace = light_pace(setup, probe.health())
     baseline = Undisturbed(setup, pace)
     if baseline.changes_validators:
         raise NewValidators("the ledger changes its validators during the run")
-    market = Market(setup, pace)
+    path = _choose_path(setup, pace, baseline)
 
     def start_us(index: int) -> int:
         return min((fault.at or 0 for fault in tasks[index][0].faults), default=0)
@@ -57,10 +85,11 @@ def _fork_each(setup: Simulation, tasks: Tasks, forks: Forks[Row], keep: Keep) -
     def estimate(index: int, schedule: Schedule) -> Row:
         scenario, point = tasks[index]
         halt_us = schedule.longest_halt_us(scenario.duration)
-        return screened_row(point, scenario.seed, baseline.estimate(market, schedule), halt_us)
+        money = replace(path.estimate(schedule), screening_path=path.name)
+        return screened_row(point, scenario.seed, money, halt_us)
 
     # One market runs through the day without faults, and each outage branches off at its start.
     for index in sorted(tasks, key=start_us):
-        market.run(start_us(index))
+        path.advance(start_us(index))
         schedule = probe.schedule(tasks[index][0].faults)
         forks.start(partial(estimate, index, schedule), partial(keep, index))

@@ -1,0 +1,81 @@
+"""Decides whether all queued payments of a plan are plain, and so can take the fast path.
+
+A payment is *plain* if nothing but its cash, its deadline and a full queue can stop it, however an
+outage delays or reorders the steps.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.results.requests import Requests
+from nodes.ledger.codes import E_CAP, E_DEADLINE, OK
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.payment_lines import Holding
+from nodes.ledger.plain_payments import PlainPayment
+from nodes.ledger.transactions import PaymentQueue, decode
+
+HARMLESS_TYPES: Final = frozenset({
+    "ASSET_REGISTER", "AUCTION_ALLOT", "AUCTION_CLOSE", "AUCTION_OPEN", "AUCTION_SETTLE", "BID",
+    "BID_COMMIT", "BID_REVEAL", "CASH_BURN", "CASH_MINT", "COLLATERAL_SET", "COUPON_DECLARE",
+    "COUPON_PAY", "CREDIT_DRAW", "CREDIT_REPAY", "DAY_OPEN", "DVP_ACCEPT", "DVP_CANCEL",
+    "DVP_MATCH", "DVP_PROPOSE", "DVP_SETTLE", "FX_FIX", "NOOP", "OFFER_CLOSE", "OFFER_OPEN",
+    "OFFER_SETTLE", "PRICE_FIX", "RATE_FIX", "REDEEM", "SERIES_DEFINE", "SUBSCRIBE", "TENDER",
+    "TRANSFER",
+})  # fmt: skip
+"""The types that affect a payment only through balances and the length of the queue."""
+
+
+class PlannedPayment(PlainPayment, frozen=True, gc=False):
+    """A plain payment, with its position and time in the plan."""
+
+    step: int
+    planned_us: int
+
+
+def plain_payments(genesis: Genesis, undisturbed: Requests) -> dict[int, PlannedPayment]:
+    """The plan's queued payments by position; empty unless they are all plain. The requests of the
+    ``undisturbed`` run show whether the ledger permits them."""
+    if genesis.predecessor:  # its queue may not be empty
+        return {}
+    # An identity that rests on a claim can lapse while a payment is delayed.
+    verified = {party.id for party in genesis.parties if party.verified}
+    accounts = {account.id for account in genesis.accounts if account.owner in verified}
+    has_travel_rule = genesis.policies.travel_rule_threshold is not None
+    holdings: dict[Holding, Holding] = {}
+    payments: dict[int, PlannedPayment] = {}
+    ids: set[str] = set()
+    for position, step in enumerate(undisturbed.planned):
+        transaction = step.plan and decode(step.plan.operation)
+        # The fast path has fewer blocks, so no step may depend on their heights.
+        if not step.plan or not transaction or transaction.expiry_height or transaction.approvals:
+            return {}
+        if step.type in HARMLESS_TYPES:
+            continue
+        if not isinstance(body := transaction.body, PaymentQueue):
+            return {}
+        asset = body.amount.asset
+        id_ = body.id or f"#{position}"
+        is_plain = (
+            not transaction.reference
+            and step.code in ("", OK, E_CAP, E_DEADLINE)
+            and accounts.issuperset((body.source, body.target))
+            and id_ not in ids
+            # In another currency, the rule's threshold moves with the exchange rate.
+            and (asset == genesis.currency or not has_travel_rule)
+        )
+        if not is_plain:
+            return {}
+        ids.add(id_)
+        payments[position] = PlannedPayment(
+            id=id_,
+            payer=step.plan.party,
+            source=holdings.setdefault((body.source, asset), (body.source, asset)),
+            target=holdings.setdefault((body.target, asset), (body.target, asset)),
+            amount=body.amount.amount,
+            deadline_us=body.deadline_us,
+            is_urgent=bool(body.urgent),
+            step=position,
+            planned_us=step.due_us,
+        )
+    return payments
