@@ -53,6 +53,7 @@ def test_the_findings_are_those_worked_out_by_hand_and_only_they_are_confirmed(c
 def test_the_terminal_shows_the_findings_on_one_screen(chainsim, golden):
     done = chainsim(*SMALL)
     assert "in place of the scenario's faults and expect.sometimes" in done.stderr
+    assert "North" in done.stderr.partition("Provisional ranking")[2]
     assert len((done.stdout + done.stderr).splitlines()) < 24
     golden("stress.txt", done.stdout)
 
