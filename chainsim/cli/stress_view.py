@@ -50,7 +50,7 @@ def show_findings(
     for gap in gaps:
         console.print(gap, style=STYLES["warning"])
     for note in notes(analysis.ranking):
-        if note.tone != "good":
+        if note.tone != "good" or note.is_unusual:
             console.print(note.text, style=STYLES[note.tone])
         if note.example:
             console.print(f"   {command(note.example)}", soft_wrap=True)

@@ -238,7 +238,7 @@ def read_requests(
         planned.append(row)
     for row in due if planned else ():
         if row.is_superseded and row.step is not None:
-            row.plan = planned[row.step].plan
+            row.plan = rows[log.steps[row.step]].plan
     due.sort(key=attrgetter("due_us"))
     clients = dict.fromkeys((*log.tickets, *(row.client for row in held.values())))
     downtime = {client: log.history.downtime(client) for client in clients}

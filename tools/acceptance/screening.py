@@ -1,17 +1,32 @@
 """Compares screened stress tests of generated markets with the same rows run in full.
 
 ``python -m tools.acceptance.screening FIRST END [STEP]`` prints the comparison for other seeds. A
-step of 4 keeps to one network.
+step of 4 keeps to one network. With ``paths`` before the seeds, it compares the fast path of
+screening with the ordinary one instead, on busier markets.
 """
 
 from __future__ import annotations
 
 import json
 import sys
+from collections import Counter
 from functools import partial
+from itertools import product
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 import chainsim
+from chainsim.planning.money import Money
+from chainsim.runs.baseline import undisturbed
+from chainsim.runs.build import build
+from chainsim.stopping import checkpoint
+from chainsim.stress_testing.screening.estimates import Undisturbed
+from chainsim.stress_testing.screening.forks import Forks
+from chainsim.stress_testing.screening.market import Market
+from chainsim.stress_testing.screening.probe import Probe
+from chainsim.stress_testing.screening.refusals import light_pace
+from chainsim.stress_testing.screening.rows import choose_path
 from scenarios.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
@@ -136,15 +151,93 @@ def measure(seed: int) -> dict[str, Any]:
     }
 
 
+def busy_market(seed: int, *, has_credit: bool) -> dict[str, Any]:
+    """The market of ``stress_test`` with hundreds of queued payments, some of them urgent or from
+    a log, and with trades. Every third has a second day."""
+    scenario, _ = stress_test(seed)
+    rng = Stream(seed, "paths")
+    banks = [party["id"] for party in scenario["genesis"]["parties"] if party["role"] == "bank"]
+    days, payments, *others = scenario["workload"]
+    payments |= {"queue": True, "rate": f"{rng.between(40, 120)}/h", "ordered": seed % 5 > 0}
+    urgent = payments | {"rate": "15/h", "urgent": True, "deadline": "15m"}
+    transfers = {"kind": "transfers", "rate": "5/h", "largest": _millions(30)}
+    trades = {"kind": "dvp", "series": "PIB-5Y", "between": banks, "rate": "4/h", "units": 400}
+    trades |= {"queue": rng.pick((True, True, False)), "deadline": "30m"}
+    rows = []
+    for minute in sorted(rng.sample(range(OPENS, CLOSES), 8) * 4):  # four share each block
+        payer, payee = rng.sample(banks, 2)
+        amount = _millions(rng.between(1, 20))
+        rows.append({"time": _time(minute)[-8:], "from": payer, "to": payee, "amount": amount})
+    log = {"kind": "log", "queue": True, "rows": rows}
+    scenario["workload"] = [days, payments, urgent, transfers, trades, log, *others]
+    if has_credit:
+        scenario["workload"].append({"kind": "intraday-credit", "haircut": rng.pick((50, 80, 95))})
+    if seed % 3 == 0:
+        scenario["duration"] = "2027-03-02T05:00:00"
+    return scenario
+
+
+def both_paths(seed: int, *, has_credit: bool) -> tuple[str, list[tuple[Money, Money]]]:
+    """The path that screening chooses for a busy market, and its and the ordinary path's estimates
+    of twelve outages."""
+    scenario = chainsim.load(busy_market(seed, has_credit=has_credit))
+    setup = build(undisturbed(scenario))
+    probe = Probe(setup)
+    pace = light_pace(setup, probe.health())
+    baseline = Undisturbed(setup, pace)
+    path = choose_path(setup, pace, baseline)
+    market = Market(setup, pace)
+    chosen: list[Money] = []
+    ordinary: list[Money] = []
+    minutes = (seed % 10, 40 + seed % 30, CLOSES - 20)
+    with Forks[Money](1, checkpoint) as forks:
+        for minute, target in product(minutes, stress_test(seed)[1]["faults[0].node"]):
+            start_us = minute * 60_000_000
+            schedule = probe.schedule([replace(scenario.faults[0], node=target, at=start_us)])
+            path.advance(start_us)
+            market.run(start_us)
+            forks.start(partial(path.estimate, schedule), chosen.append)
+            forks.start(partial(baseline.estimate, market, schedule), ordinary.append)
+        forks.wait()
+    setup.discard()
+    return path.name, list(zip(chosen, ordinary, strict=True))
+
+
+def compare_paths(seed: int) -> dict[str, Any]:
+    """Count the rows of a market, with and without credit, on which the two paths agree."""
+    counts = Counter[str]()
+    for has_credit in (False, True):
+        name, pairs = both_paths(seed, has_credit=has_credit)
+        for pair in pairs:
+            failed = [money.amount("PKR", "value_failed") for money in pair]
+            held = [money.amount("PKR", "value_held_up") or 0 for money in pair]
+            counts["rows"] += 1
+            counts["with_failures"] += any(failed)
+            if name == "fast":
+                counts["same_failed"] += failed[0] == failed[1]
+                counts["near_held_up"] += 100 * abs(held[0] - held[1]) <= held[1]
+                counts["identical"] += pair[0] == pair[1]
+    return dict(counts)
+
+
 def steps(scale: Scale) -> list[Step]:
-    """One measurement for each market."""
+    """Two measurements for each market."""
     seeds = range(FIRST, FIRST + MARKETS)[: scale.sample]
-    return [Step(f"market/{seed}", partial(measure, seed)) for seed in seeds]
+    return [
+        *(Step(f"market/{seed}", partial(measure, seed)) for seed in seeds),
+        *(Step(f"paths/{seed}", partial(compare_paths, seed)) for seed in seeds),
+    ]
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     """The shares of exact rows and of markets whose worst row is confirmed."""
-    markets = [journal[step.name] for step in steps(scale)]
+    markets = []
+    paths = Counter[str]()
+    for step in steps(scale):
+        if step.name.startswith("paths/"):
+            paths.update(journal[step.name])
+        else:
+            markets.append(journal[step.name])
     harmed = sum(market["harmed"] for market in markets)
     exact = harmed - sum(len(market["different"]) for market in markets)
     confirmed = sum(market["confirms_worst"] for market in markets)
@@ -153,10 +246,18 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
         for figure, percent, count, total in (
             ("harmed rows with the full run's value", 97, exact, harmed),
             ("markets whose worst row is confirmed", 95, confirmed, len(markets)),
+            ("fast rows with the ordinary failed value", 100, paths["same_failed"], paths["rows"]),
+            (
+                "fast rows within 1 % of its held-up value",
+                100,
+                paths["near_held_up"],
+                paths["rows"],
+            ),
         )
     ]
 
 
 if __name__ == "__main__":
-    for number in range(*map(int, sys.argv[1:])):
-        print(number, json.dumps(measure(number)), flush=True)
+    compare = compare_paths if "paths" in sys.argv else measure
+    for number in range(*(int(word) for word in sys.argv[1:] if word != "paths")):
+        print(number, json.dumps(compare(number)), flush=True)

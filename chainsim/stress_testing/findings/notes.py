@@ -34,6 +34,8 @@ class Note(NamedTuple):
     text: str
     example: Row | None = None
     """A run whose command follows the text."""
+    is_unusual: bool = False
+    """Whether even a brief output shows this note on the method."""
 
 
 def notes(ranking: Ranking) -> Iterator[Note]:
@@ -113,6 +115,13 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
             "good",
             f"Only screened: {screened:,} of {plural(len(rows), 'run')}. These simulate the "
             "market but not consensus, so their amounts are estimates.",
+        )
+    if any((row.estimate or row.money).screening_path == "fallback" for row in rows):
+        yield Note(
+            "good",
+            "Screening took its slower, ordinary path, because its fast path did not reproduce "
+            "the run without faults.",
+            is_unusual=True,
         )
     if not ranking.is_complete and any(order[0].is_screened for order in ranking.orders.values()):
         yield Note("warning", "The worst case is an estimate: no full run has confirmed it.")

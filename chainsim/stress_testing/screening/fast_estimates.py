@@ -50,7 +50,7 @@ class FastEstimates:
             limit_us = min(close_us, row.due.at_us or NEVER_US)
             if row.settled_us is not None and row.settled_us <= limit_us:
                 self._on_time[payment.step] = row.settled_us, limit_us
-                self._punctual.add(payment, row.settled_us, row.settled_us)
+                self._punctual.add(payment, row.settled_us)
         self._unchanged_others: Final = [row for row in baseline.unchanged if row.kind != "payment"]
         self._unpunctual: Final = {
             _position(row): row
@@ -119,13 +119,11 @@ class FastEstimates:
                 listed.add(step)
                 continue
             undisturbed_us, limit_us = self._on_time[step]
-            if state == OK and at_us == undisturbed_us:
-                continue
-            punctual.remove(self._payments[step], undisturbed_us)
-            if state == OK and at_us is not None and at_us <= limit_us:
-                punctual.add(self._payments[step], at_us, undisturbed_us)
-            else:
+            if state != OK or at_us is None or at_us > limit_us:
+                punctual.remove(self._payments[step], undisturbed_us)
                 listed.add(step)
+            elif at_us != undisturbed_us:
+                punctual.move(self._payments[step], undisturbed_us, at_us)
         return punctual, listed
 
     def _records(self, position: int, fate: Fate) -> tuple[RequestRow, Movement | None]:

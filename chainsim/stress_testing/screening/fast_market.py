@@ -7,6 +7,7 @@ A payment also skips the dispatcher if it waits for no step, and no step can com
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from heapq import heappush
 from typing import Final, cast
@@ -21,10 +22,11 @@ from chainsim.simulation.dispatch.steps import Step
 from chainsim.stress_testing.screening.market import Market, Waiting
 from chainsim.stress_testing.screening.net_debits import NetDebits
 from chainsim.stress_testing.screening.plain_plan import PlannedPayment
-from chainsim.stress_testing.screening.schedule import Pace
+from chainsim.stress_testing.screening.schedule import Pace, Schedule
 from chainsim.text.moments import clock_of
 from chainsim.trace import records
 from consensus.messages import Request
+from consensus.types import NodeId
 from nodes.ledger.codes import OK, Refused
 from nodes.ledger.plain_payments import PlainPayments
 
@@ -66,12 +68,17 @@ class FastMarket(Market):
         """The payment that the dispatcher is about to submit."""
         self._open_steps: Final[list[Step]] = []
         """The steps other than payments that may be unfinished."""
+        self._starts_us = [NEVER_US]
         self._midnight_us = 0
         self._expiry_us = NEVER_US
 
     @property
     def is_quiet(self) -> bool:
         return super().is_quiet and not (self._waiting or self._pool)
+
+    def disturb(self, schedule: Schedule) -> None:
+        super().disturb(schedule)
+        self._starts_us = [*schedule.starts_us, NEVER_US]
 
     def run(self, until_us: int = NEVER_US) -> None:
         super().run(until_us)
@@ -84,43 +91,81 @@ class FastMarket(Market):
 
     # Sending
 
-    def _on_due(self, step: Step, next_us: int) -> None:
-        payment = self._payments.get(step.index)
-        if payment is None:
+    def _on_due(self, until_us: int) -> None:
+        if self._pay_singly(until_us):
+            return
+        step = self._steps[self._due]
+        if step.index not in self._payments:
             self._store()
             if step.place:
                 self._open_steps.append(step)
-        elif self._unawaited[step.index] and self._send_directly(step, payment, next_us):
-            return
         else:
             self.fates[step.index] = "", None
-        super()._on_due(step, next_us)
+            if self._send_directly(step):
+                return
+        super()._on_due(until_us)
 
-    def _send_directly(self, step: Step, payment: PlannedPayment, next_us: int) -> bool:
-        """Send a payment without the dispatcher, if that makes no difference; return whether so."""
-        now_us = self.now_us
-        client = step.client
-        if not self._dispatcher.is_clear_for(now_us, client):
+    def _pay_singly(self, until_us: int) -> bool:
+        """Execute the next payments, as long as each needs no dispatcher and has a block to itself;
+        return whether there was one. Most payments take only this loop."""
+        if self._pool:
             return False
-        ready_us = self._ready_us(client, now_us)
-        block_us = self._block_from_us(ready_us)
-        ahead = len(self._waiting) + len(self._pool)
-        final_us = block_us + self._pace.links_us[client] + (self._pace.interval_us if ahead else 0)
-        if final_us - now_us >= self._answer_us or ahead + 1 >= self._block_room:
-            return False
-        # The dispatcher may send a refused payment again, once an absent party's step is done.
-        if self._open_steps and not self._queue.has_room(payment.payer, ahead):
-            return False
-        if not ahead and block_us < next_us:  # it is alone in its block
+        if self._waiting:
+            until_us = min(until_us, self._waiting[0].ready_us)
+        until_us = min(until_us, self._starts_us[bisect_right(self._starts_us, self.now_us)])
+        first = self._due
+        events = len(self._events)
+        leads_us: dict[str, int | None] = {}
+        # The service can change only at ``until_us``, or when the dispatcher sets an alarm.
+        while (payment := self._unawaited[self._due]) and len(self._events) == events:
+            due_us = payment.planned_us
+            if due_us >= until_us:
+                break
+            if payment.payer not in leads_us:
+                leads_us[payment.payer] = self._lead_us(self._clients[payment.payer], due_us)
+            lead_us = leads_us[payment.payer]
+            if lead_us is None or not self._is_sure(payment, 0):
+                break
+            block_us = self._block_from_us(due_us + lead_us)
+            if block_us >= until_us or block_us >= self._times_us[self._due + 1]:
+                break
+            self._due += 1
             self.now_us = self._block_us = block_us
             self._pool.pass_turn(payment.payer)
             self._execute_payments((payment,), (), ())
-        else:
-            self.fates[step.index] = "", None
-            self._numbers[client] += 1
-            ticket = self._ticket(payment, self._numbers[client])
-            heappush(self._waiting, Waiting(ready_us, next(self._order), ticket))
+        return self._due > first
+
+    def _send_directly(self, step: Step) -> bool:
+        """Send a payment without the dispatcher, if that makes no difference; return whether so."""
+        payment = self._unawaited[step.index]
+        ahead = len(self._waiting) + len(self._pool)
+        if payment is None or ahead >= self._block_room or not self._is_sure(payment, ahead):
+            return False
+        lead_us = self._lead_us(step.client, self.now_us)
+        if lead_us is None:
+            return False
+        self._due += 1
+        self._numbers[step.client] += 1
+        ticket = self._ticket(payment, self._numbers[step.client])
+        heappush(self._waiting, Waiting(self.now_us + lead_us, next(self._order), ticket))
         return True
+
+    def _lead_us(self, client: NodeId, due_us: int) -> int | None:
+        """The time until a client's payment is ready for a block; None unless it would be sent at
+        once, and be answered before later payments cease to overlap it."""
+        pace = self._pace
+        lead_us = pace.links_us[client] + pace.agreement_us
+        is_prompt = (
+            lead_us + pace.interval_us + pace.links_us[client] < self._answer_us
+            and self._dispatcher.is_clear_for(due_us, client)
+            and self._ready_us(client, due_us) == due_us + lead_us
+        )
+        return lead_us if is_prompt else None
+
+    def _is_sure(self, payment: PlannedPayment, ahead: int) -> bool:
+        """Whether a payment needs no second attempt. The dispatcher may give it one if the queue is
+        full while another kind of step is unfinished."""
+        return not self._open_steps or self._queue.has_room(payment.payer, ahead)
 
     def note(self, record: Note) -> None:
         payment = None if record.step is msgspec.UNSET else self._payments.get(record.step)
@@ -237,12 +282,14 @@ class FastMarket(Market):
 
 def _unawaited(
     steps: Sequence[Step], payments: Mapping[int, PlannedPayment], answer_us: int
-) -> list[bool]:
-    """For each step: whether only payments that may overlap it are due within ``answer_us``."""
-    flags = []
+) -> list[PlannedPayment | None]:
+    """By position, and one beyond the last: the payment if all steps that are due within
+    ``answer_us`` of it are payments that may overlap it, or else None."""
+    unawaited: list[PlannedPayment | None] = [None] * (len(steps) + 1)
     barrier_us = NEVER_US
     for step in reversed(steps):
         if step.index not in payments or (step.place and step.place.overlap_us < answer_us):
             barrier_us = step.plan.at_us
-        flags.append(step.plan.at_us + answer_us < barrier_us)
-    return flags[::-1]
+        elif step.plan.at_us + answer_us < barrier_us:
+            unawaited[step.index] = payments[step.index]
+    return unawaited

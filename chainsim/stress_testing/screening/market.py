@@ -25,7 +25,6 @@ from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import drive
 from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, Note, Submit
-from chainsim.simulation.dispatch.steps import Step
 from chainsim.stress_testing.screening.schedule import Pace, Schedule
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
@@ -110,9 +109,7 @@ class Market:
             if now_us == event_us:
                 self._on_event(heappop(events)[2])
             elif now_us == step_us:
-                self._due += 1
-                next_us = min(event_us, self._times_us[self._due], until_us)
-                self._on_due(self._steps[self._due - 1], next_us)
+                self._on_due(min(event_us, until_us))
             else:
                 self._execute_block()
 
@@ -167,9 +164,10 @@ class Market:
             self._recorder.detail(sent)
         drive(self._dispatcher, self, sent)
 
-    def _on_due(self, step: Step, _next_us: int) -> None:
-        """Send or hold a step. No other step or event comes before ``_next_us``."""
-        drive(self._dispatcher, self, Due(self.now_us, step))
+    def _on_due(self, _until_us: int) -> None:
+        """Send or hold the next step. No event comes before ``_until_us``."""
+        self._due += 1
+        drive(self._dispatcher, self, Due(self.now_us, self._steps[self._due - 1]))
 
     def _request(self, order: Submit, number: int) -> Request:
         party = self._setup.clients[order.client]

@@ -43,22 +43,30 @@ class Punctual:
         other._delayed.update(self._delayed)
         return other
 
-    def add(self, payment: PlannedPayment, settled_us: int, undisturbed_us: int) -> None:
-        """Count a payment, which settles at ``undisturbed_us`` without faults."""
-        asset = payment.source[1]
-        delay_us = settled_us - payment.planned_us
-        sums = self._sums[asset, payment.is_urgent]
+    def add(self, payment: PlannedPayment, undisturbed_us: int) -> None:
+        """Count a payment as it settles without faults."""
+        sums = self._sums[payment.source[1], payment.is_urgent]
         sums.count += 1
         sums.value += payment.amount
-        sums.waited += payment.amount * delay_us
+        sums.waited += payment.amount * (undisturbed_us - payment.planned_us)
+        self.move(payment, undisturbed_us, undisturbed_us)
+
+    def move(self, payment: PlannedPayment, undisturbed_us: int, settled_us: int) -> None:
+        """Give a payment that was added its time of settlement with the faults."""
+        asset = payment.source[1]
+        shift_us = settled_us - undisturbed_us
+        self._sums[asset, payment.is_urgent].waited += payment.amount * shift_us
+        delay_us = settled_us - payment.planned_us
         if delay_us > self._tolerance_us:
-            is_held_up = settled_us - undisturbed_us > self._tolerance_us
+            is_held_up = shift_us > self._tolerance_us
             self._delayed[payment.step] = asset, payment.amount, delay_us, not is_held_up
             if is_held_up:
                 self.waits.append(Wait(undisturbed_us, settled_us, asset, payment.amount))
+        elif payment.step in self._delayed:
+            del self._delayed[payment.step]
 
     def remove(self, payment: PlannedPayment, undisturbed_us: int) -> None:
-        """Take out a payment that was counted as it settles without faults."""
+        """Take out a payment that was added."""
         sums = self._sums[payment.source[1], payment.is_urgent]
         sums.count -= 1
         sums.value -= payment.amount

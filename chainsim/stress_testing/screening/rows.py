@@ -50,7 +50,7 @@ def screened(tasks: Tasks) -> dict[int, Row]:
     return rows
 
 
-class _Path(NamedTuple):
+class Route(NamedTuple):
     """A market that can ``advance`` to a time without faults, and ``estimate`` an outage there."""
 
     name: ScreeningPath
@@ -58,17 +58,17 @@ class _Path(NamedTuple):
     estimate: Callable[[Schedule], Money]
 
 
-def _choose_path(setup: Simulation, pace: Pace, baseline: Undisturbed) -> _Path:
+def choose_path(setup: Simulation, pace: Pace, baseline: Undisturbed) -> Route:
     """Take the fast path if the payments are plain, and if it reproduces the undisturbed run."""
     name: ScreeningPath = "ordinary"
     if payments := plain_payments(setup.genesis, baseline.requests):
         estimates = FastEstimates(baseline, payments)
         if estimates.is_reproduced_by(FastMarket(setup, pace, payments)):
             fast = FastMarket(setup, pace, payments)
-            return _Path("fast", fast.advance, partial(estimates.estimate, fast))
+            return Route("fast", fast.advance, partial(estimates.estimate, fast))
         name = "fallback"
     market = Market(setup, pace)
-    return _Path(name, market.run, partial(baseline.estimate, market))
+    return Route(name, market.run, partial(baseline.estimate, market))
 
 
 def _fork_each(setup: Simulation, tasks: Tasks, forks: Forks[Row], keep: Keep) -> None:
@@ -77,7 +77,7 @@ def _fork_each(setup: Simulation, tasks: Tasks, forks: Forks[Row], keep: Keep) -
     baseline = Undisturbed(setup, pace)
     if baseline.changes_validators:
         raise NewValidators("the ledger changes its validators during the run")
-    path = _choose_path(setup, pace, baseline)
+    path = choose_path(setup, pace, baseline)
 
     def start_us(index: int) -> int:
         return min((fault.at or 0 for fault in tasks[index][0].faults), default=0)

@@ -55,6 +55,14 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True):
         ends_us = [until_us for spans in self.unserved.values() for _, until_us in spans]
         return max((0, *ends_us, *(change.at_us for change in self.changes)))
 
+    @property
+    def starts_us(self) -> list[int]:
+        """The sorted times at which a client may cease to be served."""
+        starts_us = {from_us for spans in self.unserved.values() for from_us, _ in spans}
+        if self.dead_leader:
+            starts_us.add(self.dead_leader.from_us)
+        return sorted(starts_us)
+
     def served_from(self, client: NodeId, at_us: int) -> int:
         """The first time from ``at_us`` on at which a request of the client can be executed."""
         for from_us, until_us in self.unserved.get(client, ()):
