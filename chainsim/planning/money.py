@@ -33,7 +33,7 @@ from chainsim.text.quantities import long_duration
 from chainsim.text.scales import Scale, scale_of, spoken
 from scenarios.units import places_of
 
-Harm = Literal["failed", "late", "changed", "open", "after hours"]
+Harm = Literal["failed", "late", "owed overnight", "changed", "open", "after hours"]
 """The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""
 
 ScreeningPath = Literal["fast", "ordinary", "fallback"]
@@ -43,6 +43,7 @@ one did not reproduce the run without faults."""
 PHRASES: Final[dict[Harm, str]] = {
     "failed": "money failed to settle",
     "late": "money settled late",
+    "owed overnight": "credit was not repaid on its day",
     "changed": "the faults changed a balance",
     "open": "money still waited at the end",
     "after hours": "money settled in an extension of the day",
@@ -55,6 +56,7 @@ _HARMS: Final[dict[Concern, Harm]] = {
     "unpaid": "failed",
     "failed": "failed",
     "late": "late",
+    "overnight": "owed overnight",
     "changed": "changed",
     "open": "open",
     "extended": "after hours",

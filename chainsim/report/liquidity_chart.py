@@ -91,7 +91,7 @@ def _panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
     if bounded:
         note = "at least: not everything settled"
         axes.plot(*zip(*bounded, strict=True), "k^", fillstyle="none", markersize=13, label=note)
-    axes.set_ylim(bottom=0)
+    axes.set_ylim(0, 1.05 * axes.get_ylim()[1])
     axes.grid(alpha=0.3)
     if bounded or len(curves) > 1:
         axes.legend()

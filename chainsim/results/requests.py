@@ -90,6 +90,11 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The part of a request's wait in which the network served, but a user's machine was down:
         its own client, or one that it was held for. Time in which that was also cut off counts."""
         down = self._machines.of(row) if self.downtime else ()
+        if self.downtime and row.plan and row.plan.ordering == "day-end":
+            # A repayment of credit is held for all absent parties, not for one step of theirs.
+            held = Spans.merged([(row.due_us, row.offered_us or self.end_us)])
+            for spans in self._only_down.values():
+                down = Spans.merged((*down, *(held & spans)))
         return sum(self._serving.within(*span) for span in down)
 
     def outage_us(self, row: RequestRow) -> int:

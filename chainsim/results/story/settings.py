@@ -118,6 +118,8 @@ class Settings:
                     return f"moving {self.node(ids[index])}'s server"
             case "cities", int():
                 return "moving a site of the ledger's servers"
+            case "genesis", "cash_scale":
+                return "changing the factor on the opening cash"
             case "calendar", "extension":
                 return "changing how long the market may stay open late"
         return f"changing the {self.name(path)}"

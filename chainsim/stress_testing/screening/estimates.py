@@ -8,13 +8,14 @@ Only the rows that end in between are compared; all others are those of the undi
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, Literal, NamedTuple
+from typing import Final, Literal, NamedTuple, get_args
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.planning.money import Money, has_queue
+from chainsim.planning.money import Harm, Money, has_queue
 from chainsim.results.money.baseline import Join
+from chainsim.results.money.credit import spliced
 from chainsim.results.money.held_up import DayValues, hold_ups
 from chainsim.results.money.impact import impacts
 from chainsim.results.money.liquidity import Peaks
@@ -30,6 +31,7 @@ from chainsim.stopping import checkpoint
 from chainsim.stress_testing.screening.market import Market
 from chainsim.stress_testing.screening.punctual import Punctual
 from chainsim.stress_testing.screening.schedule import Pace, Schedule
+from chainsim.text.moments import clock_of
 from consensus.types import NodeId
 from nodes.ledger import kinds
 from nodes.ledger.market_records import Instruction
@@ -72,6 +74,7 @@ class Undisturbed:
 
     def __init__(self, setup: Simulation, pace: Pace) -> None:
         self._setup: Final = setup
+        self._clock: Final = clock_of(setup.scenario)
         self.landmarks: Final[list[_Landmark]] = []
         market, stride = Market(setup, pace), len(setup.plan) // LANDMARKS + 1
         validators = market.ledger.configuration
@@ -119,6 +122,7 @@ class Undisturbed:
             rows=[*table.rows, *unchanged],
             units={**self.table.units, **table.units},
             liquidity=self._peaks_from(window.stop_us, table.liquidity),
+            credit=spliced(table.credit, self.table.credit, self._clock, window.stop_us),
         )
 
     def money(
@@ -131,8 +135,11 @@ class Undisturbed:
         totals = condense(table, with_parties=False)
         lines = punctual.added_to(totals.totals)
         lines.sort(key=lambda line: (line.asset in table.units, line.asset))
+        harms: set[Harm] = {harm for harm in _HARMS if totals.count(harm)}
+        if any(day.overnight for day in table.credit):
+            harms.add("owed overnight")
         return Money(
-            harms=tuple(harm for harm in _HARMS if totals.count(harm)),
+            harms=tuple(harm for harm in get_args(Harm) if harm in harms),
             totals=tuple(lines),
             queue_overflow=totals.queue_overflow,
             units=totals.units,
