@@ -127,7 +127,7 @@ def minor_units(entry: Entry) -> int:
 
 
 def _cash(amounts: Iterable[tuple[tuple[str, str, str], int]], currency: str) -> dict[str, int]:
-    """The cash in minor units by account, summed over free, reserved and frozen balances."""
+    """The cash in minor units by account, summed over all partitions."""
     found: Counter[str] = Counter()
     for (account, asset, _), amount in amounts:
         if asset == currency:

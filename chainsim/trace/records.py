@@ -161,7 +161,7 @@ class Proven(Record, frozen=True, tag="proven"):
 
     ``what`` is blocks (``digest`` is the header's hash, ``amounts`` how many were proven and how
     many skipped), receipt (of ``account``; ``digest`` is its own), or balance (of ``asset`` in
-    ``account``; ``amounts`` are what is free, reserved and frozen).
+    ``account``; ``amounts`` are what is free, reserved and frozen, and any pledged amount).
     """
 
     what: str

@@ -158,3 +158,34 @@ def test_a_released_deployment_upgrades_to_the_latest_rules_and_pays_a_reference
     restored(commit, "pbft", tmp_path)
     operate(tmp_path, upgrade_to_the_latest_rules, rules)
     assert collected(chainsim)["rules_version"] == rules
+
+
+async def upgrade_and_draw_credit(network: Network) -> None:
+    series = "PIB-5Y-05MAR2024"
+    terms = operation_of("COLLATERAL_SET", f'series = "{series}", value = 98, haircut = 5')
+    cash = 'cash_account = "bank-a/cash"'
+    pledge = f'securities_account = "bank-a/bonds", series = "{series}", face = "1000000.00 PKR"'
+    repayment = f'{cash}, currency = "PKR", amount = "100000.00 PKR"'
+    upgrade = operation_of("RULES_UPGRADE", "version = 7")
+    assert (await network.submit("sbp", terms)).code == "E_SCHEMA"
+    assert (await network.submit("v0", upgrade, "v1", "v2")).code == "OK"
+    assert (await network.submit("sbp", terms)).code == "OK"
+    drawing = operation_of("CREDIT_DRAW", f"{cash}, {pledge}")
+    assert (await network.submit("bank-a", drawing)).code == "OK"
+    await network.stop(*VALIDATORS)
+    await network.start()
+    assert (await network.submit("bank-a", operation_of("CREDIT_REPAY", repayment))).code == "OK"
+    assert len(set(await network.heights())) == 1
+    for service in network.services.values():
+        ledger = service.validator.ledger
+        assert ledger.get("debt", "bank-a", "PKR") == 831_000_00
+        assert ledger.balance("bank-a/bonds", series, "pledged") == 900_000_00
+
+
+@pytest.mark.slow
+def test_a_deployment_under_rules_6_upgrades_draws_credit_and_passes_collect(
+    chainsim, tmp_path: Path
+) -> None:
+    restored("54a7b17", "snapshot", tmp_path)
+    operate(tmp_path, upgrade_and_draw_credit)
+    assert collected(chainsim)["rules_version"] == 6

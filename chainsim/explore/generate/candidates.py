@@ -176,6 +176,8 @@ class Candidates:
         balances = (get((kinds.BALANCE, it, asset)) for it in self._related)
         held = next(filter(None, balances), NO_BALANCE)
         exact = [held.free, held.frozen, held.free + held.frozen, held.total]
+        if held.pledged:
+            exact.append(held.total - held.pledged)
         if not held.total or self._often(3):
             exact = [it for name, it in self._focus if type(it) is int and "_" not in name]
         return max(unit, pick(exact or [0]) + unit * pick((0, 0, 1, -1)))

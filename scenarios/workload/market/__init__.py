@@ -74,7 +74,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
         """Choose at random the kind of each transaction sequence, sorted in planning order."""
         names = [
             name
-            for name in self.features or FEATURES
+            for name in self.features or _defaults(plan.context)
             if not unmet(FEATURES[name], plan.participants)
         ]
         if not self.features:
@@ -114,9 +114,15 @@ def drawn_kinds(context: Context) -> list[str]:
     return sorted({kind for it in drawn if it.succeeds for kind in it.kinds.split()})
 
 
+def _defaults(context: Context) -> list[str]:
+    """The kinds of activity that the rules of the genesis know."""
+    version = context.genesis.rules_version
+    return [name for name, feature in FEATURES.items() if feature.since <= version]
+
+
 def _wanted(context: Context) -> list[str]:
     markets = [each for each in context.workloads if isinstance(each, Market)]
-    wanted = {name for market in markets for name in market.features or FEATURES}
+    wanted = {name for market in markets for name in market.features or _defaults(context)}
     return [name for name in FEATURES if name in wanted]
 
 

@@ -10,6 +10,7 @@ import msgspec
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Series
+from nodes.ledger.versions import RULES_V1
 from scenarios.workload.market.near_misses import obstacle, varied
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.plan import ROUNDS_PER_DAY, Draft, Plan
@@ -36,6 +37,8 @@ class Feature(msgspec.Struct, frozen=True):
     """The relative probability that this generator is chosen."""
     succeeds: bool = True
     """False if the ledger must refuse every transaction of this generator."""
+    since: int = RULES_V1
+    """The rules version from which it is drawn by default, so older markets keep their draws."""
 
 
 class Cycle:

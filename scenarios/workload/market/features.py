@@ -17,6 +17,7 @@ from nodes.ledger.currencies import USD
 from scenarios.workload.market import (
     auctions,
     commodities,
+    credit,
     governance,
     offers,
     orders,
@@ -54,6 +55,7 @@ FEATURES: Final[dict[str, Feature]] = {
     **servicing.FEATURES,
     **offers.FEATURES,
     **commodities.FEATURES,
+    **credit.FEATURES,
     **orders.FEATURES,
     **parties.FEATURES,
     **governance.FEATURES,
@@ -66,6 +68,7 @@ _SKIPPED_WITHOUT: Final = {
     "pauses": ("pauses", "a ministry or licensor"),
     "freezes": ("forced transfers", "a licensor"),
     "sanctions": ("bars and suspensions", "a licensor"),
+    "credit": ("credit", _HOLDING),
     **{name: (name, _HOLDING) for name in ("transfers", "trades", "fails", "buybacks", "tenders")},
 }
 """For each generator that has an optional part: that part, and what genesis needs for it."""

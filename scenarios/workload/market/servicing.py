@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.schedule import redemption_day, schedule
 from nodes.ledger.records import MAX_AMOUNT, Series
+from scenarios.workload.market.credit import pledge_over_payment
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.orders import freeze, seize, spend, unfreeze
 from scenarios.workload.market.participants import Lot
@@ -49,6 +50,8 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
         return
     day, number, matures = payment
     change_rates(cycle.branch(), series, lots)
+    if plan.genesis.rules.intraday_credit and plan.one_in(2):
+        pledge_over_payment(cycle.branch(), series, lots, day)
     for lot in lots[:3]:
         plan.pick(_pending_trade, _pending_trade, matched_trade, _chain, _frozen, _frozen, _moved)(
             cycle.branch(), lot, day

@@ -24,7 +24,7 @@ from nodes.ledger.issuance import (
 )
 from nodes.ledger.records import Rules
 from nodes.ledger.servicing import coupons, days, redemption
-from nodes.ledger.settlement import dvp, payments, restraint
+from nodes.ledger.settlement import credit, dvp, payments, restraint
 from nodes.ledger.transactions import BODIES, Money
 from scenarios.rng import Stream
 from tests.cases import sized
@@ -129,6 +129,9 @@ drop = dropped_guard
 # fmt: off
 BUGS: dict[str, list[tuple[Edit, Script]]] = {
     "consent": [
+        (drop(credit, "_own_account", "E_ROLE"), play(sample(s.draw_credit, by="dealer-2"))),
+        ((credit, "_lending_rate", " - terms.haircut_e4", ""), play(sample(s.draw_credit))),
+        ((credit, "_release", " - debt", ""), play(sample(s.repay_credit, amount=Money("PKR", 1)))),
         (drop(dvp, "accept", "E_ROLE"), play(sample(s.accept, by="exchange-a"))),
         (drop(dvp, "_check_side", "E_ROLE"), play(sample(s.cancel, by="dealer-1"))),
         (drop(dvp, "propose", 'E_ROLE, "the sides'), play(sample(s.propose, by="dealer-1"))),
@@ -242,6 +245,8 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
         (drop(validators, "update", "E_STATE"), play(sample(s.remove_validator, times=2))),
     ],
     "no-wrongful-refusal": [
+        ((credit, "repay", "cash > debt", "cash >= debt"),
+         play(sample(s.repay_credit, amount=Money("PKR", 90 * MILLION)))),
         ((conditions, "check_covered", "held.free < amount", "held.free <= amount"),
          play(sample(s.transfer_of_investor, amount=Money("PKR", 1_000 * MILLION)))),
         ((dvp, "propose", "ctx.put(", "("), play(sample(s.accept))),

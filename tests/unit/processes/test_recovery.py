@@ -152,9 +152,9 @@ def test_a_simulated_run_is_recovered_with_the_balances_of_its_postings(tmp_path
     assert opening_balances(Folder(tmp_path / "net/v3").spec.genesis) == +balances
 
 
-def inherited_findings(seed: int, every: int) -> list[str]:
+def inherited_findings(seed: int, every: int, *settings: str) -> list[str]:
     """Opens the books in the middle of a random market, and judges the rest of its chain."""
-    simulation = build(load("explore-money", [f"seed={seed}"]), Recorder())
+    simulation = build(load("explore-money", [f"seed={seed}", *settings]), Recorder())
     blocks, old = list(simulation.run().chain), simulation.genesis
     ledger, time_us, heirs = Ledger(old, verifier=simulation.verifier), 0, []
     for block in blocks:
@@ -216,3 +216,9 @@ def _record(block):
 @pytest.mark.slow
 def test_money_checks_pass_on_a_ledger_that_starts_from_a_recovered_state() -> None:
     assert inherited_findings(2, 3) == []
+
+
+@pytest.mark.slow
+def test_recovered_ledger_and_its_audit_inherit_debts_and_pledges() -> None:
+    credit = ("genesis.rules_version=7", 'workload[0].features=["credit"]', "workload[0].cycles=3")
+    assert inherited_findings(1, 8, *credit) == []

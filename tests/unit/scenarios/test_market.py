@@ -13,7 +13,7 @@ from chainsim.runs.build import build
 from nodes.ledger.instruments.registry import INSTRUMENTS
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import ScenarioErrors
-from scenarios.genesis import make_genesis
+from scenarios.genesis import make_genesis, rules_version, under_rules
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.plan.probe import user_receipts
@@ -74,6 +74,8 @@ def test_every_transaction_kind_and_instrument_has_a_generator():
 def test_each_market_feature_executes_the_transaction_types_that_it_declares(name: str):
     kinds = set(FEATURES[name].kinds.split())
     scenario = money(f'workload[0].features=["{name}"]')
+    if FEATURES[name].since > rules_version(scenario):
+        scenario = under_rules(scenario, FEATURES[name].since)
     if kinds <= ALWAYS_REFUSED:
         codes = {r.code for r in receipts_of(scenario) if r.type in kinds}
         assert codes
