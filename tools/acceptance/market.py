@@ -19,6 +19,8 @@ from chainsim.trace.records import Executed
 from nodes.block import Block
 from nodes.ledger.codes import OK
 from nodes.ledger.receipts import Receipt
+from nodes.ledger.versions import LATEST_RULES
+from scenarios.genesis import under_rules
 from scenarios.loader import load
 from scenarios.schema import Scenario
 from scenarios.workload.market.features import GENERATORS
@@ -81,7 +83,7 @@ def _measure(seeds: range) -> dict[str, Any]:
     succeeded: set[str] = set()
     for seed in seeds:
         base_ns += _Run(base, seed).cpu_ns
-        runs.append(_Run(money, seed))
+        runs.append(_Run(under_rules(money, LATEST_RULES), seed))
     for run in runs:
         receipts = [receipt for block in run.blocks.values() for receipt in block.receipts]
         succeeded |= {receipt.type for receipt in receipts if receipt.code == OK}

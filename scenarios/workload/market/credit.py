@@ -83,7 +83,7 @@ class _Loan:
             moving = tx.Transfer(source=self._bank.securities, target=self._bank.cash, amount=unit)
             cycle.add(self._bank.id, moving)
         for lot in lots:
-            self._set_terms(lot.series, self._plan.pick(0, 20_000, 123_457, 500_000))
+            self._set_terms(lot.series, self._plan.pick(0, 0, 20_000, 123_457, 500_000))
         cycle.wait()
 
     def _set_terms(self, series: Series, haircut_e4: int) -> None:

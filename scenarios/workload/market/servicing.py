@@ -50,7 +50,7 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
         return
     day, number, matures = payment
     change_rates(cycle.branch(), series, lots)
-    if plan.genesis.rules.intraday_credit and plan.one_in(2):
+    if plan.genesis.rules.intraday_credit and (series.tax or plan.one_in(2)):
         pledge_over_payment(cycle.branch(), series, lots, day)
     for lot in lots[:3]:
         plan.pick(_pending_trade, _pending_trade, matched_trade, _chain, _frozen, _frozen, _moved)(
