@@ -16,7 +16,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
 from scenarios.errors import ScenarioError
 from scenarios.party_names import matches_note
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Table
 from scenarios.units import Duration, Money, show_duration, takes_file
 from scenarios.workload.base import Context, Ordering, Submission, Workload
@@ -116,8 +116,7 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
 
     def _has_urgent_rows(self) -> bool:
         # The rules are chosen before validation, so the rows may still be malformed.
-        rows = self.rows if isinstance(self.rows, tuple) else ()
-        return any(isinstance(row, LogRow) and row.urgent for row in rows)
+        return any(row.urgent for _, row in entries("rows", self.rows, LogRow))
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         planner = _Planner(self, context)

@@ -71,6 +71,11 @@ def test_backlog_gives_the_cash_to_the_same_payments_as_an_undisturbed_day():
     }
 
 
+def test_summary_names_urgent_value_that_settled_after_the_close():
+    money = chainsim.run(market(), ["faults[0].at=11h", "faults[0].for=6h"]).summary.money
+    assert "unsettled, 900.00 EUR late;" in next(wording.urgent(money))
+
+
 def test_screened_row_has_the_urgent_figures_of_its_full_run():
     [row] = chainsim.vary(
         market(), {"faults[0].at": ["11h"]}, rank="urgent_delay", screen=True

@@ -283,6 +283,8 @@ def urgent(summary: Settlements) -> Iterator[str]:
             continue
         unsettled = rounded(summary, harm.value_unsettled, harm.asset)
         words = f"{unsettled} of {rounded(summary, harm.value_due, harm.asset)} unsettled"
+        if harm.value_settled_late:
+            words += f", {rounded(summary, harm.value_settled_late, harm.asset)} late"
         if harm.at_least:
             words += ", and some still waited at the end"
         if harm.mean_delay_us is not None:
