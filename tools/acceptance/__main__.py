@@ -20,6 +20,7 @@ from rich.table import Table
 from tools.acceptance import (
     bugs,
     capacity,
+    credit,
     etcd,
     explore,
     foundation,
@@ -51,6 +52,7 @@ AREAS: dict[str, Area] = {
     "ledger": (ledger.steps, ledger.verdicts),
     "market": (market.steps, market.verdicts),
     "money": (money.steps, money.verdicts),
+    "credit": (credit.steps, credit.verdicts),
     "outages": (outages.steps, outages.verdicts),
     "explore": (explore.steps, explore.verdicts),
     "pbft": (pbft.steps, pbft.verdicts),
