@@ -222,3 +222,9 @@ def test_money_checks_pass_on_a_ledger_that_starts_from_a_recovered_state() -> N
 def test_recovered_ledger_and_its_audit_inherit_debts_and_pledges() -> None:
     credit = ("genesis.rules_version=7", 'workload[0].features=["credit"]', "workload[0].cycles=3")
     assert inherited_findings(1, 8, *credit) == []
+
+
+@pytest.mark.slow
+def test_urgent_payments_keep_their_turn_in_a_recovered_state() -> None:
+    queues = ("genesis.rules_version=7", 'workload[0].features=["queues"]', "workload[0].cycles=3")
+    assert inherited_findings(1, 4, *queues) == []
