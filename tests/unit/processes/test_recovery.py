@@ -227,4 +227,4 @@ def test_recovered_ledger_and_its_audit_inherit_debts_and_pledges() -> None:
 @pytest.mark.slow
 def test_urgent_payments_keep_their_turn_in_a_recovered_state() -> None:
     queues = ("genesis.rules_version=7", 'workload[0].features=["queues"]', "workload[0].cycles=3")
-    assert inherited_findings(1, 4, *queues) == []
+    assert inherited_findings(3, 8, *queues) == []
