@@ -203,8 +203,12 @@ def as_begun(runs: Path, job: Job, *, any_checks: bool = True, any_sizes: bool =
     """Return ``job`` as the sweep to resume ran it: perhaps without its optional checks, or with
     the sizes of an earlier release. The flags say which of the two the user has left open."""
     former = msgspec.structs.replace(job.model, sizes=former_sizes(job.base, job.model.sizes))
+    # Some shipped scenarios lacked the comparison up to 0.7.0. Only a search for a goal reads it.
+    expect = msgspec.structs.replace(job.base.expect, beside=None)
+    uncompared = job.base if job.goal else msgspec.structs.replace(job.base, expect=expect)
     candidates = (
-        msgspec.structs.replace(job, model=model, further=further)
+        msgspec.structs.replace(job, base=base, model=model, further=further)
+        for base in (job.base, uncompared)
         for model in (job.model, former if any_sizes else job.model)
         for further in (job.further, () if any_checks else job.further)
     )

@@ -52,6 +52,12 @@ def test_journal_with_the_sizes_of_an_older_release_resumes(tmp_path, overrides,
     assert as_begun(tmp_path, today, any_sizes=False) == today
 
 
+def test_journal_resumes_after_its_scenario_gained_a_comparison(tmp_path):
+    older = job()
+    Journal(folder_of(tmp_path, older), older, resume=False).close()
+    assert as_begun(tmp_path, job("expect.beside=undisturbed")) == older
+
+
 def test_fault_in_the_base_turns_no_strategy_off():
     own = job('faults=[{kind="crash", node="n4", at="1s"}]', "explore.sizes=[4]")
     result = reported(own, run_chunk(own, 15, 1))
