@@ -8,7 +8,6 @@ from nodes.ledger.instruments.bonds import coupon_dates
 from scenarios.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed
-from scenarios.timetable import timetable_of
 from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.intraday_credit import NO_CREDIT, IntradayCredit
 
@@ -21,7 +20,7 @@ def collateral_warnings(scenario: Scenario) -> Iterator[str]:
         genesis = make_genesis(scenario, cheap_keys(scenario))
         held = {balance.asset for balance in genesis.balances}
         # A bill that is issued during the run is pledged only from the next day on.
-        has_later_days = timetable_of(scenario, drawn=False).count_before(scenario.duration) > 1
+        has_later_days = scenario.duration > scenario.calendar.day
         unpriced = [
             series.id
             for series in genesis.series

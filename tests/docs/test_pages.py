@@ -41,6 +41,7 @@ UPDATE = "make golden-update regenerates the page; then review the diff"
 
 SLOW = {
     "README.md",
+    "docs/guides/collateral.md",
     "docs/guides/data-files.md",
     "docs/guides/logs.md",
     "docs/guides/planning.md",

@@ -405,7 +405,7 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     backlog: 40,
     log: 120,
     days: 50,
-    credit: 25,
+    credit: 10,
     bids: 160,
     auctions: 14,
     orders: 100,
