@@ -123,6 +123,7 @@ def test_a_redemption_that_repays_credit_reconciles():
     assert redeemed.summary.exit_code == 0
 
 
+@pytest.mark.slow
 def test_screened_rows_know_the_overnight_credit_of_each_night():
     # The market recovers on Monday, on Tuesday, and never.
     starts = {"faults[0].at": ["1h", "15h", "39h"]}

@@ -74,7 +74,7 @@ def _overnight(ranking: Ranking) -> Iterator[Note]:
     """An outage whose failures credit turns into debts would otherwise look harmless."""
     for asset in dict.fromkeys(asset for row in ranking.rows for asset in row.money.assets):
         debts = [(row.money.amount(asset, OVERNIGHT) or 0, row) for row in ranking.rows]
-        largest, worst = max(debts, key=lambda pair: pair[0])
+        largest, worst = max(debts, key=lambda pair: (pair[0], not pair[1].is_screened))
         if largest:
             runs = plural(sum(debt > 0 for debt, _ in debts), "run")
             amount = "an estimated " * worst.is_screened + worst.money.spoken(largest, asset)

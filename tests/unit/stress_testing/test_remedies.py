@@ -17,9 +17,13 @@ from tests.unit.cli.stress_market import MARKET, RATE
 HOUR_US = 3_600_000_000
 
 
-def outage(setting, city, *, failed=0, late=0, delay_us=0, halt_us=0, start="10h"):
+def outage(setting, city, *, failed=0, late=0, delay_us=0, halt_us=0, start="10h", debt=0):
     harm = TotalHarm(
-        asset="EUR", value_unsettled=failed, value_settled_late=late, mean_delay_us=delay_us
+        asset="EUR",
+        value_unsettled=failed,
+        value_settled_late=late,
+        mean_delay_us=delay_us,
+        overnight_credit=debt,
     )
     money = Money(
         totals=(Line(asset="EUR"),),
@@ -91,3 +95,11 @@ def test_a_remedy_that_helps_on_average_names_what_improved_and_what_got_worse()
     verdict, reasons = verdict_on(second, first, rows[0].money)
     assert verdict == "Changing the validators from 4 to 5 helped: less money fails."
     assert "An outage of Hill from 10h now leaves 2.00 EUR more unsettled." in reasons
+
+
+def test_credit_that_turns_failures_into_debts_is_no_plain_cure():
+    rows = outage(4, "north", failed=900), outage(5, "north", debt=900)
+    first, second = compare_settings(Ranking("mean_delay", rows))
+    assert verdict_on(second, first, rows[0].money)[0].endswith(
+        "is a trade-off: less money fails, but banks owe the central bank overnight."
+    )
