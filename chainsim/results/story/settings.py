@@ -93,6 +93,8 @@ class Settings:
 
     def name(self, path: str) -> str:
         """A setting's name without an article: ``close of auction march``."""
+        if _field(path) == "haircut" and path.count(".") == 1:
+            return "haircut"  # A scenario has only one workload of credit.
         here: Any = self._document
         fields, owners = list[str](), list[str]()
         steps = parse_path(path) or (path,)
@@ -165,6 +167,8 @@ class Settings:
             return city_name(text.removeprefix("city:"))
         if field in ("node", "nodes"):
             return self.node(text)
+        if field == "haircut":
+            return f"{text.rstrip(' %')} %"
         with suppress(UnitError):
             if moment := parse_moment(text):
                 return moment.isoformat(" ").removesuffix(":00")
