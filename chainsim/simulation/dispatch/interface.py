@@ -54,8 +54,8 @@ class Netted(msgspec.Struct):
     codes: Mapping[Digest, str]
     """The results of the requests that the dispatcher has sent."""
     is_full: bool
-    positions: Mapping[str, int] = {}
-    """The positions in the plan of the payments that arrived, by id."""
+    positions: Mapping[str, int | None] = {}
+    """The positions in the plan of the payments that arrived, by id; None if unordered."""
     settled: Sequence[PlainPayment] = ()
 
 

@@ -106,11 +106,13 @@ class Timeline:
                 booked.append((position, _changes(receipt)))
         self._append(booked, settled)
 
-    def enter_payments(self, positions: Mapping[str, int], paid: Iterable[PlainPayment]) -> None:
+    def enter_payments(
+        self, positions: Mapping[str, int | None], paid: Iterable[PlainPayment]
+    ) -> None:
         """Book a block of plain payments, given the positions of the new ones by id."""
-        self._latest = max([self._latest, *positions.values()])
+        self._latest = max([self._latest, *filter(None, positions.values())])
         for id_, position in positions.items():
-            self._queued["payment", id_] = position
+            self._queued["payment", id_] = self._latest if position is None else position
         settled = []
         for payment in paid:
             changes = [(payment.source, -payment.amount), (payment.target, payment.amount)]

@@ -264,7 +264,10 @@ class FastMarket(Market):
                 self._dispatcher.set_balances(
                     {end: free[end] for end in (payment.source, payment.target)}
                 )
-            event.positions = {payment.id: payment.step for payment in payments}
+            event.positions = {
+                payment.id: payment.step if self._steps[payment.step].place else None
+                for payment in payments
+            }
             event.settled = settled
         drive(self._dispatcher, self, event)
 
