@@ -7,7 +7,7 @@ from bisect import bisect, bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Sequence
 from decimal import Decimal
-from itertools import accumulate, compress, product
+from itertools import accumulate, compress
 from typing import Final
 
 from scenarios.files.formats import written
@@ -154,17 +154,35 @@ def ledgers_of(
 def unlike_records(lines: Collection[int], rows: Sequence[Record], options: Reading) -> list[int]:
     """Those of ``lines`` with a gap or an unknown text that occurs mainly on these lines, and so
     could be a label. Lines that an option decides are left out."""
-    columns = range(next(len(it.row) for it in rows if it.line not in lines) if lines else 0)
+    if not lines:
+        return []
+    width = next(len(row.row) for row in rows if row.line not in lines)
+
+    def filled(row: Record) -> set[tuple[int, str]]:
+        return {(index, text) for index, text in enumerate(map(str, row.row[:width])) if text}
+
+    # Gaps are counted by subtraction, so that one very long row doesn't make all rows expensive.
     excess = Counter[tuple[int, str]]()
-    for row, index in product(rows, columns):
-        excess[index, row.at(index)] += 1 if row.line in lines else -1
+    gap_excess = [sum(1 if row.line in lines else -1 for row in rows)] * width
+    for row in rows:
+        weight = 1 if row.line in lines else -1
+        for index, text in filled(row):
+            excess[index, text] += weight
+            gap_excess[index] -= weight
+    gap_columns = {index for index, count in enumerate(gap_excess) if count > 0}
+    labels = {cell for cell, count in excess.items() if count > 0 and _is_unknown(cell[1], options)}
 
-    def is_label(index: int, text: str) -> bool:
-        is_figure = kind_of(text) != "text" or (written(text) and not text[0].isalpha())
-        return excess[index, text] > 0 and not (text and (is_figure or is_declared(text, options)))
+    def is_unlike(row: Record) -> bool:
+        return any(not row.at(index) for index in gap_columns) or not labels.isdisjoint(filled(row))
 
-    undecided = (it for it in rows if it.line in lines and str(it.line) not in options.lines)
-    return [it.line for it in undecided if any(is_label(n, it.at(n)) for n in columns)]
+    undecided = (row for row in rows if row.line in lines and str(row.line) not in options.lines)
+    return [row.line for row in undecided if is_unlike(row)]
+
+
+def _is_unknown(text: str, options: Reading) -> bool:
+    """Whether a text is neither a figure nor a declared name."""
+    is_figure = kind_of(text) != "text" or (written(text) and not text[0].isalpha())
+    return not (is_figure or is_declared(text, options))
 
 
 def is_declared(text: str, options: Reading) -> bool:
