@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from functools import partial
 
 import pytest
@@ -166,7 +167,8 @@ def test_message_loss_matches_the_configured_rate_and_is_counted() -> None:
 def test_duplicated_message_arrives_twice_with_independent_latencies() -> None:
     network = links(latency=UniformLatency(low=1000, high=9000), duplicate=100_000)
     arrivals = many(network)
-    twice = [n for n in range(1, COUNT + 1) if sum(1 for _, m in arrivals if m == n) == 2]
+    copies = Counter(n for _, n in arrivals)
+    twice = [n for n in range(1, COUNT + 1) if copies[n] == 2]
     assert 340 < len(twice) < 460
     assert len(arrivals) == COUNT + len(twice)
     gaps = {abs(a - b) for n in twice for a, b in [[at for at, m in arrivals if m == n]]}
