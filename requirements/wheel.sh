@@ -16,7 +16,9 @@ export PIP_QUIET=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1
 
 # Build from a copy: a stale build/ or egg-info in the checkout would add files to the wheel.
 mkdir "$scratch/source" "$scratch/empty"
-cp -R chainsim consensus nodes scenarios pyproject.toml setup.cfg README.md LICENSE "$scratch/source"
+# Bytecode is left out, because tests that run at the same time create and rename its files.
+tar -cf - --exclude __pycache__ chainsim consensus nodes scenarios pyproject.toml setup.cfg README.md LICENSE |
+    tar -xf - -C "$scratch/source"
 pip wheel --no-deps --wheel-dir "$scratch" "$scratch/source"
 pip install --no-compile --no-deps --require-hashes -r requirements/report.lock
 # Without an index, this fails if the lock lacks anything that the wheel needs.
