@@ -22,6 +22,8 @@ E4_UNITS = {
     "rate": "percent",
     "price": "per 100 of face value",
     "OFFER_OPEN.price": "per 100 of face value, or per fine ounce of metal",
+    "value": "per 100 of face value",
+    "haircut": "percent",
     "cutoff": "per 100 of face value, or percent if bids are rates",
     "FX_FIX.rate": "units per US dollar",
     "PRICE_FIX.price": "home currency per fine ounce",
@@ -104,6 +106,6 @@ def _default(transaction: str, name: str, field: inspect.Field) -> str:
     if value in (None, msgspec.NODEFAULT, "", (), OPEN_ENDED) or isinstance(value, msgspec.Struct):
         return "none"
     if field.name.endswith("_e4"):
-        value = Decimal(value).scaleb(-4).normalize()
+        value = f"{Decimal(value).scaleb(-4).normalize():f}"
     assert isinstance(value, str | int | Decimal | datetime.date), value
     return f"`{str(value).lower() if isinstance(value, bool) else value}`"

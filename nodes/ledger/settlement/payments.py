@@ -63,7 +63,7 @@ def _check_currency(ctx: TxContext, asset: str) -> None:
 
 
 class Transfer(Body, frozen=True, kw_only=True, tag="TRANSFER"):
-    """Moves cash or securities, neither reserved nor frozen, out of the sender's own account."""
+    """Moves free cash or securities out of the sender's own account."""
 
     TRAITS = ("payment",)
 
