@@ -192,6 +192,15 @@ def _hold_ups(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
         yield (METRICS[HELD_UP].heading, *(_hold_up(runs, asset) for runs in groups))
 
 
+def hold_up_note(rows: Sequence[Row]) -> str:
+    """A note on why less can be held up than is late; empty unless there is harm without faults."""
+    baselines = (harm for row in rows for harm in row.money.baseline_harm)
+    is_harmed = any(harm.value_unsettled or harm.value_settled_late for harm in baselines)
+    if is_harmed and _assets_with(HELD_UP, [rows]):
+        return "held up is only what the faults add; some money fails or is late without them"
+    return ""
+
+
 def _hold_up(runs: Sequence[Row], asset: str) -> str:
     money = max((row.money for row in runs), key=lambda own: own.amount(asset, HELD_UP) or 0)
     if not (minor := money.amount(asset, HELD_UP)):

@@ -27,6 +27,7 @@ from chainsim.cli.variation_table import (
     MONEY,
     NOTE,
     brief_table,
+    hold_up_note,
     search_columns,
     tables,
     verdict_of,
@@ -286,6 +287,8 @@ def _show(rows: Sequence[Row], answer: Capacity | None) -> None:
                 console.print()
             console.print(table)
         console.print(NOTE, style="dim")
+    if note := hold_up_note(rows):
+        console.print(note, style="dim")
     points = by_point(rows)
     if len(rows) > len(points):
         seeds = "the seeds that tried a value" if answer else f"{len(rows) // len(points)} seeds"

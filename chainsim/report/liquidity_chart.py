@@ -1,4 +1,4 @@
-"""Plots the unsettled value and the mean delay against the parties' cash or a haircut."""
+"""Plots unsettled value, late value and mean delay against the parties' cash or a haircut."""
 
 from __future__ import annotations
 
@@ -16,7 +16,9 @@ from chainsim.results.measured import Measured
 from scenarios.metrics import METRICS, OVERNIGHT
 from scenarios.syntax.overrides import parse_value
 
-FIGURES: Final = ("value_unsettled", "mean_delay")
+LATE: Final = "value_settled_late"
+"""The late value from any cause. The figure ``value_late`` has only what the faults add."""
+FIGURES: Final = ("value_unsettled", LATE, "mean_delay")
 AXES: Final = {
     ".cash_scale": ("opening cash, in % of the stated balances", 100),
     ".haircut": ("haircut, in %", 1),
@@ -35,15 +37,16 @@ def plot_liquidity(figure: Figure, rows: Sequence[Row]) -> None:
     shown = [(name, home) for name in FIGURES]
     # Debts, and losses in assets without a rate to the home currency, get panels if they occur.
     for asset in dict.fromkeys(asset for row in rows for asset in row.money.assets):
-        for name in ("value_unsettled", OVERNIGHT):
-            if (name, asset) not in shown and any(row.money.amount(asset, name) for row in rows):
+        for name in ("value_unsettled", LATE, OVERNIGHT):
+            if (name, asset) not in shown and any(_amount(row, name, asset) for row in rows):
                 shown.append((name, asset))
     figure.set_figheight(max(6, 2.5 * len(shown)))
     panels = figure.subplots(len(shown), 1, sharex=True)
     for axes, (name, asset) in zip(panels, shown, strict=True):
         unit, size = _unit(rows, name, asset)
         _panel(axes, curves, name, asset, size)
-        axes.set_ylabel(literal(f"{METRICS[name].label}\n({unit})"))
+        title = "late value" if name == LATE else METRICS[name].label
+        axes.set_ylabel(literal(f"{title}\n({unit})"))
     panels[-1].set_xlabel(label)
 
 
@@ -69,11 +72,11 @@ def _curves(rows: Sequence[Row]) -> tuple[str, Curves]:
 
 def _unit(rows: Sequence[Row], name: str, asset: str) -> tuple[str, int]:
     """The name and the size of the unit that suits a figure's largest value."""
-    money = max((row.money for row in rows), key=lambda own: own.amount(asset, name) or 0)
-    largest = money.amount(asset, name) or 0
-    if METRICS[name].unit == "duration":
+    worst = max(rows, key=lambda row: _amount(row, name, asset))
+    largest = _amount(worst, name, asset)
+    if name == "mean_delay":
         return ("minutes", MINUTE_US) if largest > 2 * MINUTE_US else ("seconds", 1_000_000)
-    scale = money.scale([largest], asset)
+    scale = worst.money.scale([largest], asset)
     return scale.label, scale.minor
 
 
@@ -99,6 +102,18 @@ def _panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
 
 def _over_seeds(name: str, runs: Sequence[Row], asset: str) -> Measured | None:
     """As in the table: the median of a delay, but the worst amount, lest a rare loss be hidden."""
-    if METRICS[name].unit == "duration":
+    if name == "mean_delay":
         return median_figure(name, runs, asset)
-    return max(runs, key=lambda row: row.money.amount(asset, name) or 0).figure(name, asset)
+    return _figure(max(runs, key=lambda row: _amount(row, name, asset)), name, asset)
+
+
+def _figure(row: Row, name: str, asset: str) -> Measured | None:
+    if name != LATE:
+        return row.figure(name, asset)
+    harm = row.money.settlements.harm(asset)
+    return harm and Measured("value_late", harm.value_settled_late, harm.at_least, asset=asset)
+
+
+def _amount(row: Row, name: str, asset: str) -> int:
+    measured = _figure(row, name, asset)
+    return measured.value if measured else 0

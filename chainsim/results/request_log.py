@@ -87,6 +87,11 @@ class RequestRow(msgspec.Struct, gc=False):
         return self.final_us is None and self.refused_us is None
 
     @property
+    def is_credit(self) -> bool:
+        """Whether the request draws or repays credit, which funds business but is none itself."""
+        return self.type in ("CREDIT_DRAW", "CREDIT_REPAY")
+
+    @property
     def workload(self) -> int | None:
         """The index of the workload that plans the request; None if no workload does."""
         return self.plan.workload if self.plan else None

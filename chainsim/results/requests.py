@@ -133,15 +133,16 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def finalities_us(self) -> list[int]:
         """The sorted times to finality of the final requests."""
-        if not self.downtime:
-            return self.waits_us
         final = (row for row in self.rows if row.final_us is not None)
+        if not self.downtime:
+            return sorted(map(self.wait_us, final))
         return sorted(self.wait_us(row) - self.uncounted_us(row) for row in final)
 
     @lazy
     def waits_us(self) -> list[int]:
-        """The sorted waits of the requests that are final."""
-        return sorted(row.final_us - row.due_us for row in self.rows if row.final_us is not None)
+        """The sorted waits of the requests that are final, except those of credit."""
+        rows = (row for row in self.rows if not row.is_credit)
+        return sorted(row.final_us - row.due_us for row in rows if row.final_us is not None)
 
     def later_us(self, row: RequestRow) -> int:
         """The time from the run's end to an open request's result; ``NEVER_US`` without one."""

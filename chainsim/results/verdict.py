@@ -191,7 +191,7 @@ def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
     yield from (Phrase("money", words) for words in before if words)
     if causes:
         yield Phrase("money", wording.main_cause(causes), outage_of(causes[0]))
-    if owed := credit_wording.overnight(totals):
+    if owed := credit_wording.overnight_explained(totals):
         yield Phrase("money", owed)
     if overflow := wording.queue_overflow(totals):
         yield Phrase("money", overflow)

@@ -4,6 +4,7 @@ import pytest
 from matplotlib.figure import Figure
 
 import chainsim
+from chainsim.cli.variation_table import hold_up_note
 from chainsim.planning.variation import measure
 from chainsim.report.liquidity_chart import plot_liquidity
 from scenarios.genesis import make_genesis
@@ -94,6 +95,18 @@ def test_the_chart_has_unsettled_value_and_delay_in_order_of_cash():
     assert rows[0].varies_liquidity
     figure = Figure()
     plot_liquidity(figure, rows)
-    unsettled, delay = (axes.lines[0] for axes in figure.axes)
+    unsettled, _, delay = (axes.lines[0] for axes in figure.axes)
     assert unsettled.get_xydata().tolist() == [[10, 190], [50, 0], [100, 0]]
     assert delay.get_ydata()[1:] == pytest.approx([60 * 100 / 190, 0], abs=0.1)
+
+
+def test_late_value_is_charted_and_harm_without_faults_is_explained():
+    outage = ('faults=[{kind="crash", node="a", at="690m", for="4h"}]', "expect.beside=undisturbed")
+    points = [(f"genesis.cash_scale={scale}",) for scale in (0.1, 1)]
+    rows = [measure(load_text(MARKET, overrides=(*outage, *point)), point) for point in points]
+    figure = Figure()
+    plot_liquidity(figure, rows)
+    assert figure.axes[1].get_ylabel().startswith("late value")
+    assert figure.axes[1].lines[0].get_xydata().tolist() == [[10, 0], [100, 20]]
+    assert "only what the faults add" in hold_up_note(rows)
+    assert not hold_up_note(rows[1:])

@@ -9,6 +9,7 @@ import pytest
 
 import chainsim
 from chainsim.dashboard.app import App
+from chainsim.results import verdict as closing
 from chainsim.results.money import remedy
 from chainsim.results.money.summary.values import TotalHarm
 from chainsim.results.story.facts import story_of
@@ -24,6 +25,10 @@ BASE = (
 )
 NEVER_BACK = "faults[0].for=10h"
 AWAY_AT_NIGHT = ("faults[0].node=bank-b", "faults[0].at=15h", "faults[0].for=10h", "duration=44h")
+UNBOOKED = (
+    "720.00 million EUR of credit stayed overnight: the cash was there, "
+    "but its repayment was not on the ledger by midnight or the run's end"
+)
 GATE = 'expect.metric=[{name="overnight_credit", op="<=", value="0.00 EUR"}]'
 
 
@@ -70,7 +75,40 @@ def test_a_repayment_after_midnight_is_overnight_credit_and_nothing_else():
     assert credit(late) == [(720, 0, 720), (720, 0, 0)]
     assert (late.summary.outcome.tone, late.summary.outcome.concerns) == ("warning", ("overnight",))
     assert not late.summary.money.extension
-    assert "720.00 million EUR of credit stayed overnight" in story_of(late.summary).credit
+    assert UNBOOKED in story_of(late.summary).credit
+
+
+def test_a_bank_that_is_down_at_the_end_lacks_no_cash_even_if_it_used_credit_earlier():
+    faults = (
+        'faults=[{kind="crash", node="bank-a", at="11h", for="2h"},'
+        ' {kind="crash", node="bank-b", at="15h"}]'
+    )
+    down = run(faults)
+    assert credit(down) == [(720, 592, 720)]
+    assert UNBOOKED in closing.money(down.summary)
+
+
+def test_a_debt_for_lack_of_cash_says_what_stays_without_faults():
+    caused = "642.00 million EUR of credit stayed overnight for lack of cash"
+    assert caused in closing.money(run(NEVER_BACK, GATE).summary)
+    anyway = run("workload[2].rows[3].amount=500000000.00 EUR")
+    assert (
+        "312.00 million EUR of credit stayed overnight for lack of cash "
+        "(312.00 million EUR stays even without faults)"
+    ) in closing.money(anyway.summary)
+
+
+def test_the_story_names_a_borrower_whose_line_was_too_small():
+    lent, short, *_ = story_of(run("workload[1].haircut=40").summary).credit
+    assert "banks used" in lent
+    assert short.endswith("payments of bank-b still lacked cash")
+    assert not run(GATE).summary.money.short_borrowers
+
+
+@pytest.mark.parametrize("settings", [AWAY_AT_NIGHT, AWAY_AT_NIGHT[:-1]])
+def test_credit_that_waits_for_its_bank_is_no_wait_of_business(settings):
+    figures = run(*settings).summary.figures
+    assert max(figures["longest_wait"], figures["submit_to_final_p99"]) < 1_000_000
 
 
 def test_a_debt_counts_on_each_day_of_a_halt_but_not_after_the_last_midnight():

@@ -110,13 +110,16 @@ class CreditMeter:
                 midnight = self._after(_Period(day), borrower, before)
                 last = self._after(_Period(day, is_closed=True), borrower, midnight)
                 carried[borrower] = _Position(last.debt, last.use, last.debt, last.use)
+                night = last if last.debt > midnight.debt else midnight
+                is_open = _Period(day) == unfinished
                 row = CreditDay(
                     date=day,
                     party=borrower[0],
                     currency=borrower[1],
                     line=last.max_debt,
                     peak_use=last.max_use,
-                    overnight=None if _Period(day) == unfinished else max(midnight.debt, last.debt),
+                    overnight=None if is_open else night.debt,
+                    shortfall=0 if is_open else night.use,
                 )
                 if row.line:
                     rows.append(row)

@@ -22,9 +22,11 @@ class CreditDay(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     line: int
     """The most that the bank had drawn, including any debt from the day before."""
     peak_use: int
-    """The most that it needed beyond its own cash."""
+    """The most that it used beyond its own cash."""
     overnight: int | None
     """The debt at midnight, or at the end of the run; None until then."""
+    shortfall: int = 0
+    """The part of ``overnight`` for which the bank had no cash."""
 
 
 class Credit(msgspec.Struct, frozen=True, kw_only=True):
@@ -42,6 +44,10 @@ class Credit(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the last day has not ended, so that more may stay overnight."""
     banks: tuple[CreditDay, ...]
     """The largest overnight debts, and then the largest uses."""
+    lacked_cash: bool = False
+    """Whether any debt stayed overnight because its bank had no cash for it."""
+    had_cash: bool = False
+    """Whether any debt stayed overnight although its bank had the cash."""
 
 
 def credit_totals(rows: Iterable[CreditDay]) -> tuple[Credit, ...]:
@@ -67,4 +73,6 @@ def _total(currency: str, rows: Sequence[CreditDay]) -> Credit:
         nights=sum(map(bool, nights)),
         is_open=any(row.overnight is None for row in rows),
         banks=tuple(ranked[:MAX_ROWS]),
+        lacked_cash=any(row.shortfall for row in rows),
+        had_cash=any((row.overnight or 0) > row.shortfall for row in rows),
     )

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.money.summary.wording import MAX_ASSETS, rounded
-from chainsim.text.prose import listed
+from chainsim.text.prose import first_few, listed
 
 
 def overnight(money: Settlements) -> str:
@@ -17,6 +17,28 @@ def overnight(money: Settlements) -> str:
     amounts = listed([rounded(money, credit.overnight, credit.currency) for credit in owed])
     most = "up to " if any(credit.nights > 1 for credit in owed) else ""
     return f"{most}{amounts} of credit stayed overnight"
+
+
+def overnight_explained(money: Settlements) -> str:
+    """The phrase on overnight credit with its own reason, which need not be a fault."""
+    text = overnight(money)
+    if not text:
+        return ""
+    lacked_cash = any(credit.lacked_cash for credit in money.credit or ())
+    had_cash = any(credit.had_cash for credit in money.credit or ())
+    unbooked = "its repayment was not on the ledger by midnight or the run's end"
+    if lacked_cash and had_cash:
+        text += f", partly for lack of cash and partly because {unbooked}"
+    elif lacked_cash:
+        text += " for lack of cash"
+    elif had_cash:
+        text += f": the cash was there, but {unbooked}"
+    anyway = [
+        rounded(money, harm.overnight_credit, harm.asset)
+        for harm in money.baseline_harm
+        if harm.overnight_credit
+    ]
+    return f"{text} ({listed(anyway)} stays even without faults)" if anyway else text
 
 
 def totals(money: Settlements) -> Iterator[str]:
@@ -41,9 +63,13 @@ def story(money: Settlements, name: Callable[[str], str]) -> Iterator[str]:
         if credit.days > 1:
             line = f"up to {line} a day"
         use = rounded(money, credit.peak_use, credit.currency)
-        need = f"at most {use}" if credit.peak_use else "none"
-        yield f"the central bank lent {line} against securities, and banks needed {need} of it"
-    if owed := overnight(money):
+        used = f"at most {use}" if credit.peak_use else "none"
+        yield f"the central bank lent {line} against securities, and banks used {used} of it"
+    if money.short_borrowers:
+        # The unused total is no reserve, because a bank can't use another's line.
+        banks = listed(first_few(map(name, money.short_borrowers)))
+        yield f"each bank has its own credit line, and payments of {banks} still lacked cash"
+    if owed := overnight_explained(money):
         yield owed
         first, *others = ranked[0].banks
         debt = first.overnight or 0
@@ -53,8 +79,5 @@ def story(money: Settlements, name: Callable[[str], str]) -> Iterator[str]:
             yield f"{name(first.party)} had the largest debt: {amount}{night}"
         else:
             yield f"{name(first.party)} owed it{night}"
-        if debt > first.peak_use:  # The bank or the ledger was down, or no repayment was planned.
-            part = "a part" if first.peak_use else "it"
-            yield f"that bank had the cash for {part}, but did not repay in time"
     elif ranked and not any(credit.is_open for credit in ranked):
         yield "all credit was repaid on its day"

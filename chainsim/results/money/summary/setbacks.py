@@ -28,7 +28,7 @@ from chainsim.results.money.summary.subjects import limit_of
 from chainsim.results.money.summary.values import COLUMN_OF
 from chainsim.results.money.table import SettlementTable
 from chainsim.text.prose import MAX_NAMED
-from nodes.ledger.codes import E_DUP
+from nodes.ledger.codes import E_DUP, E_FUNDS
 
 COLLECTIVE: Final = ("coupon", "redemption", "allotment", "auction", "buy-back")
 """The kinds of business that have a row for each holder or bidder."""
@@ -68,6 +68,22 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
     setbacks = [_setback(group, table, day_values) for group in groups.values()]
     setbacks.sort(key=lambda setback: (get_args(Result).index(setback.result), -setback.value))
     return tuple(setbacks)
+
+
+def short_borrowers(table: SettlementTable) -> tuple[str, ...]:
+    """The banks whose payments waited or failed for lack of cash on a day when they had credit."""
+    lines = {(day.party, day.currency, day.date) for day in table.credit}
+    if not lines:
+        return ()
+    banks = set[str]()
+    for row in table.rows:
+        if row.outcome not in BREACHES and not row.is_delayed:
+            continue
+        ground, code = ground_of(row, table)
+        if ground == "queued" or code == E_FUNDS:
+            payers = (table.owner(row.sides(account)[0]) for account in row.amounts)
+            banks.update(bank for bank in payers if (bank, row.currency, _day(row, table)) in lines)
+    return tuple(sorted(banks))
 
 
 def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Portion]:

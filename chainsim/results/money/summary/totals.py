@@ -19,7 +19,7 @@ from chainsim.results.money.movement import Movement
 from chainsim.results.money.overtime import extension_of
 from chainsim.results.money.summary.credit import credit_totals
 from chainsim.results.money.summary.obligations import BREACHES
-from chainsim.results.money.summary.setbacks import setbacks_of
+from chainsim.results.money.summary.setbacks import setbacks_of, short_borrowers
 from chainsim.results.money.summary.subjects import in_turns, limit_of, summarise
 from chainsim.results.money.summary.values import COLUMN_OF, Line, Part, Settlements, Sum, Usage
 from chainsim.results.money.table import SettlementTable
@@ -82,6 +82,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         baseline_harm=table.baseline_harm,
         hold_ups=table.hold_ups,
         credit=credit_totals(table.credit) or msgspec.UNSET,
+        short_borrowers=(with_parties and short_borrowers(table)) or msgspec.UNSET,
         curves=table.curves or msgspec.UNSET,
         extension=extension_of(table) or msgspec.UNSET,
         queue_overflow=overflow or msgspec.UNSET,

@@ -245,6 +245,8 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The curves of ``hold_ups``; set if days are real and anything settles without faults."""
     credit: tuple[Credit, ...] | msgspec.UnsetType = msgspec.UNSET
     """The intraday credit in each currency; set if a bank had any."""
+    short_borrowers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The banks whose payments lacked cash on a day when they had credit; set if there are any."""
 
     def count(self, part: Part) -> int:
         """The number of rows of one part, in all assets."""
