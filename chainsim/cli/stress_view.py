@@ -78,10 +78,13 @@ def show_provisional(analysis: Analysis) -> None:
 
 def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> None:
     reference, *remedies = analysis.findings.remedies
-    verdicts = opening.verdicts(analysis.findings, wording.money)
+    is_brief = len(remedies) > 1  # only the page has room for the figures of several settings
+    verdicts = opening.verdicts(analysis.findings, wording.money, is_brief=is_brief)
     for remedy, (verdict, reasons) in zip(remedies, verdicts, strict=True):
         hold_up, failure = wording.worst_cases(remedy)
         worst = f"The largest hold-up is then {hold_up}, and the largest failure {failure}."
+        if is_brief:
+            worst = ""
         console.print(
             Text.assemble((verdict, "bold"), " ", " ".join(filter(None, (reasons, worst))))
         )

@@ -3,6 +3,7 @@
 A change helps if the unsettled value, the late value, the mean delay or the overnight credit falls,
 and none of them rises. Differences of up to 1 % don't count, nor does a second of delay. Figures
 and assets are never weighed against each other: if some fall and others rise, that is a trade-off.
+The same figures count again for the urgent payments alone, whose harm the totals could hide.
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ DELAY_TOLERANCE_US: Final = 1_000_000
 MAX_SHIFTS: Final = 3
 """The number of falls, and of rises, that get a sentence."""
 
+ALL_REPAID: Final = "no credit stays overnight"
 NOUNS: Final[dict[Figure, str]] = {
     "value_unsettled": "unsettled value",
     "value_settled_late": "late value",
@@ -53,6 +55,8 @@ class Shift(msgspec.Struct, frozen=True, kw_only=True):
     after: int
     before_at_least: bool
     after_at_least: bool
+    is_urgent: bool = False
+    """Whether the figure covers only the urgent payments."""
 
 
 class Judgement(msgspec.Struct, frozen=True, kw_only=True):
@@ -72,6 +76,8 @@ class Judgement(msgspec.Struct, frozen=True, kw_only=True):
     """False if the delay is unknown, as in runs up to release 0.7.0."""
     overnight: dict[str, int] = {}
     """The credit that stays overnight after the change, by asset, whether or not it changed."""
+    repays_credit: bool = False
+    """Whether banks have credit after the change, and none of it stays overnight."""
 
 
 def average(outages: Sequence[Harm]) -> tuple[TotalHarm, ...]:
@@ -79,22 +85,32 @@ def average(outages: Sequence[Harm]) -> tuple[TotalHarm, ...]:
     outage is, because leaving one out could hide the worst."""
     if not all(outages):
         return ()
-    means = []
-    for asset in _assets(outages):
-        harms = [_in_asset(outage, asset) for outage in outages]
-        delays_us = [harm.mean_delay_us for harm in harms if harm.mean_delay_us is not None]
-        mean = TotalHarm(
-            asset=asset,
-            value_due=_mean([harm.value_due for harm in harms]),
-            value_unsettled=_mean([harm.value_unsettled for harm in harms]),
-            value_settled_late=_mean([harm.value_settled_late for harm in harms]),
-            overnight_credit=_mean([harm.overnight_credit for harm in harms]),
-            mean_delay_us=_mean(delays_us) if delays_us else None,
-            at_least=any(harm.at_least for harm in harms),
-            delay_at_least=any(harm.delay_at_least for harm in harms),
-        )
-        means.append(mean)
-    return tuple(means)
+    return tuple(
+        _mean_harm([_in_asset(outage, asset) for outage in outages]) for asset in _assets(outages)
+    )
+
+
+def _mean_harm(harms: Sequence[TotalHarm]) -> TotalHarm:
+    asset = harms[0].asset
+    delays_us = [harm.mean_delay_us for harm in harms if harm.mean_delay_us is not None]
+    urgent = [harm.urgent or TotalHarm(asset=asset) for harm in harms]
+    return TotalHarm(
+        asset=asset,
+        value_due=_mean([harm.value_due for harm in harms]),
+        value_unsettled=_mean([harm.value_unsettled for harm in harms]),
+        value_settled_late=_mean([harm.value_settled_late for harm in harms]),
+        overnight_credit=_mean([harm.overnight_credit for harm in harms]),
+        has_credit=True if has_credit(harms) else msgspec.UNSET,
+        mean_delay_us=_mean(delays_us) if delays_us else None,
+        at_least=any(harm.at_least for harm in harms),
+        delay_at_least=any(harm.delay_at_least for harm in harms),
+        urgent=_mean_harm(urgent) if any(harm.urgent for harm in harms) else msgspec.UNSET,
+    )
+
+
+def has_credit(harm: Harm) -> bool:
+    """Whether a bank had intraday credit in any asset."""
+    return any(part.has_credit for part in harm)
 
 
 def _mean(values: Sequence[int]) -> int:
@@ -118,10 +134,8 @@ def judge(before: Harm, after: Harm) -> Judgement:
     improved: list[Shift] = []
     worsened: list[Shift] = []
     offset: list[Shift] = []
-    for asset in assets:
-        old = _in_asset(before, asset)
-        new = _in_asset(after, asset)
-        for shift in _shifts(old, new):
+    for old, new, is_urgent in _pairs(before, after):
+        for shift in _shifts(old, new, is_urgent=is_urgent):
             if not _is_notable(shift, shift.after - shift.before):
                 continue
             if shift.figure == "value_settled_late" and _is_offset(shift, old, new):
@@ -157,7 +171,21 @@ def judge(before: Harm, after: Harm) -> Judgement:
         is_final=is_final,
         has_delay=has_delay,
         overnight={harm.asset: harm.overnight_credit for harm in after if harm.overnight_credit},
+        repays_credit=has_credit(after) and not any(harm.overnight_credit for harm in after),
     )
+
+
+def _pairs(before: Harm, after: Harm) -> Iterator[tuple[TotalHarm, TotalHarm, bool]]:
+    """Yield the harms to compare, and whether they cover only urgent payments."""
+    for asset in _assets([before, after]):
+        old = _in_asset(before, asset)
+        new = _in_asset(after, asset)
+        yield old, new, False
+        if old.urgent and new.urgent:
+            # Marking more payments as urgent raises their figures without harming anyone.
+            less, more = sorted((old.urgent.value_due, new.urgent.value_due))
+            if more - less <= TOLERANCE * less:
+                yield old.urgent, new.urgent, True
 
 
 def _has_delay(harm: Harm) -> bool:
@@ -176,7 +204,7 @@ def figures(harm: TotalHarm) -> dict[Figure, tuple[int, bool]]:
     return known
 
 
-def _shifts(old: TotalHarm, new: TotalHarm) -> Iterator[Shift]:
+def _shifts(old: TotalHarm, new: TotalHarm, *, is_urgent: bool) -> Iterator[Shift]:
     later = figures(new)
     for figure, (before, before_at_least) in figures(old).items():
         if figure in later:
@@ -188,6 +216,7 @@ def _shifts(old: TotalHarm, new: TotalHarm) -> Iterator[Shift]:
                 after=after,
                 before_at_least=before_at_least,
                 after_at_least=after_at_least,
+                is_urgent=is_urgent,
             )
 
 
@@ -215,9 +244,10 @@ def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change")
         return [*words, "the harm of at least one run is unknown"]
     if judgement.verdict == "unknown" and not judgement.is_final:
         words.append("some settlements were still open at the end, or have unknown amounts")
-    shifts = [*judgement.improved, *judgement.worsened, *judgement.offset]
+    sides = list(map(_telling, (judgement.improved, judgement.worsened, judgement.offset)))
+    shifts = [shift for side in sides for shift in side]
     shown = []
-    for side in (judgement.improved, judgement.worsened, judgement.offset):
+    for side in sides:
         # Money comes before delays, which would otherwise crowd out a second currency.
         shown += sorted(side, key=lambda shift: shift.figure == "mean_delay")[:MAX_SHIFTS]
     words += [_shift(shift, show, names_asset=len(judgement.assets) > 1) for shift in shown]
@@ -225,6 +255,8 @@ def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change")
     for asset, minor in judgement.overnight.items():
         if asset not in stated:
             words.append(f"{show(minor, asset)} of credit stays overnight")
+    if judgement.repays_credit:
+        words.append(ALL_REPAID)
     if judgement.offset:
         words.append("that change in late value doesn't count, because late is better than never")
     if rest := [shift.asset for shift in shifts if shift not in shown]:
@@ -234,8 +266,18 @@ def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change")
     return words
 
 
+def _telling(side: Sequence[Shift]) -> list[Shift]:
+    """Leave out each figure of urgent payments that only moves with its total."""
+    totals = {(shift.figure, shift.asset) for shift in side if not shift.is_urgent}
+    return [
+        shift for shift in side if not (shift.is_urgent and (shift.figure, shift.asset) in totals)
+    ]
+
+
 def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
     noun = NOUNS[shift.figure]
+    if shift.is_urgent:
+        noun += " of urgent payments"
     if shift.figure == "mean_delay":
         if names_asset:
             noun += f" in {shift.asset}"

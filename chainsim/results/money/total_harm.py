@@ -62,6 +62,7 @@ class _Tally:
             value_settled_late=round(valuation.total(self.values["late"])),
             mean_delay_us=round(valuation.total(self.waited) / timed) if timed else None,
             overnight_credit=round(max(map(valuation.total, self.debts.values()), default=0)),
+            has_credit=True if self.debts else UNSET,
             at_least=self.at_least,
             delay_at_least=self.delay_at_least,
             urgent=self.urgent.harm(unit, valuation) if self.urgent else UNSET,

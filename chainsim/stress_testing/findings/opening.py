@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from chainsim.planning.money import Money
-from chainsim.stress_testing.findings.remedies import verdict_on
+from chainsim.stress_testing.findings.remedies import Setting, rank_of_gain, verdict_on
 from chainsim.stress_testing.findings.values import Findings
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import long_duration, plural
@@ -70,16 +70,30 @@ def _settled_without_outage(findings: Findings, money: Money) -> str:
     return f"Without an outage, everything settles on time: {total}."
 
 
-def verdicts(findings: Findings, money: Money) -> Iterator[tuple[str, str]]:
+def verdicts(
+    findings: Findings, money: Money, *, is_brief: bool = False
+) -> Iterator[tuple[str, str]]:
     """Yield the verdict on each remedy, and its reasons."""
     for remedy in findings.remedies[1:]:
-        yield verdict_on(remedy.setting, findings.remedies[0].setting, money)
+        yield verdict_on(remedy.setting, findings.remedies[0].setting, money, is_brief=is_brief)
 
 
-def helpful(findings: Findings) -> str:
-    """A title for a test of several remedies."""
-    settings = [remedy.setting for remedy in findings.remedies[1:]]
-    values = [own.value for own in settings if own.judgement and own.judgement.verdict == "helps"]
-    if not values:
-        return f"None of the {len(settings)} tested changes clearly helped."
-    return f"{len(values)} of the {len(settings)} tested changes helped: {'; '.join(values)}."
+def best_remedy(settings: Sequence[Setting], money: Money) -> str:
+    """A title for a test of several remedies: the largest gain, and the values that miss it."""
+    if len(settings) < 2:
+        return ""
+    first, *others = settings
+    ranks = {
+        own.overrides: rank_of_gain(own.judgement)
+        for own in others
+        if own.judgement and own.judgement.verdict == "helps"
+    }
+    if not ranks:
+        choices = " or ".join([others[0].name, *(own.value for own in others[1:])])
+        return f"Setting {choices} did not clearly help."
+    top = min(ranks.values())
+    best = next(own for own in others if ranks.get(own.overrides) == top)
+    title, _ = verdict_on(best, first, money)
+    if weaker := [own.value for own in others if ranks.get(own.overrides, top) != top]:
+        title += f" The gain is smaller with {listed(first_few(weaker))}."
+    return title

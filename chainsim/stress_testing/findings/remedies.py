@@ -15,7 +15,7 @@ import msgspec
 from chainsim.planning.money import Money
 from chainsim.planning.variation import Point, Row
 from chainsim.results.money import remedy
-from chainsim.results.money.remedy import Harm, Judgement
+from chainsim.results.money.remedy import Harm, Judgement, Shift
 from chainsim.stress_testing.findings.labels import Case, cases
 from chainsim.stress_testing.findings.labels import labels as value_labels
 from chainsim.stress_testing.outages.points import path_of, roles_of
@@ -25,13 +25,14 @@ from chainsim.text.prose import first_few, listed, sentences
 
 HALT_US: Final = 60_000_000
 """The shortest stop of the network that counts as a halt. Replacing a leader takes seconds."""
-GAINS: Final[dict[remedy.Figure, str]] = {
-    "value_unsettled": "less money fails",
-    "value_settled_late": "less money misses its deadline",
-    "mean_delay": "money waits less on average",
-    "overnight_credit": "less credit stays overnight",
+EFFECTS: Final[dict[remedy.Figure, str]] = {
+    "value_unsettled": "{size} {money} fails",
+    "mean_delay": "{money} waits {size} on average",
+    "value_settled_late": "{size} {money} misses its deadline",
+    "overnight_credit": "{size} credit stays overnight",
 }
-"""The phrase for each improved figure, the most important first."""
+"""The phrase for each changed figure. The first that applies sums up a change. Delay comes before
+late value, which jumps by a whole payment when an outage ends a moment later."""
 
 
 class Rise(msgspec.Struct, frozen=True):
@@ -94,11 +95,14 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
         rows = [row for by_target in own.values() for row in by_target.values()]
         halting = (labels[row.point].target for row in rows if row.halt_us >= HALT_US)
         mean = remedy.average([harms[place] for _, harms in outages])
+        change = _change(ranking, ranking.rows[0].point, rows[0].point)
+        if settings and remedy.has_credit(mean) and not remedy.has_credit(settings[0].mean):
+            change = _change(ranking, ranking.rows[0].point, rows[0].point, " (no credit)")
         setting = Setting(
             overrides=overrides,
             name=labels[rows[0].point].remedy,
             value=labels[rows[0].point].remedy_value,
-            change=_change(ranking, ranking.rows[0].point, rows[0].point),
+            change=change,
             largest_rise=_largest_rise(outages, place, labels),
             outages=len(outages),
             mean=mean,
@@ -110,12 +114,16 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
     return settings
 
 
-def _change(ranking: Ranking, before: Point, after: Point) -> str:
+def _change(ranking: Ranking, before: Point, after: Point, remark: str = "") -> str:
+    """Describe a change. The ``remark`` explains the old value, if only one setting differs."""
+    if len(set(roles_of(after).remedy) - set(before)) > 1:
+        remark = ""
     values = value_labels(ranking)
     phrases = []
     for setting, old, new in zip(after, values[before], values[after], strict=True):
         if setting in roles_of(after).remedy and setting not in before:
-            phrases.append(f"{ranking.settings.change(path_of(setting))} from {old} to {new}")
+            action = ranking.settings.change(path_of(setting))
+            phrases.append(f"{action} from {old}{remark} to {new}")
     return listed(phrases)
 
 
@@ -165,9 +173,11 @@ def _harm(runs: dict[Point, Row], target: Point, *, is_estimate: bool) -> Harm:
     return () if row.verdict == "UNSAFE" else money.total_harm
 
 
-def verdict_on(setting: Setting, first: Setting, money: Money) -> tuple[str, str]:
+def verdict_on(
+    setting: Setting, first: Setting, money: Money, *, is_brief: bool = False
+) -> tuple[str, str]:
     """A sentence with the verdict on a setting, and those with its reasons. ``money`` is that of
-    any run, and formats the amounts."""
+    any run, and formats the amounts. Brief reasons keep the warnings, but not the averages."""
     judgement = setting.judgement
     assert judgement is not None
     verdict, *reasons = remedy.clauses(judgement, money.spoken, setting.change)
@@ -176,7 +186,10 @@ def verdict_on(setting: Setting, first: Setting, money: Money) -> tuple[str, str
 
     # "Helped" alone would let a reader believe that all harm is gone.
     verdict += _gain_and_rest(judgement, setting.mean)
-    if judgement.verdict in ("helps", "worse", "trade-off") and setting.outages > 1:
+    has_effect = judgement.verdict in ("helps", "worse", "trade-off")
+    if has_effect and is_brief:
+        reasons = [remedy.ALL_REPAID] if judgement.repays_credit else []
+    elif has_effect and setting.outages > 1:
         scope = "on average over the same outages"
         if any(harm.value_unsettled for harm in (*first.without_outage, *setting.without_outage)):
             scope += ", and counting what fails anyway"
@@ -191,16 +204,46 @@ def verdict_on(setting: Setting, first: Setting, money: Money) -> tuple[str, str
     return sentences([verdict]), sentences(reasons)
 
 
+def _importance(shift: Shift) -> tuple[bool, int]:
+    return shift.is_urgent, list(EFFECTS).index(shift.figure)
+
+
+def _percent_less(gain: Shift) -> int:
+    """The size of a gain. It is 100 only if no harm remains."""
+    return min(99, round(100 * (1 - gain.after / gain.before))) if gain.after else 100
+
+
+def rank_of_gain(judgement: Judgement) -> tuple[bool, int, int, int]:
+    """A key that sorts helpful changes by their main gain, the best first."""
+    gain = min(judgement.improved, key=_importance)
+    return *_importance(gain), judgement.assets.index(gain.asset), -_percent_less(gain)
+
+
+def _main_effect(shifts: Sequence[Shift], judgement: Judgement) -> str:
+    shift = min(shifts, key=_importance)
+    if shift.after > shift.before:
+        size = "longer" if shift.figure == "mean_delay" else "more"
+    elif shift.after or shift.figure == "mean_delay":
+        size = f"{_percent_less(shift)} % less"
+    else:
+        size = "no"
+    money = "urgent money" if shift.is_urgent else "money"
+    phrase = EFFECTS[shift.figure].format(size=size, money=money)
+    return f"{phrase} in {shift.asset}" if len(judgement.assets) > 1 else phrase
+
+
 def _gain_and_rest(judgement: Judgement, harm: Harm) -> str:
     """The end of a verdict's sentence, on the main gain and on the ``harm`` that remains."""
-    improved = {shift.figure for shift in judgement.improved}
-    worsened = {shift.figure for shift in judgement.worsened}
-    # Credit that turns failures into debts is the one trade-off that a few words can state.
-    if judgement.verdict not in ("helps", "trade-off") or worsened - {"overnight_credit"}:
+    if judgement.verdict == "worse":
+        return f": {_main_effect(judgement.worsened, judgement)}"
+    if judgement.verdict not in ("helps", "trade-off"):
         return ""
-    gain = next(GAINS[figure] for figure in GAINS if figure in improved)
+    gain = _main_effect(judgement.improved, judgement)
     rest = []
-    if "value_unsettled" not in improved and any(part.value_unsettled for part in harm):
+    if losses := [shift for shift in judgement.worsened if shift.figure != "overnight_credit"]:
+        rest.append(_main_effect(losses, judgement))
+    changed = {shift.figure for shift in (*judgement.improved, *losses) if not shift.is_urgent}
+    if "value_unsettled" not in changed and any(part.value_unsettled for part in harm):
         rest.append("as much fails")
     if judgement.overnight:
         rest.append("banks owe the central bank overnight")

@@ -73,7 +73,7 @@ def stress_page(
         assumptions=list(method.assumptions(ranking, analysis.scenarios)),
         command=command,
         sentences_of=sentences_of,
-        summary=opening.helpful(findings),
+        summary=opening.best_remedy([own.setting for own in findings.remedies], money),
         version=__version__,
     )
 

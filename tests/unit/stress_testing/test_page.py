@@ -55,7 +55,7 @@ def text_of(ranking):
 def test_page_has_the_remedy_the_findings_the_details_and_the_method_in_this_order(rows):
     text = text_of(ranked(rows))
     for part in (
-        "Moving <b>v1's server from North to West helped: less money misses its deadline.",
+        "Moving <b>v1's server from North to West helped: money waits 44 % less on average.",
         "North no longer stops the ledger",
         "Before: North 8,600.00 EUR late",
         "13,700.00 EUR (North, 14:00; average wait: 1 h 47 min)",

@@ -6,6 +6,7 @@ import chainsim
 from chainsim.planning.money import Money
 from chainsim.planning.variation import screened_row
 from chainsim.results.money.summary.values import Line, TotalHarm
+from chainsim.stress_testing.findings.opening import best_remedy
 from chainsim.stress_testing.findings.remedies import (
     compare_settings,
     losses_without_outage,
@@ -17,13 +18,14 @@ from tests.unit.cli.stress_market import MARKET, RATE
 HOUR_US = 3_600_000_000
 
 
-def outage(setting, city, *, failed=0, late=0, delay_us=0, halt_us=0, start="10h", debt=0):
+def outage(setting, city, *, failed=0, late=0, delay_us=0, halt_us=0, start="10h", debt=0, **more):
     harm = TotalHarm(
         asset="EUR",
         value_unsettled=failed,
         value_settled_late=late,
         mean_delay_us=delay_us,
         overnight_credit=debt,
+        **more,
     )
     money = Money(
         totals=(Line(asset="EUR"),),
@@ -93,7 +95,7 @@ def test_a_remedy_that_helps_on_average_names_what_improved_and_what_got_worse()
     rows += [outage(5, "north"), outage(5, "hill", failed=200)]
     first, second = compare_settings(Ranking("mean_delay", rows))
     verdict, reasons = verdict_on(second, first, rows[0].money)
-    assert verdict == "Changing the validators from 4 to 5 helped: less money fails."
+    assert verdict == "Changing the validators from 4 to 5 helped: 78 % less money fails."
     assert "An outage of Hill from 10h now leaves 2.00 EUR more unsettled." in reasons
 
 
@@ -101,5 +103,32 @@ def test_credit_that_turns_failures_into_debts_is_no_plain_cure():
     rows = outage(4, "north", failed=900), outage(5, "north", debt=900)
     first, second = compare_settings(Ranking("mean_delay", rows))
     assert verdict_on(second, first, rows[0].money)[0].endswith(
-        "is a trade-off: less money fails, but banks owe the central bank overnight."
+        "is a trade-off: no money fails, but banks owe the central bank overnight."
     )
+
+
+def test_a_gain_at_the_cost_of_urgent_payments_is_a_trade_off():
+    urgent = TotalHarm(asset="EUR", value_due=100, value_settled_late=50)
+    harmed = replace(urgent, value_settled_late=90)
+    before = outage(4, "north", late=900, urgent=urgent)
+    after = outage(5, "north", late=450, urgent=harmed, has_credit=True)
+    first, second = compare_settings(Ranking("mean_delay", [before, after]))
+    verdict, reasons = verdict_on(second, first, before.money)
+    assert "from 4 (no credit) to 5 is a trade-off: 50 % less money misses" in verdict
+    assert "but more urgent money misses its deadline" in verdict
+    assert "urgent payments rose from 0.50 EUR to 0.90 EUR. No credit stays overnight." in reasons
+    relabelled = outage(5, "north", late=450, urgent=replace(harmed, value_due=200))
+    assert judged(before, relabelled)[0] == "helps"
+
+
+def test_the_title_sizes_the_best_gain_whether_or_not_a_deadline_is_just_missed():
+    for late in (0, 900):
+        rows = [
+            outage(4, "north", late=late, delay_us=100 * HOUR_US),
+            outage(5, "north", delay_us=98 * HOUR_US),
+            outage(6, "north", delay_us=78 * HOUR_US),
+        ]
+        assert best_remedy(compare_settings(Ranking("mean_delay", rows)), rows[0].money) == (
+            "Changing the validators from 4 to 6 helped: money waits 22 % less on average. "
+            "The gain is smaller with 5."
+        )

@@ -195,6 +195,8 @@ class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
     """The same figures for the urgent payments alone; set if any were due."""
     overnight_credit: int = 0
     """The credit that banks had not repaid, in the night when it is highest."""
+    has_credit: Literal[True] | msgspec.UnsetType = msgspec.UNSET
+    """Set if a bank had intraday credit."""
 
 
 class Settlements(msgspec.Struct, frozen=True, kw_only=True):
