@@ -41,7 +41,7 @@ from consensus.messages import (
 )
 from consensus.parameters import Parameters
 from consensus.records import LogRecord
-from consensus.types import Committee, Digest, NodeId, Sequence, Tolerance, View
+from consensus.types import Committee, Digest, FaultBound, NodeId, Sequence, Tolerance, View
 
 LEADER_ELECTED = "leader-elected"
 """The milestone of a validator that has won an election; its ``view`` is the term."""
@@ -127,6 +127,8 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     fault_model: Tolerance = "byzantine"
     """The faults that the protocol tolerates. It selects the quorum (a majority for `crash`), the
     faults that sweeps draw, and the checks."""
+    resilience: str = ""
+    """The validators that f faults need, such as `5f+1`; the quorum is then n - f."""
     links: Literal["datagram", "ordered"] = "datagram"
     """The network that the protocol needs: single messages in any order, or connections that keep
     the order and report resets as ``events.LinkChanged``."""
@@ -138,6 +140,14 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     words: Mapping[str, str] = {}
     """Replacements for PBFT's terms in reports: ``{"view": "round", "commit": "seal"}``. Message
     types named in faults are translated too."""
+
+    def __post_init__(self) -> None:
+        FaultBound.parse(self.fault_model, self.resilience)
+
+    @lazy
+    def fault_bound(self) -> FaultBound:
+        """The faults that the protocol tolerates: its fault model with its resilience."""
+        return FaultBound.parse(self.fault_model, self.resilience)
 
     @property
     def shows_votes(self) -> bool:

@@ -38,7 +38,9 @@ Path = tuple[str | int, ...]
 """The keys and indexes that lead to a part of a JSON value."""
 
 _NAME: Final = re.compile(
-    r"exec(?:\+(crash|byzantine)\+(ordered|datagram)(?:\+([0-9]{1,15})us)?)?:(.*)", re.DOTALL
+    r"exec(?:\+(crash|byzantine)\+(ordered|datagram)(?:\+([0-9]{1,15})us)?"
+    r"(?:\+([0-9]+f(?:[+-][0-9]+)?))?)?:(.*)",
+    re.DOTALL,
 )
 
 
@@ -149,7 +151,7 @@ class DiskRecord(msgspec.Struct, frozen=True, tag="external"):
 def command_of(name: str) -> str | None:
     """The command in a protocol name; None unless the protocol is external."""
     found = _NAME.fullmatch(name)
-    return None if found is None else found[4]
+    return None if found is None else found[5]
 
 
 def name_of(
@@ -157,10 +159,12 @@ def name_of(
     fault_model: Literal["byzantine", "crash"],
     links: Literal["datagram", "ordered"],
     progress_us: int,
+    resilience: str = "",
 ) -> str:
     """Build an external protocol's name, which encodes its command and its declared properties."""
     progress = f"+{progress_us}us" if progress_us else ""
-    return f"exec+{fault_model}+{links}{progress}:{command}"
+    needs = f"+{resilience.replace(' ', '')}" if resilience else ""
+    return f"exec+{fault_model}+{links}{progress}{needs}:{command}"
 
 
 @cache
@@ -173,6 +177,7 @@ def declaration_in(name: str) -> Declaration | None:
         fault_model="crash" if found[1] == "crash" else "byzantine",
         links="ordered" if found[2] == "ordered" else "datagram",
         progress_us=int(found[3] or 0),
+        resilience=found[4] or "",
         others=(Packet,),
         log_record=DiskRecord,
     )

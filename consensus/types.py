@@ -2,11 +2,13 @@
 
 Sources: Castro & Liskov, OSDI '99 section 4; PBFT rules 1 and 2. The quorum is
 ``ceil((n + f + 1) / 2)`` and never ``2f + 1``: the two agree only when ``n = 3f + 1``. If only
-crashes are tolerated, it is a majority.
+crashes are tolerated, it is a majority. A protocol that declares its resilience may wait for
+``n - f`` validators.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from typing import Final, Literal
 
@@ -31,22 +33,79 @@ DIGEST_SIZE: Final = 32
 ZERO_DIGEST: Final = bytes(DIGEST_SIZE)
 
 
-def max_faulty(n: int, fault_model: Tolerance = "byzantine") -> int:
-    """Maximum faulty validators f among ``n``: ``floor((n-1)/3)``, or a minority for crashes."""
-    return (n - 1) // (2 if fault_model == "crash" else 3)
+class FaultBound(msgspec.Struct, frozen=True):
+    """The faults that a protocol tolerates. Every fault budget and quorum derives from this."""
+
+    fault_model: Tolerance = "byzantine"
+    per_fault: int = 0
+    """To tolerate f faults, it needs ``per_fault * f + extra`` validators; 0 if undeclared."""
+    extra: int = 1
+
+    @staticmethod
+    def of(bound: Bound) -> FaultBound:
+        """The bound itself, or the optimal one of a fault model."""
+        return bound if isinstance(bound, FaultBound) else FaultBound(bound)
+
+    @staticmethod
+    def parse(fault_model: Tolerance, resilience: str) -> FaultBound:
+        """Read a resilience such as ``"5f+1"``, which may be empty. Raises ``ValueError``."""
+        optimal = FaultBound(fault_model)
+        if resilience == "":
+            return optimal
+        found = re.fullmatch("([1-9][0-9]?)f([+-][0-9]{1,2})?", str(resilience).replace(" ", ""))
+        if found is None:
+            raise ValueError(
+                f"the resilience is {resilience!r}; write the number of nodes that f faults need, "
+                'such as "5f+1"'
+            )
+        bound = FaultBound(fault_model, int(found[1]), int(found[2] or 0))
+        if bound.step < optimal.step or bound.fewest(1) < optimal.fewest(1):
+            raise ValueError(
+                f'the resilience is "{resilience}", but the fault model "{fault_model}" needs at '
+                f'least "{optimal.step}f+1" nodes, since messages may be late'
+            )
+        return bound
+
+    @property
+    def step(self) -> int:
+        """The number of validators that each further fault needs."""
+        return self.per_fault or (2 if self.fault_model == "crash" else 3)
+
+    def fewest(self, f: int) -> int:
+        """The fewest validators that tolerate ``f`` faults."""
+        return self.step * f + self.extra
 
 
-def max_byzantine(n: int, fault_model: Tolerance = "byzantine") -> int:
+Bound = FaultBound | Tolerance
+"""A fault bound, or a fault model that stands for its optimal bound."""
+
+
+def max_faulty(n: int, fault_model: Bound = "byzantine") -> int:
+    """Maximum faulty validators f among ``n``: as declared, else ``floor((n-1)/3)``, or a minority
+    for crashes."""
+    bound = FaultBound.of(fault_model)
+    return max(0, n - bound.extra) // bound.step
+
+
+def max_byzantine(n: int, fault_model: Bound = "byzantine") -> int:
     """Maximum Byzantine validators among ``n``: f, or none if only crashes are tolerated."""
-    return 0 if fault_model == "crash" else max_faulty(n)
+    bound = FaultBound.of(fault_model)
+    return 0 if bound.fault_model == "crash" else max_faulty(n, bound)
 
 
-def quorum_size(n: int, fault_model: Tolerance = "byzantine") -> int:
-    """The votes needed to decide (rule 1); any two quorums share an honest validator."""
+def safe_quorum_size(n: int, fault_model: Bound = "byzantine") -> int:
+    """The fewest votes that may decide: any two such sets share an honest validator."""
     return (n + max_byzantine(n, fault_model) + 2) // 2
 
 
-def weak_quorum_size(n: int, fault_model: Tolerance = "byzantine") -> int:
+def quorum_size(n: int, fault_model: Bound = "byzantine") -> int:
+    """The validators needed to decide (rule 1). A declared resilience promises progress only with
+    ``n - f``, which is never less than the safe quorum."""
+    bound = FaultBound.of(fault_model)
+    return n - max_faulty(n, bound) if bound.per_fault else safe_quorum_size(n, bound)
+
+
+def weak_quorum_size(n: int, fault_model: Bound = "byzantine") -> int:
     """The fewest votes that must include an honest one (rule 1): ``f + 1``, or 1 for crashes."""
     return max_byzantine(n, fault_model) + 1
 
@@ -79,6 +138,7 @@ class Committee:
         "_others",
         "epoch",
         "f",
+        "fault_bound",
         "fault_model",
         "ids",
         "max_byzantine",
@@ -86,11 +146,12 @@ class Committee:
         "n",
         "positions",
         "quorum",
+        "safe_quorum",
         "weak_quorum",
     )
 
     def __init__(
-        self, epoch: int, members: Iterable[Member], fault_model: Tolerance = "byzantine"
+        self, epoch: int, members: Iterable[Member], fault_model: Bound = "byzantine"
     ) -> None:
         self.members: Final = tuple(members)
         self.epoch: Final = epoch
@@ -98,10 +159,12 @@ class Committee:
         self.n: Final = len(self.members)
         if self.n == 0:
             raise ValueError("a committee needs at least one member")
-        self.fault_model: Final = fault_model
+        self.fault_bound: Final = FaultBound.of(fault_model)
+        self.fault_model: Final = self.fault_bound.fault_model
         self.f: Final = max_faulty(self.n, fault_model)
         self.max_byzantine: Final = max_byzantine(self.n, fault_model)
         self.quorum: Final = quorum_size(self.n, fault_model)
+        self.safe_quorum: Final = safe_quorum_size(self.n, fault_model)
         self.weak_quorum: Final = weak_quorum_size(self.n, fault_model)
         self.positions: Final[Mapping[NodeId, int]] = {
             id_: position for position, id_ in enumerate(self.ids)
@@ -128,8 +191,8 @@ class Committee:
         return id_ in self.positions
 
     def successor(self, epoch: int, members: Iterable[Member]) -> Committee:
-        """The committee of a later epoch, under the same fault model."""
-        return Committee(epoch, members, self.fault_model)
+        """The committee of a later epoch, under the same fault bound."""
+        return Committee(epoch, members, self.fault_bound)
 
     def primary(self, view: View) -> NodeId:
         """The member that proposes in ``view``: ``v mod n``."""

@@ -146,7 +146,9 @@ def resolved_name(protocol: str) -> str:
 def declared_name(child: Child) -> str:
     """A protocol name that encodes the child's command and what it declared in its handshake."""
     hello = child.greeting
-    return name_of(child.command, hello.fault_model, hello.links, hello.progress_us)
+    return name_of(
+        child.command, hello.fault_model, hello.links, hello.progress_us, hello.resilience
+    )
 
 
 def acquire(protocol: str, *, fresh: bool = False) -> Child:

@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Meta, Raw
 
 from consensus.claims import RULES, SCOPES
+from consensus.types import FaultBound
 
 VERSION: Final = 1
 MAX_LINE_BYTES: Final = 1 << 23
@@ -42,8 +43,10 @@ class Greeting(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     progress_us: Micros = 0
     signers: tuple[Name | Count, ...] = ("signer",)
     ranges: dict[Kind, tuple[int, int]] = {}
+    resilience: str = ""
 
     def __post_init__(self) -> None:
+        FaultBound.parse(self.fault_model, self.resilience)
         for name, (low, high) in self.ranges.items():
             if low > high:
                 raise ValueError(f'the range of "{name}" is empty; write [{high}, {low}]')
