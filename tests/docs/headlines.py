@@ -5,11 +5,10 @@ from __future__ import annotations
 import re
 from math import ceil
 
-from tests.docs import sampled, unseen, wall_times
+from tests.docs import wall_times
 from tests.docs.pages import ROOT
 
 VALIDATION = "docs/reference/validation.md"
-TESTING = "docs/internals/testing.md"
 PERFORMANCE = "[performance](docs/internals/performance.md#wall-times)"
 
 
@@ -30,15 +29,9 @@ def _rounded(seconds: float) -> str:
 
 def rows() -> list[tuple[str, str, str]]:
     took_s = wall_times.saved_seconds()
-    aws = f"[validation]({VALIDATION}#bft-smart-on-aws-latency)"
     testbed = f"[validation]({VALIDATION}#etcd-and-bft-smart-on-a-testbed)"
     failovers = (f"etcd, {n} members: leader" for n in (3, 5))
     return [
-        (
-            "latency, against BFT-SMaRt measured on AWS",
-            _largest_error("consensus, at the leader", "client in "),
-            aws,
-        ),
         (
             "latency, against etcd and BFT-SMaRt on a testbed",
             _largest_error("etcd |", "BFT-SMaRt |"),
@@ -53,16 +46,6 @@ def rows() -> list[tuple[str, str, str]]:
             "etcd's time to recover from a lost quorum",
             _largest_error(*(f"etcd, {n} members: after" for n in (3, 5))),
             testbed,
-        ),
-        (
-            "unseen bugs in a Byzantine protocol that `explore` finds in 90 s each",
-            unseen.score(*unseen.PROPERTIES),
-            f"[unseen bugs]({TESTING}#the-default-search)",
-        ),
-        (
-            "random harmful bugs in chainsim's own nodes that it finds in 60 s each",
-            sampled.score(),
-            f"[random mutants]({TESTING}#random-mutants)",
         ),
         *((label, _rounded(seconds), PERFORMANCE) for label, seconds in took_s.items()),
     ]
