@@ -111,7 +111,9 @@ def _figure(row: Row, name: str, asset: str) -> Measured | None:
     if name != LATE:
         return row.figure(name, asset)
     harm = row.money.settlements.harm(asset)
-    return harm and Measured("value_late", harm.value_settled_late, harm.at_least, asset=asset)
+    if harm is None:
+        return None
+    return Measured("value_late", harm.value_settled_late, harm.at_least, asset=asset)
 
 
 def _amount(row: Row, name: str, asset: str) -> int:

@@ -61,19 +61,23 @@ def quoted(ranking: Ranking, rows: Sequence[Row], asset: str) -> Quoted:
     def failure(row: Row) -> tuple[int, ...]:
         return (row.money.amount(asset, "value_failed") or 0,)
 
-    def finish(row: Row) -> tuple[int, ...]:
-        # Outages that end together differ by milliseconds, so the value decides within a minute.
-        overrun = row.money.overrun(asset)
-        return (whole_minutes(overrun.late_us), overrun.value) if overrun else (0,)
-
     worst = max(rows, key=lambda row: list(ranking.badness(row, asset)))
     return Quoted(
         worst=worst if ranking.value(worst, asset) or not ranking.is_money else None,
         hold_up=_largest(rows, hold_up),
         failure=_largest(rows, failure),
-        finish=_largest(rows, finish),
+        finish=_latest_finish(rows, asset),
         institution=_largest(institutions, hold_up),
     )
+
+
+def _latest_finish(rows: Sequence[Row], asset: str) -> Row | None:
+    def finish(row: Row) -> tuple[int, ...]:
+        # Outages that end together differ by milliseconds, so the value decides within a minute.
+        overrun = row.money.overrun(asset)
+        return (whole_minutes(overrun.late_us), overrun.value) if overrun else (0,)
+
+    return _largest(rows, finish)
 
 
 def whole_minutes(us: int) -> int:
@@ -110,8 +114,8 @@ def leading_rows(ranking: Ranking) -> Iterator[Row]:
 
 
 def longest_halts(ranking: Ranking) -> Iterator[Row]:
-    """Yield the run of each setting in which the network stops for longest. It decides the
-    recovery objectives, however little money it costs."""
+    """Yield two runs of each setting: the longest halt of the network, and the halt that delays
+    the day's end most. They decide the recovery objectives, however little money they cost."""
 
     def length(row: Row) -> tuple[int, ...]:
         # A full run's halt differs a little from its estimate. If a confirmed halt did not win
@@ -123,3 +127,7 @@ def longest_halts(ranking: Ranking) -> Iterator[Row]:
         longest = max(rows, key=length)
         if longest.halt_us:
             yield longest
+        # A change of leader is a halt too, but too short to be why the day ended late.
+        halts = [row for row in rows if row.halt_us > MINUTE_US]
+        if latest := _latest_finish(halts, ranking.assets[0]):
+            yield latest

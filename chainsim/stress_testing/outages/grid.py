@@ -59,6 +59,12 @@ class OutageGrid:
         """Sentences on outages that were left out, which a reader of the findings must know."""
         markets = {point: _market(load, point) for point in _combinations(varied)}
 
+        if step_us > length_us:
+            self.notes.append(
+                f"Outages start {long_duration(step_us)} apart, so some times are not tested. "
+                f"To cover them, use --every {show_duration(length_us)}."
+            )
+
         # Remedies are compared over the same outages, so they share their starts.
         starts: dict[Point, set[int]] = {}
         for point, market in markets.items():

@@ -79,3 +79,12 @@ def test_a_market_without_hours_or_business_days_still_finishes_after_midnight(t
     test = chainsim.stress(market, **options)
     assert test.findings.sections[0].finish.finish.isoformat() == "2027-03-12T01:01:00"
     assert test.rows[0].money.story.recovery.completed is False
+
+
+def test_the_objectives_count_a_late_halt_that_no_finding_quotes(tmp_path):
+    # The morning's halt holds up most, and Alder alone explains the latest finish.
+    morning = ["workload[1].steps[0].body.amount=90000.00 EUR", "genesis.cash_scale=100"]
+    morning += ["workload[1].steps[3].at=14h", "workload[1].steps[4].at=14h"]
+    targets = ["alder.desk", "city:north"]
+    test = chainsim.stress(MARKET, [RATE, *morning], out=tmp_path, targets=targets, every="6h")
+    assert "was met in 1 and missed in 1 of 2" in test.page.read_text("utf-8")

@@ -80,3 +80,8 @@ def test_remedies_share_their_starts():
     grid = grid_of(varied=[("calendar.hours", ["10:00-16:00", "10:00-17:00"])], targets=["cb"])
     assert times(grid) == ["10:00", "12:00", "14:00", "15:00", "16:00"]
     assert len(grid.points) == 10
+
+
+def test_outages_that_are_shorter_than_their_step_get_a_note_on_the_gaps():
+    assert "use --every 90m" in grid_of(length=90).notes[0]
+    assert not grid_of().notes
