@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import gc
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from heapq import heapify, heappop, heappush
 from typing import Any, Final
 
@@ -66,6 +66,7 @@ class Scheduler:
         "_counter",
         "_far",
         "_latest_near",
+        "after_event",
         "chunk",
         "events",
         "heap",
@@ -80,6 +81,8 @@ class Scheduler:
         """The number of events run so far; during ``run`` it advances in steps of ``chunk``."""
         self.chunk = CHUNK
         """The number of events between two progress reports."""
+        self.after_event: Callable[[], None] | None = None
+        """An observer that ``run`` calls after each event, in place of progress reports."""
         self._counter = 0
         self._barriers: list[int] = []
         self._far: list[Entry] = []
@@ -164,7 +167,10 @@ class Scheduler:
         heappush(self._barriers, until_us)
         try:
             with gc_disabled():
-                self._loop(on_chunk)
+                if self.after_event is None:
+                    self._loop(on_chunk)
+                else:
+                    self._observed_loop(self.after_event)
         finally:
             self._forget_end()
 
@@ -211,6 +217,15 @@ class Scheduler:
                     on_chunk()
         except _Finished:
             self.events += done
+
+    def _observed_loop(self, after_event: Callable[[], None]) -> None:
+        with suppress(_Finished):
+            while True:
+                now_us, _, event_id, action, payload = heappop(self.heap)
+                action(now_us, event_id, payload)
+                self.events += 1
+                self.now_us = now_us
+                after_event()
 
     def _forget_end(self) -> None:
         """Remove the end markers left by a run that stopped early."""

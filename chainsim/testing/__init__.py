@@ -22,19 +22,19 @@ schedules and transactions in ``chainsim.testing.strategies``.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
+from chainsim.api.loading import Source
+from chainsim.api.values import Settings
 from chainsim.testing.base import ProtocolFactory, make_scenario
 from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injected, NotReached
-from chainsim.testing.errors import WrongUse
+from chainsim.testing.errors import NoVerdict, WrongUse
 from chainsim.testing.orders import Order
-from scenarios.schema import Scenario
 
 __all__ = [
     "CheckFailed",
     "Cluster",
     "ClusterFailure",
     "Injected",
+    "NoVerdict",
     "NotReached",
     "Order",
     "WrongUse",
@@ -47,8 +47,8 @@ def cluster(
     *,
     seed: int | None = None,
     protocol: str | ProtocolFactory | None = None,
-    scenario: str | Scenario | None = None,
-    settings: Iterable[str] = (),
+    scenario: Source | None = None,
+    settings: Settings = (),
     messages: bool = False,
 ) -> Cluster:
     """A network of validators r0, r1 … with a central bank and four dealers as clients.
@@ -58,10 +58,10 @@ def cluster(
     ``scenario`` takes the place of the network of ``n``:
     a shipped name, a file, TOML text, or a ``Scenario``, which always keeps its own seed.
     Without ``seed``, so do the others, and the network of ``n`` has the seed 1.
-    ``settings`` are ``PATH=VALUE`` as for ``--set``. ``messages`` records each message for
+    ``settings`` are as for ``chainsim.run``. ``messages`` records each message for
     ``transcript``. Raises ``WrongUse``.
 
-    >>> cluster(n=7, seed=3, settings=["network.loss=0.1"]).nodes
+    >>> cluster(n=7, seed=3, settings={"network.loss": 0.1}).nodes
     ('r0', 'r1', 'r2', 'r3', 'r4', 'r5', 'r6')
     """
     return Cluster(make_scenario(n, seed, scenario, settings, protocol), messages=messages)

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 import warnings
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import Any, Final
 
-from chainsim.api.loading import load
+from chainsim.api.loading import Source, load
+from chainsim.api.values import Settings, overrides
 from chainsim.exit_codes import Refused
 from chainsim.external import commands
 from chainsim.testing.errors import WrongUse
@@ -49,17 +50,16 @@ include = "cash"
 def make_scenario(
     n: int,
     seed: int | None,
-    scenario: str | Scenario | None,
-    settings: Iterable[str],
+    scenario: Source | None,
+    settings: Settings,
     protocol: str | ProtocolFactory | None,
 ) -> Scenario:
     """Load the scenario for the arguments of ``cluster()``. Raises ``WrongUse``."""
-    changes = list(settings)
-    if protocol is not None:
-        changes.append(
-            f"consensus.protocol={json.dumps(protocol_name(protocol), ensure_ascii=False)}"
-        )
     try:
+        changes = list(overrides(settings))
+        if protocol is not None:
+            name = json.dumps(protocol_name(protocol), ensure_ascii=False)
+            changes.append(f"consensus.protocol={name}")
         if isinstance(scenario, Scenario):
             if changes:
                 raise WrongUse("settings can't change a loaded Scenario: pass them to load()")

@@ -6,25 +6,29 @@ in the order of the calls. ``run_for``, ``run_until`` and ``settle`` advance tim
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Set
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 from msgspec.structs import replace
 
 from chainsim.checks import CHECKS, ELECTIONS
+from chainsim.checks.base import moment
 from chainsim.output_files import write_file
 from chainsim.results.complaints import complaints
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.runs.settings import world_settings
-from chainsim.simulation.scheduler import END
+from chainsim.simulation.scheduler import END, FAULT
 from chainsim.testing import black_box, verdict
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.events import EVENTS, Watch
 from chainsim.testing.faults import check_fault, ended, read_fault
 from chainsim.testing.history import History
 from chainsim.testing.orders import Labels, Order
+from chainsim.testing.predicates import Predicates, name_of
 from chainsim.testing.readings import Readings
 from chainsim.testing.recording import Recording
 from chainsim.trace.recorder import Recorder
@@ -51,11 +55,11 @@ class ClusterFailure(AssertionError):
 
 
 class CheckFailed(ClusterFailure):
-    """Checks failed; the message has a line for each, with the time and node of the violation."""
+    """Checks or an ``always`` predicate failed; the message gives each violation and its time."""
 
 
 class NotReached(ClusterFailure):
-    """``run_until`` or ``settle`` timed out; the message gives each validator's height and view."""
+    """``run_until`` or ``settle`` timed out; the message gives the facts of the stall."""
 
 
 class Injected:
@@ -85,6 +89,9 @@ class Cluster(Readings):
         """Whether a test time-out or Ctrl-C interrupted an operation."""
         self._now_us = -1
         self._watch: Callable[[Record], bool] | None = None
+        self._invariants: Final[list[Callable[[Cluster], object]]] = []
+        self._predicates: Final = Predicates()
+        self._is_stopping = False
         self._build()
         self._planned: Final = self._simulation.plan
         self._labels = Labels(self._simulation.genesis)
@@ -97,6 +104,7 @@ class Cluster(Readings):
 
         A string is sent as a cash transfer with that label (see ``chainsim.testing.orders``).
         """
+        self._predicates.refuse_operation()
         for order in self._labels.orders(what, client):
             self._check_not_attackers({order.client})
             at_us = self._now_us + 1
@@ -164,6 +172,7 @@ class Cluster(Readings):
 
         Byzantine faults continue. Triggered and repeated faults keep their own timing.
         """
+        self._predicates.refuse_operation()
         faults = self._recording.faults
         indices = [each.index for each in injected] or range(len(faults))
         now_us = self._now_us + 1
@@ -176,6 +185,7 @@ class Cluster(Readings):
             self._run(now_us)
 
     def _inject(self, *faults: Fault) -> Injected:
+        self._predicates.refuse_operation()
         next_us = self._now_us + 1
         known = self._recording.faults
         known.extend(faults)
@@ -221,24 +231,38 @@ class Cluster(Readings):
 
         Raises ``NotReached`` after ``within``, ``WrongUse`` for unknown names.
         """
+        self._predicates.refuse_operation()
+        until_us = self.now_us + _us(within)
         watch: Callable[[Record], bool]
         if isinstance(event, str):
-            if event not in EVENTS:
-                raise WrongUse(f'unknown event "{event}"{did_you_mean(event, EVENTS)}')
+            events = (*EVENTS, *self._simulation.context.protocol.milestones)
+            if event not in events:
+                raise WrongUse(f'unknown event "{event}"{did_you_mean(event, events)}')
             if node is not None:
                 self._host(node)
             watch = Watch(event, node, view, sequence, count)
-        elif event(self):
-            return
         else:
-            condition = event
-            watch = lambda _record: condition(self)  # noqa: E731
+            _require_function(event)
+            self._boot()
+            if event(self):
+                return
+            watch = partial(self._meets, event)
         self._watch = watch
-        self._run(max(self._now_us, 0) + _us(within))
-        if self._watch is not None:
+        try:
+            self._run(until_us)
+            is_reached = self._watch is None
+        finally:
             self._watch = None
-            what = str(watch) if isinstance(event, str) else "the condition"
-            raise self._not_reached(f"{what} wasn't reached", within)
+        if is_reached:
+            return
+        if isinstance(event, str):
+            raise self._not_reached(f"{watch} wasn't reached", within)
+        if not event(self):  # a replica may have changed since the last milestone
+            raise self._not_reached("the condition wasn't reached", within)
+
+    def _meets(self, condition: Callable[[Cluster], bool], record: Record) -> bool:
+        self._now_us = max(self._now_us, record.at_us)
+        return self._predicates.ends_run(partial(condition, self))
 
     def settle(self, within: Duration = "60s") -> None:
         """Runs until the network has no work left. Raises ``NotReached`` after ``within``."""
@@ -251,11 +275,21 @@ class Cluster(Readings):
         """Runs to the end of the scenario, as the command line would."""
         self._run(self._recording.base.duration, stop=self._simulation.settled)
         self.has_ended = True
-        return self._simulation.conclude()
+        result = self._simulation.conclude()
+        self._predicates.raise_error()
+        return result
+
+    def _boot(self) -> None:
+        """Start the nodes, unless an operation has done so."""
+        if self._now_us < 0:
+            self._run(0)
 
     def _run(self, until_us: int, stop: Callable[[], bool] | None = None) -> None:
+        self._predicates.refuse_operation()
         black_box.keep(self, self._recording, until_us)
         world = self._simulation.world
+        world.scheduler.after_event = self._after_event if self._invariants else None
+        self._is_stopping = False
         try:
             world.run(until_us, stop=stop)
         except BaseException as error:
@@ -263,6 +297,7 @@ class Cluster(Readings):
             self.cut_short = isinstance(error, TimeoutError) or not isinstance(error, Exception)
             raise
         self._now_us = world.now_us
+        self._predicates.raise_error()
 
     def _not_reached(self, what: str, within: Duration) -> NotReached:
         where = verdict.standing(self._simulation.world)
@@ -270,9 +305,52 @@ class Cluster(Readings):
             where += "; idle time is being skipped (see skip_idle)"
         elif self._simulation.world.skipper.empty_blocks.is_running:
             where += "; the votes for empty blocks are not simulated (see skip_idle)"
-        return NotReached(f"{what} within {_text(within)}: {where}", self)
+        facts = verdict.open_work(self._simulation, self._history.records)
+        return NotReached("\n".join([f"{what} within {_text(within)}: {where}", *facts]), self)
 
     # -- judging ----------------------------------------------------------------------
+
+    def replica(self, node: str) -> Any:
+        """A running validator's protocol object, to read from; for an external protocol, a proxy
+        with ``view``, ``executed`` and ``elected_leader``. Raises ``WrongUse``.
+
+        Don't keep it: restarts replace it, and so do operations that replay the run, such as
+        ``heal``. On a new cluster, this call uses the first microsecond to start the nodes.
+        """
+        self._boot()
+        validator = self._validator(node)
+        if validator is None:
+            raise WrongUse(f"{node} is down and has no replica; c.heights lists those that run")
+        return validator.replica
+
+    def always(self, predicate: Callable[[Cluster], object]) -> None:
+        """Require ``predicate(cluster)`` now and after every later event.
+
+        If it fails an assertion or returns a false value other than None, the running operation
+        stops at the end of that microsecond and raises ``CheckFailed``. The predicate is then
+        dropped. It is not part of the saved scenario.
+        """
+        _require_function(predicate)
+        self._invariants.append(predicate)
+        if self._now_us >= 0:
+            self._predicates.ends_run(self._check_invariants)
+            self._predicates.raise_error()
+
+    def _check_invariants(self) -> None:
+        for predicate in self._invariants:
+            try:
+                answer = predicate(self)
+            except AssertionError as error:
+                raise self._violated(predicate, str(error) or "an assertion failed") from error
+            if answer is not None and not answer:
+                raise self._violated(predicate, f"it returned {answer!r}")
+
+    def _violated(self, predicate: Callable[[Cluster], object], reason: str) -> CheckFailed:
+        self._invariants.remove(predicate)
+        world = self._simulation.world
+        when = moment(self._simulation.context.clock, world.now_us)
+        failure = f"always: {name_of(predicate)} failed at {when}: {reason}"
+        return CheckFailed(f"{failure}\n{verdict.standing(world)}", self)
 
     def result(self) -> RunResult:
         """The run so far, judged by all checks."""
@@ -283,15 +361,18 @@ class Cluster(Readings):
         """Raise ``CheckFailed`` if one of the checks ``names`` fails.
 
         Without names, all checks and the scenario's expectations apply. The run can continue
-        afterwards.
+        afterwards. A named check that could judge nothing warns with ``NoVerdict``.
         """
+        known = CHECKS | ELECTIONS | {check.name: check for check in self._simulation.suite.checks}
         for name in names:
-            if name not in CHECKS | ELECTIONS:
-                raise WrongUse(f'unknown check "{name}"{did_you_mean(name, CHECKS | ELECTIONS)}')
+            if name not in known:
+                raise WrongUse(f'unknown check "{name}"{did_you_mean(name, known)}')
         result = self.result()
         found = complaints(result, self._recording.base.expect, names)
         if found:
             raise CheckFailed("\n".join(found), self)
+        for name in names:
+            verdict.warn_if_unjudged(name, result.checks)
         return result
 
     # -- saving -----------------------------------------------------------------------
@@ -311,9 +392,9 @@ class Cluster(Readings):
             again._simulation.world.close()
         return again.digest == self.digest
 
-    def save(self, path: Path) -> None:
+    def save(self, path: str | os.PathLike[str]) -> None:
         """Writes ``scenario`` to a file for ``chainsim run``."""
-        write_file(path, resolved_toml(self.scenario))
+        write_file(Path(path), resolved_toml(self.scenario))
 
     # -- internals--------------------------------------------------------------------
 
@@ -326,6 +407,12 @@ class Cluster(Readings):
         for kind in kinds:
             recorder.subscribe(kind, self._on_record)
         self._simulation = build(self._recording.whole(), recorder)
+        recorder.after_seal = self._after_seal
+
+    def _after_seal(self, recorder: Recorder) -> None:
+        """Keep following the chains while ``run`` settles requests after the scenario's end."""
+        for kind in MILESTONES:
+            recorder.subscribe(kind, self._history.follow)
 
     def _rebuild(self) -> None:
         """Rebuild the simulation after its future faults have changed, and replay it up to now."""
@@ -337,21 +424,43 @@ class Cluster(Readings):
         if self._now_us >= 0:
             self._simulation.world.run(self._now_us)
         has_new_client = self._simulation.clients != clients  # whose boot is in the digest
-        assert self.digest == before or has_new_client or holds_round, "the replay diverged"
+        assert self.digest == before or has_new_client or holds_round, (
+            "the replay diverged: the test changed a replica, or the protocol is nondeterministic"
+        )
 
     def _on_record(self, record: Record) -> None:
         self._history.add(record)
         if self._watch is not None and self._watch(record):
             self._watch = None
+            self._stop_after(record.at_us)
+
+    def _after_event(self) -> None:
+        scheduler = self._simulation.world.scheduler
+        if scheduler.heap[0][:2] == (0, FAULT):  # some nodes have yet to boot
+            return
+        if not self.has_ended:  # the saved scenario must keep its duration
+            self._now_us = scheduler.now_us
+        if self._predicates.ends_run(self._check_invariants):
+            self._stop_after(scheduler.now_us)
+
+    def _stop_after(self, at_us: int) -> None:
+        """End the running operation after the last event of the microsecond ``at_us``."""
+        if not self._is_stopping:
+            self._is_stopping = True
             scheduler = self._simulation.world.scheduler
-            scheduler.push(record.at_us, END, 1, scheduler.finish)
+            scheduler.push(at_us, END, 1, scheduler.finish)
+
+
+def _require_function(predicate: object) -> None:
+    if not callable(predicate):
+        raise WrongUse(f"expected a function such as lambda c: ..., got {predicate!r}")
 
 
 def _us(duration: Duration) -> int:
     if isinstance(duration, int):
         return duration
     try:
-        return parse_duration(duration)
+        return parse_duration(str(duration))
     except UnitError as error:
         raise WrongUse(f"{error}, got {duration!r}") from None
 

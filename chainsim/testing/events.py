@@ -14,6 +14,7 @@ from scenarios.expect_spec import MILESTONES
 EVENTS: Final = (
     *MILESTONES,
     "executed",
+    "state-transferred",
     "height",
     "final",
     "timer-fired",
@@ -21,8 +22,8 @@ EVENTS: Final = (
     "up",
     "down",
 )
-"""Event names for ``run_until``: those of a fault's ``when``, plus ``final`` (a client has its
-result), and ``up`` and ``down`` (a process starts or stops).
+"""Event names for ``run_until``, besides the milestones that a protocol declares. ``final`` means
+that a client has its result, and ``up`` and ``down`` that a process starts or stops.
 
 A validator's event is seen only once it is durable. To inject a fault before the fsync, use
 ``when``.

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.trace.records import Executed, NodeChanged, Record
+from chainsim.trace.records import Executed, Installed, NodeChanged, Record
 from chainsim.trace.records import Final as FinalRecord
-from consensus.types import NodeId, Sequence
+from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 
 Name = tuple[bytes, str, int]
@@ -21,11 +21,20 @@ class History:
         self.final: Final[list[Name]] = []
         self.codes: Final[dict[Name, str]] = {}
         self._chains: Final[dict[NodeId, dict[Sequence, Block]]] = {}
+        self._blocks: Final[dict[Digest, Block]] = {}
+        """The blocks that any validator executed, by the hash of their header."""
+        self._tips: Final[dict[NodeId, Digest]] = {}
         self._operations: Final[dict[tuple[str, int], bytes]] = {}
 
     def add(self, record: Record) -> None:
         """Add the next trace record."""
         self.records.append(record)
+        self.follow(record)
+
+    def follow(self, record: Record) -> None:
+        """Update the chains and results, without adding ``record`` to the trace."""
+        if isinstance(record, Executed | Installed):
+            self._tips[record.node] = record.header_hash
         if isinstance(record, Executed) and record.block is not None:
             self._executed(record.node, record.block)
         elif isinstance(record, FinalRecord):
@@ -34,14 +43,26 @@ class History:
             self.final.append((operation, party, record.number))
         elif isinstance(record, NodeChanged) and record.state == "up":
             self._chains.pop(record.node, None)
+            self._tips.pop(record.node, None)
 
     def chain(self, node: NodeId) -> tuple[Block, ...]:
         """The blocks that a validator executed since its last boot, including replayed ones."""
         blocks = self._chains.get(node, {})
         return tuple(blocks[height] for height in sorted(blocks))
 
+    def ancestry(self, node: NodeId, above: Sequence = 0) -> list[Block]:
+        """The blocks after height ``above`` that lead to a validator's state, including those that
+        a snapshot replaced. Following the hashes keeps the branches of a fork apart."""
+        blocks = []
+        block = self._blocks.get(self._tips.get(node, b""))
+        while block is not None and block.header.height > above:
+            blocks.append(block)
+            block = self._blocks.get(block.header.parent)
+        return blocks[::-1]
+
     def _executed(self, node: NodeId, block: Block) -> None:
         self._chains.setdefault(node, {})[block.header.height] = block
+        self._blocks.setdefault(block.header.hash, block)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=True):
             self._operations.setdefault((request.sender, request.number), request.operation)
             name = (request.operation, request.sender, request.number)

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
+from functools import cached_property
 
+from chainsim.results.run_result import receipts_of
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import Host
 from chainsim.testing.errors import WrongUse
@@ -12,6 +14,9 @@ from chainsim.testing.orders import Labels
 from chainsim.testing.transcript import transcript
 from chainsim.trace.records import Record
 from nodes.block import Block
+from nodes.ledger import kinds
+from nodes.ledger.execution import Ledger
+from nodes.validator import Validator
 from scenarios.errors import did_you_mean
 from scenarios.plan.attackers import client_parties
 
@@ -77,9 +82,33 @@ class Readings:
         return self._history.chain(node)
 
     def history(self, node: str) -> tuple[str, ...]:
-        """The labels of the requests that a validator executed, in order."""
-        requests = [request for block in self.chain(node) for request in block.batch.requests]
+        """The labels of all requests in a validator's chain, in order, even if it has restarted
+        or fetched a state."""
+        blocks = self._history.ancestry(self._host(node).id)
+        requests = [request for block in blocks for request in block.batch.requests]
         return tuple(self._labels.name(r.operation, r.sender, r.number) for r in requests)
+
+    def balance(self, account: str, asset: str = "", *, node: str | None = None) -> int:
+        """An account's free balance of ``asset`` (default: the home currency), in minor units.
+
+        It is read at ``node``, or else at the honest validator with the longest chain. Raises
+        ``WrongUse`` for an account or asset that doesn't exist there.
+        """
+        asset = asset or self._simulation.genesis.currency
+        nodes = sorted(self._simulation.context.honest) if node is None else [node]
+        if not nodes:
+            raise WrongUse("no validator is honest: choose a ledger with node=")
+        ledger = max(map(self._ledger, nodes), key=lambda ledger: ledger.height)
+        # A validator that is down may have executed more blocks than those that run.
+        later = max((self._history.ancestry(id_, ledger.height) for id_ in nodes), key=len)
+        deltas = []
+        for receipt in receipts_of(later):
+            for posting in receipt.postings:
+                if (posting.account, posting.asset, posting.partition) == (account, asset, "free"):
+                    deltas.append(posting.delta)
+        if not deltas:
+            _check_names(ledger, account, asset)
+        return ledger.balance(account, asset) + sum(deltas)
 
     def code(self, what: str) -> str:
         """The receipt code of the request labelled ``what``; empty until it is executed."""
@@ -108,8 +137,36 @@ class Readings:
             raise WrongUse(f'unknown node "{node}"{did_you_mean(node, self.nodes)}')
         return host
 
+    def _validator(self, node: str) -> Validator | None:
+        """A validator's process; None while it is down. Raises ``WrongUse`` for other names."""
+        if node not in self.nodes:
+            raise WrongUse(f'unknown validator "{node}"{did_you_mean(str(node), self.nodes)}')
+        process = self._host(node).node
+        assert process is None or isinstance(process, Validator)
+        return process
+
+    def _ledger(self, node: str) -> Ledger:
+        validator = self._validator(node)
+        return self._opening_ledger if validator is None else validator.ledger
+
+    @cached_property
+    def _opening_ledger(self) -> Ledger:
+        return Ledger(self._simulation.genesis)
+
     def _running(self) -> list[Host]:
         return [host for host in self._simulation.world.validators if host.node is not None]
+
+
+def _check_names(ledger: Ledger, account: str, asset: str) -> None:
+    """Raise ``WrongUse`` for a misspelt name, whose balance would otherwise read as zero."""
+    if ledger.get(kinds.ACCOUNT, account) is None:
+        accounts = [known.id for known in ledger.values(kinds.ACCOUNT)]
+        owned = [known.id for known in ledger.values(kinds.ACCOUNT) if known.owner == account]
+        raise WrongUse(f'unknown account "{account}"{did_you_mean(account, owned or accounts)}')
+    currencies = ledger.genesis.currencies
+    if asset not in currencies and ledger.get(kinds.SERIES, asset) is None:
+        assets = [*currencies, *(series.id for series in ledger.values(kinds.SERIES))]
+        raise WrongUse(f'unknown asset "{asset}"{did_you_mean(asset, assets)}')
 
 
 def _status(host: Host) -> tuple[int, bool, int, int]:

@@ -1,10 +1,56 @@
-"""The state of each node as text, for the message of a failed test."""
+"""The texts with which the kit reports a stalled cluster, or a check without a verdict."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import warnings
+from collections.abc import Iterable, Iterator
 
+from chainsim.checks import CheckResult
+from chainsim.checks.liveness.progress import Liveness
+from chainsim.runs.build import Simulation
 from chainsim.simulation.world import World
+from chainsim.testing.errors import NoVerdict
+from chainsim.trace.records import FaultChanged, Record
+
+
+def warn_if_unjudged(name: str, results: Iterable[CheckResult]) -> None:
+    """Warn the caller of ``Cluster.check`` if the check ``name`` has no verdict."""
+    result = next((result for result in results if result.name == name), None)
+    if result is not None and result.judged:
+        return
+    reason = "it does not apply to this run" if result is None else result.detail
+    warning = NoVerdict(f'the check "{name}" has no verdict: {reason}')
+    try:
+        warnings.warn(warning, stacklevel=3)
+    except NoVerdict:
+        # Tests written for earlier releases must still pass under a blanket ``-W error``.
+        if any(rule[0] == "error" and rule[2] is NoVerdict for rule in warnings.filters):
+            raise
+        with warnings.catch_warnings(action="always"):
+            warnings.warn(warning, stacklevel=3)
+
+
+def open_work(simulation: Simulation, records: Iterable[Record]) -> Iterator[str]:
+    """Yield lines on the work that is left, with the facts that a run gives about a stall."""
+    world = simulation.world
+    faults = {record.index: record for record in records if isinstance(record, FaultChanged)}
+    for fault in faults.values():
+        if fault.active:
+            where = f" at {', '.join(fault.nodes)}" if fault.nodes else ""
+            yield f"The {fault.kind} fault{where} is still active."
+    if world.faults.ahead:
+        yield "A fault has yet to begin or end."
+    if world.submissions_ahead:
+        yield "Some planned transactions have not been sent yet."
+    liveness = next(check for check in simulation.suite.checks if isinstance(check, Liveness))
+    stall = liveness.longest_wait(world.now_us)
+    if stall is not None:
+        # The likely cause is left out: it assumes an overdue node that can reach its peers.
+        yield stall.stuck
+        yield stall.activity
+        for section in stall.observations:
+            yield f"{section.title}:"
+            yield from (f"  {line}" for line in section.lines)
 
 
 def standing(world: World) -> str:

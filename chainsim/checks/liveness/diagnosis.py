@@ -144,6 +144,11 @@ class Diagnosis:
             seen = self._seen[wait.node] = self._describe(wait._replace(statuses=self.statuses()))
         return seen
 
+    def explain(self, stuck: str, wait: Wait) -> Stall:
+        """Explain a wait from the present state, without influencing later diagnoses."""
+        seen = self._describe(wait._replace(statuses=self._context.statuses()))
+        return self.with_facts(self.stall(stuck, wait.since_us, seen))
+
     def with_facts(self, stall: Stall) -> Stall:
         """Add to a result of ``stall`` the observations that are too long for every finding."""
         return stall

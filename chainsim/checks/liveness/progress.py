@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import CheckResult
+from chainsim.checks.base import CheckResult, Stall
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.causes import Wait
@@ -131,12 +131,26 @@ class Liveness(ClusterCheck):
 
     def _report(self, wait: Wait, how_long: str, seen: Observation) -> None:
         """Report a wait as a violation at ``wait.now_us``."""
+        stall = self._diagnosis.stall(self._stuck(wait, how_long), wait.since_us, seen)
+        self.fail(wait.now_us, wait.node, seen.height, stall, seen.category)
+
+    def _stuck(self, wait: Wait, how_long: str) -> str:
         what = f"the result of request {wait.number}" if wait.number else "its turn to send"
         what = what if wait.node in self.context.clients else "a block that others had"
         since = self.context.clock.at(wait.since_us)
-        stuck = f"From {since} on, {shown_node(wait.node)} waited {how_long} for {what}"
-        stall = self._diagnosis.stall(stuck, wait.since_us, seen)
-        self.fail(wait.now_us, wait.node, seen.height, stall, seen.category)
+        return f"From {since} on, {shown_node(wait.node)} waited {how_long} for {what}"
+
+    def longest_wait(self, now_us: int) -> Stall | None:
+        """Explain the longest wait of a client, or else of a running validator, even if it is not
+        overdue. None if no such node waits. The verdict is not affected."""
+        cluster = self.cluster
+        lagging = [wait for wait in cluster.laggards() if wait[0] in cluster.connectivity.running]
+        waits = list(cluster.requests.oldest()) or lagging
+        if not waits:
+            return None
+        node, number, since_us = min(waits, key=lambda wait: wait[2])
+        wait = Wait(node, number, since_us, now_us, (node, number) in self._overdue)
+        return self._diagnosis.explain(self._stuck(wait, seconds(now_us - since_us)), wait)
 
     # Deadlines under a live quorum
 

@@ -12,7 +12,7 @@ import pytest
 import chainsim.testing
 from chainsim.examples.two_phase import TwoPhase
 from chainsim.runs.build import build
-from chainsim.testing import CheckFailed, Cluster, NotReached, Order, WrongUse, cluster
+from chainsim.testing import CheckFailed, Cluster, NotReached, NoVerdict, Order, WrongUse, cluster
 from chainsim.trace.records import FaultChanged
 from nodes.ledger.transactions import CashMint, Money, Transaction
 from scenarios.errors import ScenarioErrors
@@ -188,7 +188,8 @@ def test_lost_quorum_fails_the_liveness_check_with_the_reason() -> None:
     c.run_for("60s")
     with pytest.raises(CheckFailed, match=r"liveness: .*request 1.*that a quorum needs"):
         c.check()
-    c.check("agreement", "durability")
+    with pytest.warns(NoVerdict):
+        c.check("agreement", "durability")
 
 
 def test_cluster_keeps_running_after_check() -> None:
@@ -204,6 +205,7 @@ def test_forking_protocol_fails_the_agreement_check() -> None:
     with pytest.raises(CheckFailed, match=r"node r2, height 1: .* a fork") as caught:
         c.check("agreement")
     assert caught.value.cluster is c
+    assert c.history("r0") != c.history("r2")
     with pytest.raises(CheckFailed, match="agreement"):
         c.check()
 
