@@ -32,6 +32,7 @@ class Seats:
         current, times = seats(scenario), scenario.reliability
         changed = _changed(current, add, remove, move)
         self.fault_model: Final = declared(scenario).fault_model
+        self.fault_bound: Final = declared(scenario).fault_bound
         self.sets: Final = {"current": current} | (
             {} if changed == current else {"changed": changed}
         )
@@ -95,7 +96,7 @@ class Seats:
         return self.table._repr_html_()
 
     def _describe(self, name: str) -> dict[str, object]:
-        members, fault_model = self.sets[name], self.fault_model
+        members, bound = self.sets[name], self.fault_bound
         owners = [owner_of(it) for it in members] if named_owners(members) else []
 
         def coalitions(needed: int) -> dict[str, object]:
@@ -109,14 +110,14 @@ class Seats:
         n = len(members)
         return {
             "validators": members,
-            "quorum": quorum_size(n, fault_model),
-            "max_byzantine": max_byzantine(n, fault_model),
-            "halt": coalitions(to_halt(n, fault_model)),
-            "fork": coalitions(to_fork(n, fault_model)),
+            "quorum": quorum_size(n, bound),
+            "max_byzantine": max_byzantine(n, bound),
+            "halt": coalitions(to_halt(n, bound)),
+            "fork": coalitions(to_fork(n, bound)),
             "downtime": self.downtime.get(name),
-            "fault_model": fault_model,
-            "max_faulty": max_faulty(n, fault_model),
-            "cities_needed": cities_needed(n, fault_model),
+            "fault_model": self.fault_model,
+            "max_faulty": max_faulty(n, bound),
+            "cities_needed": cities_needed(n, bound),
         }
 
     def _unused(self, reliability: Reliability) -> Iterator[str]:

@@ -55,8 +55,8 @@ def _show(found: Seats) -> None:
         if name == "changed":
             console.print()
         label = name if len(found.sets) > 1 else ""
-        console.print(committee_view(members, label, found.fault_model))
-        if warning := placement_warning(members, found.fault_model):
+        console.print(committee_view(members, label, found.fault_bound))
+        if warning := placement_warning(members, found.fault_bound):
             console.print(warning, style="yellow")
         if found.downtime:
             console.print(downtime_view(found.downtime[name]))

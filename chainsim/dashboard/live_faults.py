@@ -184,7 +184,8 @@ class FaultSwitch:
             words = ": outside the fault model, which has only crashes; safety may break"
             return words if fault.exceeds_crash_model() else ""
         for members, _ in committees(scenario):
-            count, tolerated = hostile_count(scenario, members)[0], max_faulty(len(members))
+            count = hostile_count(scenario, members)[0]
+            tolerated = max_faulty(len(members), declared(scenario).fault_bound)
             if count > tolerated:
                 words = f"{count} are Byzantine, the protocol tolerates {tolerated}"
                 return f": {words}; a control run now, safety may break"

@@ -16,7 +16,7 @@ import msgspec
 
 from chainsim.results.coalitions import Coalition, smallest
 from chainsim.trace.quorums import taking_part
-from consensus.types import NodeId, Tolerance, quorum_size
+from consensus.types import Bound, FaultBound, NodeId, Tolerance, quorum_size
 
 MAX_LINKS_EXAMINED: Final = 400_000
 """Links examined in the search for the fewest failures, before settling for an upper bound."""
@@ -60,11 +60,12 @@ def margin(
     validators: Mapping[NodeId, str],
     running: Collection[NodeId],
     cut: Collection[tuple[NodeId, NodeId]],
-    fault_model: Tolerance = "byzantine",
+    bound: Bound = "byzantine",
 ) -> Margin:
     """Computes how many more of the ``running`` validators can fail before no quorum is left.
     ``validators`` maps id to role, in proposer order; ``cut`` lists dead links as (from, to)."""
-    n, quorum = len(validators), quorum_size(len(validators), fault_model)
+    n, quorum = len(validators), quorum_size(len(validators), bound)
+    fault_model = FaultBound.of(bound).fault_model
     working = partial(taking_part, cut=cut, quorum=quorum, fault_model=fault_model)
     alive = [id_ for id_ in validators if id_ in running]
     core = working(alive)

@@ -191,9 +191,9 @@ class Collector:
         if self._margin is None or key != self._margin_of:
             known = {node.id: node.role for node in run.model.info.nodes}
             roles = {id_: known.get(id_, "") for id_ in committee.ids}
-            found = margin(roles, running, probe.cut(), committee.fault_model)
+            found = margin(roles, running, probe.cut(), committee.fault_bound)
             if found.halted:
-                best = margin(roles, with_byzantine, probe.cut(), committee.fault_model)
+                best = margin(roles, with_byzantine, probe.cut(), committee.fault_bound)
                 found = (
                     best if best.halted else msgspec.structs.replace(found, needs_byzantine=True)
                 )

@@ -108,7 +108,7 @@ class Causes:
         hit = {node for it in faults if at_us is None or it.from_us <= at_us for node in it.nodes}
         members = self._members(faults[0].from_us if faults else 0)
         ids = [node.id for node in members if node.id in hit]
-        tolerated = max_byzantine(len(members), self._observed.protocol.fault_model)
+        tolerated = max_byzantine(len(members), self._observed.protocol.fault_bound)
         if ids:
             yield (
                 f"{spelled(len(ids))} of {spelled(len(members))} validators {verb} "
@@ -139,7 +139,7 @@ class Causes:
         """Describes how many validators are unavailable, relative to the quorum. Empty if all are
         available, or if their number contradicts ``is_halted``."""
         members, unable = self._members(at_us), self._unable(at_us)
-        needed = quorum_size(len(members), self._observed.protocol.fault_model)
+        needed = quorum_size(len(members), self._observed.protocol.fault_bound)
         if not unable or is_halted != (len(members) - len(unable) < needed):
             return ""
         share = f"{spelled(len(unable))} of {spelled(len(members))} validators"
@@ -252,7 +252,7 @@ class Causes:
         }
         sides = [{id_ for id_, own in selectors.items() if own & {*it}} for it in fault.groups]
         sides = [*filter(None, (*sides, set(selectors).difference(*sides)))]
-        needed = quorum_size(len(members), self._observed.protocol.fault_model)
+        needed = quorum_size(len(members), self._observed.protocol.fault_bound)
         kept = max(sides, key=lambda it: (len(it) >= needed, not _city_of(it, members), len(it)))
         is_largest = all(len(side) < len(kept) for side in sides if side is not kept)
         how = "cut off" if is_largest else "apart from the rest when the network was split"

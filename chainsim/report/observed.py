@@ -125,8 +125,9 @@ def read_summary(folder: Path) -> RunSummary:
 
 def recorded_requests(folder: Path, summary: RunSummary) -> Requests:
     """The table of requests from a run's trace, without a replay. Raises ``NoSummary``."""
-    members = Committee(0, (Member(id_, b"") for id_ in summary.views))
-    log, recorder = RequestLog(History(members, known(summary.protocol))), Recorder()
+    protocol = known(summary.protocol)
+    members = Committee(0, (Member(id_, b"") for id_ in summary.views), protocol.fault_bound)
+    log, recorder = RequestLog(History(members, protocol)), Recorder()
     recorder.seal()  # no digest is needed
     log.history.listen(recorder)
     log.listen(recorder)
@@ -237,7 +238,11 @@ def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed
     world = world_settings(scenario)
     own_costs = {node: world.machine(node).cpu.weights for node in world.nodes}
     # Leaders depend on names, not on keys.
-    first = Committee(0, (Member(validator.id, b"") for validator in scenario.validators))
+    first = Committee(
+        0,
+        (Member(validator.id, b"") for validator in scenario.validators),
+        known(summary.protocol).fault_bound,
+    )
     hostile = {id_ for fault in summary.faults if fault.hostile for id_ in fault.nodes}
     honest = {node.id for node in ledger_nodes(scenario)} - hostile
     history = History(first, known(summary.protocol), honest or None)

@@ -14,7 +14,7 @@ from typing import Final
 
 import msgspec
 
-from consensus.types import Committee, Tolerance, quorum_size
+from consensus.types import Bound, Committee, FaultBound, max_byzantine, quorum_size
 from scenarios.expect_spec import Group
 from scenarios.faults.membership import CommitteeChange
 from scenarios.plan.owners import owner_of
@@ -61,17 +61,20 @@ class Sitting(msgspec.Struct, frozen=True):
     members: tuple[Validator, ...]
 
 
-def to_halt(n: int, fault_model: Tolerance = "byzantine") -> int:
+def to_halt(n: int, fault_model: Bound = "byzantine") -> int:
     """The number of silent validators that halts a network of ``n``."""
     return n - quorum_size(n, fault_model) + 1
 
 
-def to_fork(n: int, fault_model: Tolerance = "byzantine") -> int:
+def to_fork(n: int, fault_model: Bound = "byzantine") -> int:
     """The number of Byzantine validators that can fork a network of ``n``."""
-    return 1 if fault_model == "crash" else 2 * quorum_size(n) - n
+    bound = FaultBound.of(fault_model)
+    if bound == FaultBound():
+        return 2 * quorum_size(n) - n
+    return max_byzantine(n, bound) + 1  # the protocol promises no more
 
 
-def cities_needed(n: int, fault_model: Tolerance = "byzantine") -> int | None:
+def cities_needed(n: int, fault_model: Bound = "byzantine") -> int | None:
     """The fewest cities in which ``n`` validators keep a quorum after the loss of any one city;
     None if the quorum needs every validator."""
     spare = to_halt(n, fault_model) - 1
@@ -99,7 +102,7 @@ def closest(
     scenario: Scenario,
     group: Group,
     committees: Iterable[Committee],
-    needed: Callable[[int, Tolerance], int],
+    needed: Callable[[int, Bound], int],
 ) -> Share:
     """Count the validators of a role, or per city or owner (``group``), in the epoch in which they
     come closest to ``needed``, the threshold for halting or forking the network."""
@@ -115,7 +118,7 @@ def closest(
         return Counter(it.city or f"{it.id} (no city)" for it in members)
 
     shares = (
-        Share(it.epoch, it.n, counts(it.ids), needed(it.n, it.fault_model)) for it in committees
+        Share(it.epoch, it.n, counts(it.ids), needed(it.n, it.fault_bound)) for it in committees
     )
     return min(shares, key=lambda share: (share.spare, share.epoch))
 

@@ -59,8 +59,8 @@ def yearly_downtime(
     ids = [member.id for member in members]
     units = units_of(members, reliability)
     protocol = declaration_of(scenario.consensus.protocol)
-    rotating, fault_model = protocol.rounds, protocol.fault_model
-    halt, elected = to_halt(len(ids), fault_model), _is_elected(scenario)
+    rotating, bound = protocol.rounds, protocol.fault_bound
+    halt, elected = to_halt(len(ids), bound), _is_elected(scenario)
     failures = leader_failures(ids, units, halt, rotating=rotating, elected=elected)
     gaps, problem = _gaps(scenario, members, failures)
     failovers = [
@@ -74,7 +74,7 @@ def yearly_downtime(
         )
         for failure, gap in zip(failures, gaps or [None] * len(failures), strict=True)
     ]
-    quorum = no_quorum(ids, units, scenario.seed, fault_model)
+    quorum = no_quorum(ids, units, scenario.seed, bound)
     rules = conduct(scenario)
     climbs = not rules.joins_early
     if climbs and rules.max_timeout_us is not None:

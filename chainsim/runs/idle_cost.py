@@ -120,7 +120,7 @@ def _end_us(scenario: Scenario) -> int:
 def _halted_us(scenario: Scenario, end_us: int) -> int:
     """An upper bound on the time up to ``end_us`` in which timed faults leave no quorum."""
     outages = [fault for fault in scenario.faults if fault.is_outage() and not fault.when]
-    tolerated = max_faulty(len(scenario.validators), declared(scenario).fault_model)
+    tolerated = max_faulty(len(scenario.validators), declared(scenario).fault_bound)
     if len({node for fault in outages for node in _targets(scenario, fault)}) <= tolerated:
         return 0
     spans = (window for fault in outages for window in windows(fault, end_us))

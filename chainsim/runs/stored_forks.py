@@ -75,7 +75,8 @@ def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
         text = (folder / FORENSICS).read_bytes()
         stored = msgspec.json.decode(text, type=StoredForks[message])  # type: ignore[valid-type]
         msgspec.msgpack.encode(stored)  # raises for integers too large for a message
-        committees = {epoch: Committee(epoch, it) for epoch, it in stored.committees.items()}
+        bound = declared(scenario).fault_bound
+        committees = {epoch: Committee(epoch, it, bound) for epoch, it in stored.committees.items()}
         f = committees[0].f
     except (OSError, msgspec.MsgspecError, ValueError, KeyError, RecursionError, OverflowError):
         return None

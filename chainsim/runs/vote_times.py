@@ -47,4 +47,4 @@ def timeout_warning(scenario: Scenario) -> str:
 
 def _of_quorum(scenario: Scenario, times_us: list[int]) -> int:
     """The time by which a quorum of validators has finished, given each one's finishing time."""
-    return sorted(times_us)[quorum_size(len(times_us), declared(scenario).fault_model) - 1]
+    return sorted(times_us)[quorum_size(len(times_us), declared(scenario).fault_bound) - 1]

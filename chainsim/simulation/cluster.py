@@ -9,7 +9,7 @@ from chainsim.simulation.network.datagrams import Network
 from chainsim.trace.records import Record
 from consensus.effects import TimerKey
 from consensus.misbehaviour import Misbehaviour
-from consensus.types import Committee, NodeId, Tolerance
+from consensus.types import Committee, FaultBound, NodeId
 from nodes.byzantine import Disguise, Options
 from nodes.byzantine import Draws as AttackerDraws
 from nodes.hostile_clients import Tactics
@@ -31,7 +31,7 @@ class Cluster(Environment[Host], Protocol):
 
     validators: list[Host]
     seats: int
-    fault_model: Tolerance
+    fault_bound: FaultBound
     closed: bool
     reseeded: str
     adversary: Adversary | None

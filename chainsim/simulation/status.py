@@ -108,8 +108,8 @@ def settled(world: Cluster) -> bool:
     endless = world.settings.empty_blocks
     changing = sum(1 for view, active in views if not active or (endless and view))
     n = world.seats if newest is None else newest.n
-    few = changing <= max_faulty(n, world.fault_model)
-    enough = min(len(members), quorum_size(n, world.fault_model))
+    few = changing <= max_faulty(n, world.fault_bound)
+    enough = min(len(members), quorum_size(n, world.fault_bound))
     caught_up = len(heights) <= 1 or (endless and _differ_by_empty_blocks(honest, min(heights)))
     return caught_up and few and len(members) - changing >= enough
 
@@ -127,7 +127,7 @@ def awaits_election(world: Cluster, is_cut: Callable[[NodeId, NodeId], bool]) ->
         for node, leader in leaders.items()
         if leaders.get(leader) == leader and not is_cut(node, leader)
     )
-    needed = quorum_size(world.seats, world.fault_model)
+    needed = quorum_size(world.seats, world.fault_bound)
     return bool(leaders) and max(followers.values(), default=0) < needed
 
 

@@ -42,7 +42,7 @@ from consensus.cycles import break_cycles
 from consensus.declaration import Declaration
 from consensus.misbehaviour import Misbehaviour
 from consensus.protocol import DEFAULT, declaration_of
-from consensus.types import Committee, NodeId, Tolerance
+from consensus.types import Committee, FaultBound, NodeId
 from nodes.node import Node
 from nodes.touched import SLOW_FSYNCS
 from scenarios.faults import Fault
@@ -81,7 +81,7 @@ class World:
         self.network: Final = self._network(protocol is not None and protocol.links == "ordered")
         self.faults: Final[FaultScheduler] = FaultScheduler(self)
         self.emitter: Final[TraceEmitter] = TraceEmitter(self, protocol or declaration_of(DEFAULT))
-        self.fault_model: Tolerance = protocol.fault_model if protocol else "byzantine"
+        self.fault_bound: FaultBound = protocol.fault_bound if protocol else FaultBound()
         self.plain = False
         """Disables all fast paths; results are identical."""
         self.hosts: list[Host] = [cast("Host", None)]

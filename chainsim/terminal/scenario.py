@@ -115,7 +115,7 @@ def _coalitions(scenario: Scenario) -> Iterator[RenderableType]:
     for sitting in sittings(scenario):
         when = f" (ordered at {show_duration(sitting.from_us)})" if sitting.change else ""
         yield committee_view(
-            sitting.members, f"{sitting.change}{when}", declared(scenario).fault_model
+            sitting.members, f"{sitting.change}{when}", declared(scenario).fault_bound
         )
 
 

@@ -12,7 +12,7 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.results.coalitions import Coalition, cities_needed, smallest, to_fork, to_halt
-from consensus.types import Tolerance, max_faulty, quorum_size
+from consensus.types import Bound, FaultBound, max_faulty, quorum_size
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Validator
 
@@ -20,11 +20,12 @@ MAX_ALTERNATIVES: Final = 6
 
 
 def committee_view(
-    members: Sequence[Validator], change: str = "", fault_model: Tolerance = "byzantine"
+    members: Sequence[Validator], change: str = "", fault_model: Bound = "byzantine"
 ) -> RenderableType:
     """Renders a validator set's quorum and the smallest groups that can halt or fork the chain."""
     n = len(members)
-    may = "may crash, none may be Byzantine" if fault_model == "crash" else "may be Byzantine"
+    only_crashes = FaultBound.of(fault_model).fault_model == "crash"
+    may = "may crash, none may be Byzantine" if only_crashes else "may be Byzantine"
     quorum, f = quorum_size(n, fault_model), max_faulty(n, fault_model)
     facts = f"{n} validators, quorum {quorum}, {f} {may}"
     table = Table(box=None, show_header=False, pad_edge=False)
@@ -48,7 +49,7 @@ def committee_view(
     )
 
 
-def placement_warning(members: Sequence[Validator], fault_model: Tolerance) -> str:
+def placement_warning(members: Sequence[Validator], fault_model: Bound) -> str:
     """Explains why no move between the validators' cities lets the network survive the loss of each
     city; empty if some placement does, or if there is only one city."""
     n, cities = len(members), len({member.city for member in members})

@@ -90,7 +90,7 @@ def ends_without_quorum(scenario: Scenario) -> bool:
     """Whether the permanent crashes of a generated scenario leave less than a quorum running."""
     crashes = [fault for fault in scenario.faults if fault.kind == "crash" and fault.for_ is None]
     dead = {id_ for crash in crashes for id_ in crash.selectors()}
-    quorum = quorum_size(len(scenario.validators), schema.declared(scenario).fault_model)
+    quorum = quorum_size(len(scenario.validators), schema.declared(scenario).fault_bound)
     return sum(validator.id not in dead for validator in scenario.validators) < quorum
 
 

@@ -59,7 +59,7 @@ class FaultDraws:
     def schedule(self, long_us: int) -> tuple[Fault, ...]:
         """Generate all faults; in about one schedule in ten, a fault lasts beyond ``long_us``."""
         stream, n = self._stream, len(self._ids)
-        model = self._protocol.fault_model
+        model = self._protocol.fault_bound
         f, spare = max_byzantine(n, model), n - quorum_size(n, model)
         order = stream.sample(self._ids, n)
         byzantine = order[: stream.between(1, f)] if f and stream.chance(300_000) else []

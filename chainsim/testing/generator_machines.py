@@ -85,7 +85,7 @@ def _validator(stream: Stream, scenario: Scenario, validator: Validator) -> Vali
 
 
 def _clients(stream: Stream, scenario: Scenario, max_payload: int) -> ClientSettings:
-    n, model = len(scenario.validators), declared(scenario).fault_model
+    n, model = len(scenario.validators), declared(scenario).fault_bound
     count = stream.between(weak_quorum_size(n, model), quorum_size(n, model))
     choices = ClientSettings(), ClientSettings(replies="quorum"), ClientSettings(replies=count)
     return replace(

@@ -93,7 +93,7 @@ def schedules(
     declared = declaration_of(resolved_name(protocol_name(protocol)))
     cast = Cast(
         ids=ids,
-        f=max_faulty(n, declared.fault_model),
+        f=max_faulty(n, declared.fault_bound),
         hostile=(),
         busy_us=busy_us,
         timeout_us=TIMEOUT_US,

@@ -65,7 +65,7 @@ class Membership:
         if scheduled is None or self.scheduled is not None or state.epoch != core.committee.epoch:
             return
         self.scheduled = scheduled
-        self._coming = Committee(core.committee.epoch + 1, scheduled.members)
+        self._coming = core.committee.successor(core.committee.epoch + 1, scheduled.members)
         core.boundary = scheduled.effective
         core.fill_waiting()
 
@@ -110,7 +110,7 @@ class Membership:
     def enter(self, committee: Committee) -> None:
         """Switch to ``committee`` and discard the previous epoch's state."""
         core = self.core
-        core.set_committee(committee)
+        core.set_committee(core.committee.successor(committee.epoch, committee.members))
         core.erase_keys(filter(None, map(core.configurations.of_epoch, range(committee.epoch))))
         self.scheduled = self._coming = core.boundary = None
         core.checkpoints.epoch_entered()

@@ -82,7 +82,8 @@ class Recovery(ABC):
                 core.checkpoints.certified = record.certified
             case EpochRecord():
                 core.configurations.learn(record.certified)
-                core.set_committee(record.certified.state.committee)
+                state = record.certified.state
+                core.set_committee(core.committee.successor(state.epoch, state.members))
             case HaltedRecord():
                 core.halted = record.reason
             case MutedRecord():

@@ -105,7 +105,7 @@ class Certificates:
                 "own-first": [own, *others],
             }[build]
         elif build == "below-quorum":
-            entries = entries[: quorum - 1]
+            entries = entries[: attacker.committee.safe_quorum - 1]
         elif build == "reversed":
             entries.reverse()
         elif build and (other := self._another(holder, key)):

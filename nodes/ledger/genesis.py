@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from consensus.encoding import digest_of
 from consensus.lazy import lazy
-from consensus.types import Committee, Digest, Member, Tolerance
+from consensus.types import Committee, Digest, FaultBound, Member, Tolerance
 from nodes.ledger.calendar import is_business_day
 from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from nodes.ledger.currencies import CURRENCIES, MAX_DECIMALS, PKR, amount
@@ -149,6 +149,7 @@ _HASHED_IF_SET: Final = (
     "fault_model",
     "decimals",
     "weekend",
+    "resilience",
 )
 """Fields of ``Genesis`` and ``Policies`` that the chain id leaves out at their defaults, so that
 older chains keep their id."""
@@ -207,6 +208,8 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """(token, decimal places). Tokens that aren't listed are counted in whole units."""
     weekend: Weekend = USUAL_WEEKEND
     """The days that are closed in every week, from 0 for Monday."""
+    resilience: str | msgspec.UnsetType = msgspec.UNSET
+    """The resilience of the chain's protocol, if it declares one."""
 
     @property
     def rules(self) -> RuleSet:
@@ -231,7 +234,7 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def committee(self) -> Committee:
         """The initial validator set (epoch 0)."""
         members = (Member(seat.id, seat.public_key) for seat in self.validators)
-        return Committee(0, members, self.fault_model)
+        return Committee(0, members, FaultBound.parse(self.fault_model, self.resilience or ""))
 
     @lazy
     def closed(self) -> ClosedDays:

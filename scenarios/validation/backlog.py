@@ -58,7 +58,7 @@ def _held_up(scenario: Scenario, fault: Fault, payers: set[str]) -> set[str]:
     """The payers that an outage may leave without service."""
     names = fault.selectors()
     running = {node.id for node in scenario.validators}
-    quorum = quorum_size(len(running), declared(scenario).fault_model)
+    quorum = quorum_size(len(running), declared(scenario).fault_bound)
     for name in names:
         running.difference_update(selected(scenario, name) or ())
     if len(running) < quorum or isinstance(fault, Partition):

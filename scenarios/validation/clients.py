@@ -21,7 +21,7 @@ def reply_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     clients, n = scenario.clients, len(seats(scenario))
     if not (n and isinstance(clients, Clients) and isinstance(clients.replies, int)):
         return
-    model, got = declared(scenario).fault_model, clients.replies
+    model, got = declared(scenario).fault_bound, clients.replies
     if got < (low := weak_quorum_size(n, model)):
         why = "Byzantine validators alone could make a client accept a wrong result"
         wanted = f"expected at least f+1 = {low} of {n} validators"

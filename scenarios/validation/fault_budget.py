@@ -37,7 +37,7 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield ScenarioError(path, f"{message}; {_CONTROL_RUN}")
         return
     for members, change in committees(scenario):
-        n, f = len(members), max_faulty(len(members))
+        n, f = len(members), max_faulty(len(members), declared(scenario).fault_bound)
         count, path = hostile_count(scenario, members)
         if count > f:
             allowed = f"{n} validators tolerate {f}"
@@ -83,6 +83,7 @@ def hostile_count(scenario: Scenario, members: Collection[str] | None = None) ->
     validators = seats(scenario)
     committee = {v.id for v in validators} if members is None else set(members)
     apart = committee.intersection(clocks_apart(scenario))
+    f = max_faulty(len(validators), declared(scenario).fault_bound)
     named: set[str] = set()
     unnamed = highest = 0
     path = "faults"
@@ -92,7 +93,7 @@ def hostile_count(scenario: Scenario, members: Collection[str] | None = None) ->
         for selector in fault.selectors():
             found = selected(scenario, selector)
             if found is None:
-                unnamed += _unnamed(selector, len(validators)) * _windows(fault, scenario)
+                unnamed += _unnamed(selector, f) * _windows(fault, scenario)
             else:
                 named |= (apart if is_foreseen(fault) else committee).intersection(found)
         count = min(len(named) + unnamed, len(committee))
@@ -101,10 +102,10 @@ def hostile_count(scenario: Scenario, members: Collection[str] | None = None) ->
     return highest, path
 
 
-def _unnamed(selector: str, n: int) -> int:
+def _unnamed(selector: str, f: int) -> int:
     """The number of validators that a ``primary`` or ``random:`` selector picks."""
     count = selector.partition(":")[2]
-    return 1 if selector == "primary" else max_faulty(n) if count == "f" else int(count)
+    return 1 if selector == "primary" else f if count == "f" else int(count)
 
 
 def _windows(fault: Fault, scenario: Scenario) -> int:

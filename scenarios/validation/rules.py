@@ -14,7 +14,7 @@ from typing import Any, Final
 import msgspec
 from msgspec.structs import replace
 
-from consensus.types import Tolerance, max_faulty
+from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.business_days import CLOCK_DAY_US
 from scenarios.cities import (
@@ -320,7 +320,7 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
     if selector == "primary" or selector in names:
         return ""
     if kind == "random" and (rest == "f" or rest.isdecimal()):
-        return _random_problem(rest, len(validators), declared(scenario).fault_model)
+        return _random_problem(rest, len(validators), declared(scenario).fault_bound)
     if kind == "city" and scenario.meanings.stated_cities:
         known = occupied_cities(scenario)
         if rest in known or unplaced_nodes(scenario):  # ``placement_problems`` reports those
@@ -346,7 +346,7 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
     return f'unknown {what} "{selector}"{hint}'
 
 
-def _random_problem(count: str, n: int, fault_model: Tolerance) -> str:
+def _random_problem(count: str, n: int, fault_model: Bound) -> str:
     if count == "f":
         problem = f"{n} validators tolerate no fault, so random:f selects no node"
         return "" if max_faulty(n, fault_model) else problem

@@ -171,10 +171,12 @@ class ChainIntegrity(Check):
                 signers.add(vote.sender)
                 valid[vote.sender] = vote
         self._certificates += 1
-        if len(signers) < committee.quorum:
+        if len(signers) < committee.safe_quorum:
             votes = f"{self.context.protocol.votes[-1].TYPE.upper()}s"
             what = "its certificate holds {} valid {} of distinct validators, {} are needed"
-            problem = Text(what + " (PBFT rules 2 and 5)", len(signers), votes, committee.quorum)
+            problem = Text(
+                what + " (PBFT rules 2 and 5)", len(signers), votes, committee.safe_quorum
+            )
             return problem + f": {', '.join(wrong) or 'there are no others'}"
         return ""
 

@@ -119,7 +119,7 @@ class Claims(Check):
         backers: list[NodeId] = []
         for committee in self._epochs.all():
             backers = self._votes.backers(record.claim, committee, self._observed, matches)
-            if len(backers) >= committee.quorum:
+            if len(backers) >= committee.safe_quorum:
                 return
         if is_final:
             self._report(self._shortfall(record, committee, backers), record)
@@ -133,7 +133,7 @@ class Claims(Check):
         relation = "=" if claim.rule == "backed" else "<="
         opening = (
             f"relied on a quorum for {_shown(claim.key)} {relation} {_shown(claim.value)}, but has "
-            f"{len(backers)} of the {committee.quorum} votes needed ({counted})"
+            f"{len(backers)} of the {committee.safe_quorum} votes needed ({counted})"
         )
         sentences = [opening]
         signers = Counter(committee.ids if claim.by is None else claim.by)
@@ -148,7 +148,7 @@ class Claims(Check):
                 sentences.append(f"{node} claimed {_shown(votes[node])}")
             else:
                 absent.append(node)
-        if len(signers) < committee.quorum:
+        if len(signers) < committee.safe_quorum:
             unlisted = ", ".join(it for it in committee.ids if it not in signers)
             sentences.append(f"The signers don't include {unlisted}")
         if absent:

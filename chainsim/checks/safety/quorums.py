@@ -72,9 +72,9 @@ class Quorums(Rules):
             id_ in voters or id_ == record.node or id_ in assumed or id_ not in honest
             for id_ in committee.ids
         )
-        if count < committee.quorum:
+        if count < committee.safe_quorum:
             what = Text("{} with at most {} {}s; ", step, count, vote.upper())
-            self._check.fail_at(record, what + f"{committee.quorum} are needed", "no-quorum")
+            self._check.fail_at(record, what + f"{committee.safe_quorum} are needed", "no-quorum")
 
 
 class CommitQuorums(Quorums):

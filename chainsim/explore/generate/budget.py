@@ -40,7 +40,7 @@ class Usage:
 
     def __init__(self, scenario: Scenario) -> None:
         self._scenario = scenario
-        self._model = declared(scenario).fault_model
+        self._model = declared(scenario).fault_bound
         self._members = {validator.id for validator in scenario.validators}
         changes = list(_membership_changes(scenario))
         self.joining = {node for change, node, _ in changes if change == "add"} - self._members

@@ -52,7 +52,7 @@ class Draw:
         """The stream for coalitions and ``LATER`` behaviours; None disables them."""
         self.cast: Final = cast
         self.model: Final = model
-        self.budget = max_byzantine(len(cast.ids), cast.protocol.fault_model) - len(cast.hostile)
+        self.budget = max_byzantine(len(cast.ids), cast.protocol.fault_bound) - len(cast.hostile)
         """The number of validators that may still become Byzantine."""
         self.hostile: list[str] = list(cast.hostile)
         self.changes: list[tuple[str, str]] = []

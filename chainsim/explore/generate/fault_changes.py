@@ -61,7 +61,8 @@ def mutated(
 def within_budget(scenario: Scenario) -> bool:
     """Whether at most f validators are Byzantine in the smallest possible validator set."""
     leaving = len({fault.selectors() for fault in scenario.faults if fault.kind in LEAVING})
-    return len(hostile_in(scenario)) <= tolerated(len(scenario.validators), leaving)
+    f = min(cast_of(scenario).f, tolerated(len(scenario.validators), leaving))
+    return len(hostile_in(scenario)) <= f
 
 
 def with_changed_fault(scenario: Scenario, index: int, changes: dict[str, Any]) -> Scenario:

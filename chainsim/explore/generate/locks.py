@@ -54,7 +54,7 @@ class Splitter(Aimer):
     def __init__(self, scenario: Scenario, model: FaultModel) -> None:
         super().__init__(scenario, model)
         size = len(self._cast.ids)
-        self._spare: Final = size - quorum_size(size, self._cast.protocol.fault_model)
+        self._spare: Final = size - quorum_size(size, self._cast.protocol.fault_bound)
         self._phases: Final[list[str]] = []
         self._phase, self._cuts_left = "", 0
         self._favoured: list[str] = []

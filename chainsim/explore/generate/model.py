@@ -12,7 +12,7 @@ import msgspec
 
 from consensus.declaration import Declaration
 from consensus.protocol import declaration_of
-from consensus.types import max_faulty
+from consensus.types import FaultBound, max_faulty
 from nodes.byzantine import BEHAVIOURS, IN_COMPANY
 from scenarios.explore_spec import Explore
 from scenarios.faults.byzantine import ALTER, ON_OPAQUE, STALL
@@ -61,6 +61,8 @@ MODELS: Final[dict[str, FaultModel]] = {
 CRASH_SIZES: Final = (3, 3, 3, 4, 4, 4, 5, 5, 6, 7)
 """The sizes of the shipped bases under the fault model ``crash``. Only an even size tells a
 majority from a half."""
+PROTOCOL_SIZES: Final = (3, 3, 3, 3, 4, 4, 4, 4, 5, 6, 7)
+"""The sizes of the shipped base ``explore-protocol``."""
 
 
 def table_of(scenario: Scenario) -> FaultModel | None:
@@ -79,12 +81,22 @@ def model_of(scenario: Scenario) -> FaultModel:
     is_shipped = shipped in (model, MODELS.get(scenario.name))
     if protocol.fault_model == "crash" and model.sizes and is_shipped:
         model = msgspec.structs.replace(model, sizes=CRASH_SIZES)
+    if protocol.resilience and (is_shipped or model.sizes in (shipped.sizes, PROTOCOL_SIZES)):
+        sizes = tuple(_equivalent(n, protocol.fault_bound) for n in model.sizes)
+        model = msgspec.structs.replace(model, sizes=sizes)
     if protocol.opaque and model.slow_network == shipped.slow_network:
         model = msgspec.structs.replace(model, slow_network=0)  # its time-outs needn't grow
     if not has_assets(scenario):
-        tolerant = tuple(n for n in model.sizes if max_faulty(n, protocol.fault_model))
+        tolerant = tuple(n for n in model.sizes if max_faulty(n, protocol.fault_bound))
         model = msgspec.structs.replace(model, sizes=tolerant or model.sizes)
     return model
+
+
+def _equivalent(n: int, bound: FaultBound) -> int:
+    """The size that tolerates as many faults under ``bound`` as ``n`` does at best."""
+    optimal = FaultBound(bound.fault_model)
+    f = max_faulty(n, optimal)
+    return n + bound.fewest(f) - optimal.fewest(f) if f else n
 
 
 def former_sizes(scenario: Scenario, sizes: tuple[int, ...]) -> tuple[int, ...]:
@@ -137,7 +149,7 @@ def cast_of(scenario: Scenario) -> Cast:
     consensus = scenario.consensus
     return Cast(
         ids=ids,
-        f=max_faulty(len(ids), declared(scenario).fault_model),
+        f=max_faulty(len(ids), declared(scenario).fault_bound),
         hostile=hostile_in(scenario),
         busy_us=_busy_us(scenario),
         timeout_us=max(consensus.request_timeout, consensus.view_change_timeout),

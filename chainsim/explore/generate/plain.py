@@ -78,7 +78,7 @@ def lasting_faults(scenario: Scenario, model: FaultModel, stream: Stream) -> lis
     known = possible(behaviours_of(model), cast.protocol)
     is_byzantine = any(stream.chance(model.byzantine) for _ in range(2))
     if BYZANTINE in kinds and known and is_byzantine:
-        budget = max_byzantine(len(cast.ids), cast.protocol.fault_model)
+        budget = max_byzantine(len(cast.ids), cast.protocol.fault_bound)
         for id_ in stream.sample(cast.ids, budget):
             liked = [name for name in LIKED if name in known]
             faults.append(ByzantineFault(node=id_, behaviour=(name := stream.pick(liked or known))))

@@ -60,10 +60,10 @@ class StageDrawer:
         self._stream: Final = stream
         kinds, ids, protocol = drawn_kinds(model), self.cast.ids, self.cast.protocol
         self.odds: Final = ODDS[protocol.fault_model]
-        self._spare: Final = len(ids) - quorum_size(len(ids), protocol.fault_model)
+        self._spare: Final = len(ids) - quorum_size(len(ids), protocol.fault_bound)
         byzantine = self.cast.hostile
         if BYZANTINE in kinds and not byzantine:
-            budget = max_byzantine(len(ids), protocol.fault_model)
+            budget = max_byzantine(len(ids), protocol.fault_bound)
             byzantine = tuple(Stream(scenario.seed, "explore/forgetful").sample(ids, budget))
         self._byzantine: Final = byzantine
         """The validators that may lose their disks between two stages."""

@@ -99,7 +99,8 @@ def _hidden_decision(draw: Draw, single: tuple[str, ...], doubled: tuple[str, ..
     now protect the decision. One fixed partition never tests that, as only one side has a quorum.
     """
     stream, cast = draw.stream, draw.cast
-    decider, *voters = stream.sample(single, quorum_size(len(cast.ids)) - len(doubled))
+    quorum = quorum_size(len(cast.ids), cast.protocol.fault_bound)
+    decider, *voters = stream.sample(single, quorum - len(doubled))
     switch_us = cast.timeout_us * stream.between(4, 8)
     length_us = switch_us + cast.timeout_us * stream.between(*LENGTHS)
     faults: list[Fault] = []

@@ -108,9 +108,9 @@ def _shorter_periods(requests: Requests) -> Iterator[Requests]:
 
 def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario without unused nodes, then with fewer validators, down to the
-    smallest set that tolerates one fault: 4, or 3 under the crash fault model."""
+    smallest set that tolerates one fault."""
     yield without_idle_intruder(without_idle_observers(scenario))
-    if max_faulty(len(scenario.validators) - 1, declared(scenario).fault_model) < 1:
+    if max_faulty(len(scenario.validators) - 1, declared(scenario).fault_bound) < 1:
         return
     for gone in reversed(scenario.validators):
         validators = tuple(v for v in scenario.validators if v is not gone)

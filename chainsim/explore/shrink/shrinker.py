@@ -235,5 +235,5 @@ class Shrinker:
 
 
 def _is_within_budget(scenario: Scenario) -> bool:
-    allowed = max_byzantine(len(scenario.validators), declared(scenario).fault_model)
+    allowed = max_byzantine(len(scenario.validators), declared(scenario).fault_bound)
     return len(hostile_in(scenario)) <= allowed

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from chainsim.results.coalitions import to_halt
 from chainsim.results.downtime import exact, sampling
 from chainsim.results.downtime.model import STEP, YEAR_HOURS, Layout, Unit
-from consensus.types import Tolerance
+from consensus.types import Bound
 from scenarios.reliability_spec import Kind
 
 MAX_CONTRIBUTORS: Final = 10
@@ -85,7 +85,7 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def no_quorum(
-    ids: Sequence[str], units: Sequence[Unit], seed: int = 1, fault_model: Tolerance = "byzantine"
+    ids: Sequence[str], units: Sequence[Unit], seed: int = 1, fault_model: Bound = "byzantine"
 ) -> NoQuorum:
     """The expected yearly time in which ``ids`` lack a quorum; ``seed`` is for sampling."""
     layout = Layout(ids, units, to_halt(len(ids), fault_model))

@@ -62,7 +62,7 @@ class Selection:
         kind, _, value = selector.partition(":")
         if kind == "random" and value:
             seats = world.validators[: world.seats]
-            count = max_faulty(world.seats, world.fault_model) if value == "f" else int(value)
+            count = max_faulty(world.seats, world.fault_bound) if value == "f" else int(value)
             stream = Stream(world.settings.seed, f"{self._name}/{selector}")
             return tuple(stream.sample(seats, count))
         if kind == "role" and value:

@@ -183,7 +183,7 @@ class Analysis:
         hit = set(fault.selectors()) if fault and fault.OUTAGE else set()
         validators = seats(scenario)
         lost = [seat for seat in validators if hit & {seat.id, f"city:{seat.city}"}]
-        needed = quorum_size(len(validators), declared(scenario).fault_model)
+        needed = quorum_size(len(validators), declared(scenario).fault_bound)
         largest = row.money.amount(asset, HELD_UP) or 0
         equals = {}
         for other in self.rows:

@@ -36,6 +36,7 @@ OTHER: dict[str, Any] = {
     "weekend": (4, 5),
     "rules_version": 1,
     "fault_model": "crash",
+    "resilience": "5f+1",
     "decimals": (("USDC", 2),),
     "predecessor": Predecessor(
         chain=bytes(32), height=1, block=bytes(32), time_us=0, reply_root=bytes(32), entries=()

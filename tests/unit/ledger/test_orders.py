@@ -311,6 +311,7 @@ class TestPolicies:
         older = {name: getattr(GENESIS.policies, name) for name in known}
         fields = {name: getattr(GENESIS, name) for name in GENESIS.__struct_fields__}
         del fields["fault_model"], fields["decimals"], fields["weekend"]  # later releases add them
+        del fields["resilience"]
         Older = msgspec.defstruct("Older", known)  # noqa: N806
         Start = msgspec.defstruct("Start", list(fields))  # noqa: N806
         assert GENESIS.hash == digest_of(
