@@ -18,6 +18,7 @@ __version__: Final = "0.8.0"
 __all__ = [
     "Capacity",
     "Costs",
+    "Node",
     "Party",
     "Refused",
     "Run",
@@ -49,6 +50,7 @@ if TYPE_CHECKING:
     from chainsim.api.stress import StressTest
     from chainsim.api.table import Table
     from chainsim.exit_codes import Refused
+    from chainsim.external.node import Node
     from scenarios.schema import Scenario
 else:
     _MODULES = {
@@ -61,6 +63,7 @@ else:
         "Costs": "chainsim.api.costs",
         "Seats": "chainsim.api.seats",
         "StressTest": "chainsim.api.stress",
+        "Node": "chainsim.external.node",
         "Party": "chainsim.api.party",
         "Table": "chainsim.api.table",
         "Refused": "chainsim.exit_codes",

@@ -91,6 +91,11 @@ class Packet(Message, frozen=True, dict=True, tag="packet"):
         """For a Byzantine sender: a valid new token for each token in ``data``."""
         return {}
 
+    @lazy
+    def admits(self) -> Callable[[Any], bool]:
+        """For a Byzantine sender: tells whether a receiver could parse a forgery of ``data``."""
+        return lambda _document: True
+
     def mutable_values(self) -> dict[str, Any]:
         """The current values, by name, of the fields that a Byzantine sender may alter."""
         values, document = {}, msgspec.json.decode(self.data) if self.mutable else None

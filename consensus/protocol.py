@@ -15,7 +15,7 @@ from consensus.declaration import Declaration
 from consensus.effects import Effect
 from consensus.errors import ConfigurationError
 from consensus.events import Event
-from consensus.external import command_of, declaration_in
+from consensus.external import DiskRecord, command_of, declaration_in
 from consensus.idle import Idle, Skip
 from consensus.messages import CertifiedState, Message, Request
 from consensus.parameters import CLOCK_DRIFT_US, Parameters, QbftOptions
@@ -36,6 +36,7 @@ __all__ = [
     "completed",
     "declaration_of",
     "find_protocol",
+    "is_external",
     "known",
     "log_record_of",
 ]
@@ -339,6 +340,13 @@ def known(name: str) -> Declaration:
         return declaration_of(name)
     except ConfigurationError:
         return declaration_of(DEFAULT)
+
+
+def is_external(name: str) -> bool:
+    """Whether ``chainsim/external`` hosts the protocol: a command, or a ``chainsim.Node``."""
+    if name in PROTOCOLS:
+        return False
+    return command_of(name) is not None or known(name).log_record is DiskRecord
 
 
 @cache

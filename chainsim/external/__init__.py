@@ -3,6 +3,9 @@
 ``wire`` defines the lines, ``child`` runs one process, ``commands`` decides which commands may run,
 ``session`` serves one run, and ``replica`` presents one node instance to its validator.
 
+A ``node.Node`` class answers the same lines without a process: ``host`` takes the child's place,
+``port`` turns a node's calls into effects, and ``values`` and ``forging`` handle its messages.
+
     scenario = load("quick", [setting("node protocol.js")])
 """
 

@@ -60,6 +60,16 @@ def shown(line: bytes) -> str:
     return harmless(line[:SHOWN_BYTES].decode(errors="replace")) + more
 
 
+def difference(first: bytes, second: bytes) -> tuple[str, str]:
+    """Excerpts of two answers, starting shortly before their first difference."""
+    same = next(
+        (n for n, pair in enumerate(zip(first, second, strict=False)) if len({*pair}) > 1), 0
+    )
+    start = max(0, same - 200)
+    cut = "…" if start else ""
+    return f"first: {cut}{shown(first[start:])}", f"second: {cut}{shown(second[start:])}"
+
+
 class Child:
     """A protocol's child process after its handshake. Raises ``ChildFailure`` and ``Refused``."""
 
@@ -69,7 +79,7 @@ class Child:
         """Whether the child waits for a line; False after a failure or an interrupted exchange."""
         self.is_fresh = True
         """Whether no run has used the child."""
-        self._timeout_s: Final = _timeout_s()
+        self._timeout_s: Final = timeout_s()
         self._line = b""
         self._exchanges = 0
         self._stderr = b""
@@ -252,7 +262,8 @@ class Child:
         self.fail("exit", f"exited with code {code}" if code >= 0 else f"died of signal {-code}")
 
 
-def _timeout_s() -> float:
+def timeout_s() -> float:
+    """The time that a protocol may take for one event. Raises ``Refused``."""
     text = os.environ.get(TIMEOUT_VARIABLE, str(TIMEOUT_S))
     with suppress(ValueError):
         if float(text) > 0:

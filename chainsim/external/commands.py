@@ -19,6 +19,7 @@ from chainsim.exit_codes import Refused
 from chainsim.external import wire
 from chainsim.external.child import Child, ChildFailure
 from consensus.external import command_of, name_of
+from consensus.protocol import is_external
 
 T = TypeVar("T")
 
@@ -90,10 +91,10 @@ def require_allowed(protocol: str) -> None:
 
 def require_internal(protocol: str, feature: str) -> None:
     """Raise ``Refused`` if the protocol is external, since ``feature`` can't work with it."""
-    if command_of(protocol) is not None:
+    if is_external(protocol):
+        what = "a chainsim.Node" if command_of(protocol) is None else "an external protocol"
         raise Refused(
-            f"{feature} doesn't work with an external protocol; run, explore, shrink, replay and "
-            "report do"
+            f"{feature} doesn't work with {what}; run, explore, shrink, replay and report do"
         )
 
 
@@ -145,10 +146,12 @@ def resolved_name(protocol: str) -> str:
 
 def declared_name(child: Child) -> str:
     """A protocol name that encodes the child's command and what it declared in its handshake."""
-    hello = child.greeting
-    return name_of(
-        child.command, hello.fault_model, hello.links, hello.progress_us, hello.resilience
-    )
+    return name_with(child.command, child.greeting)
+
+
+def name_with(command: str, hello: wire.Greeting) -> str:
+    """A protocol name that encodes a command and an answer to hello."""
+    return name_of(command, hello.fault_model, hello.links, hello.progress_us, hello.resilience)
 
 
 def acquire(protocol: str, *, fresh: bool = False) -> Child:

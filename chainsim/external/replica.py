@@ -13,6 +13,7 @@ from typing import Final, cast
 from msgspec import DecodeError, Raw, json
 
 from chainsim.external import wire
+from chainsim.external.node import Node
 from chainsim.external.session import Session
 from chainsim.text.foreign import harmless
 from consensus import effects as do
@@ -76,6 +77,12 @@ class ExternalReplica:
         self._instant = (0, 0)
         """The time of the last timer event, and the number of such events at that time."""
         self._submitter: Final = Submitter(environment, self._submit)
+
+    @property
+    def node(self) -> Node | None:
+        """The author's running object, if the protocol is a ``Node`` class."""
+        host = self._session.host
+        return None if host is None else host.nodes.get(self._instance)
 
     def handle(self, event: events.Event) -> Effects:
         """Handle one event and return its effects."""
@@ -247,6 +254,7 @@ class ExternalReplica:
         if not self._signs:
             return [do.Send(to, packet)]
         packet.__dict__["signer_keys"] = session.child.greeting.signers
+        session.keep_types(packet, self.committee.ids)
         if send.mutable:
             packet.__dict__["mutable"] = send.mutable
             if missing := session.missing_fields(packet):
@@ -320,7 +328,7 @@ class ExternalReplica:
         if named == self._named:
             return []
         self._named = named
-        if "leader" in self._session.child.greeting.features:
+        if self._session.host is not None or "leader" in self._session.child.greeting.features:
             self._submitter.follow(named.id)
         if named.id is None:
             return []

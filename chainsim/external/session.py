@@ -8,13 +8,16 @@ from collections.abc import Callable
 from contextlib import closing
 from typing import Final
 
-from chainsim.external import commands, wire
-from chainsim.external.child import Child, ChildFailure, shown
+from chainsim.external import commands, determinism, wire
+from chainsim.external.child import Child, ChildFailure, difference
+from chainsim.external.forging import Grammar
+from chainsim.external.host import Host
 from consensus.effects import Effect
 from consensus.encoding import digest_of
-from consensus.external import TOKEN, Packet, packet_type, token_of
+from consensus.external import TOKEN, Packet, command_of, packet_type, token_of
 from consensus.messages import Batch
 from consensus.types import Digest, NodeId, Sequence, View
+from nodes.byzantine.signed_parts import Layout
 
 TRANSCRIPT_BYTES: Final = 1 << 25
 """The determinism check covers this much of the start of a run's lines."""
@@ -33,6 +36,8 @@ _runs: Final[Counter[str]] = Counter()
 """The number of finished runs of each protocol in this process."""
 _line_by_line: Final[set[str]] = set()
 """The protocols for which a replay in bulk has failed in this process."""
+_repeated_elsewhere: Final[set[tuple[str, bool]]] = set()
+"""The ``Node`` classes of which a new process has repeated a passing (False) or failing run."""
 
 
 class Session:
@@ -67,11 +72,16 @@ class Session:
         self._kinds: Final[dict[str | None, type[Packet]]] = {}
         self._transcript: Final[list[tuple[bytes, bytes]]] = []
         self._transcript_bytes = 0
+        self.host: Final = Host(protocol) if command_of(protocol) is None else None
+        """The objects of a ``Node`` class, in the place of the child; None for a command."""
+        self._grammar: Grammar | None = None
         self._child: Child | None = None
         self._release: weakref.finalize[[Child], Session] | None = None
 
     @property
-    def child(self) -> Child:
+    def child(self) -> Child | Host:
+        if self.host is not None:
+            return self.host
         if self._child is None:
             assert self._release is None, "the run is over"
             self._child = commands.acquire(self._protocol)
@@ -98,6 +108,15 @@ class Session:
             for token in TOKEN.findall(packet.data.decode(errors="replace"))
             if (batch := self.batches.get(token))
         }
+
+    def keep_types(self, packet: Packet, ids: tuple[NodeId, ...]) -> None:
+        """Learn the types in a ``Node``'s true packet, and limit its forgeries to known types."""
+        if self.host is None or not self.altering:
+            return
+        if self._grammar is None:
+            self._grammar = Grammar(self.host.codec, Layout(packet.signer_keys, ids), self.batches)
+        self._grammar.learn(packet.data)
+        packet.__dict__["admits"] = self._grammar.admits
 
     def packet_type(self, kind: str | None) -> type[Packet]:
         """The ``Packet`` subclass for the protocol's messages of this ``kind``."""
@@ -140,11 +159,20 @@ class Session:
         if not has_failed and _runs[self._protocol] % CHECK_EVERY != 1:
             return ""
         try:
+            if self.host is not None:
+                self._repeat_nodes(self.host, has_failed=has_failed)
+                return ""
             return "" if self._repeats_in_bulk() else self._repeat()
         except ChildFailure as failure:
             if not must_return:
                 raise
             return f"nondeterminism, so a replay may differ: {' '.join(str(failure).split())}"
+
+    def _repeat_nodes(self, host: Host, *, has_failed: bool) -> None:
+        determinism.check_in_process(host, self._transcript)
+        if (self._protocol, has_failed) not in _repeated_elsewhere:  # Python starts slowly
+            determinism.check_in_new_process(host, self._transcript)
+            _repeated_elsewhere.add((self._protocol, has_failed))
 
     def _repeats_in_bulk(self) -> bool:
         """The fast path of the determinism check. Only ``_repeat`` may find a failure."""
@@ -163,12 +191,13 @@ class Session:
                 again = second.exchange(line)
                 if again == answer:
                     continue
-                if _without_notes(second, again) != _without_notes(second, answer):
+                second.decode(wire.EFFECTS, again)  # fails if it is malformed
+                if wire.without_notes(again) != wire.without_notes(answer):
                     second.fail(
                         "nondeterminism",
                         "is not deterministic: a new process answered the same events differently. "
                         "Look for clocks, unseeded randomness, map order and state kept by reset",
-                        *_difference(answer, again),
+                        *difference(answer, again),
                     )
                 warning = NOTES_DIFFER
         finally:
@@ -180,17 +209,3 @@ class Session:
         self._child = None
         if self._release is not None:
             self._release()
-
-
-def _without_notes(child: Child, answer: bytes) -> list[wire.Effect]:
-    return [it for it in child.decode(wire.EFFECTS, answer) if not isinstance(it, wire.Note)]
-
-
-def _difference(first: bytes, second: bytes) -> tuple[str, str]:
-    """Excerpts of two answers, starting shortly before their first difference."""
-    same = next(
-        (n for n, pair in enumerate(zip(first, second, strict=False)) if len({*pair}) > 1), 0
-    )
-    start = max(0, same - 200)
-    cut = "…" if start else ""
-    return f"first: {cut}{shown(first[start:])}", f"second: {cut}{shown(second[start:])}"

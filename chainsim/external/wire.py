@@ -13,13 +13,15 @@ from consensus.types import FaultBound
 VERSION: Final = 1
 MAX_LINE_BYTES: Final = 1 << 23
 MAX_CLAIM_BYTES: Final = 4096
+MAX_KIND: Final = 40
+MAX_NOTE: Final = 1000
 
 Count = Annotated[int, Meta(ge=0, lt=1 << 53)]
 """An integer that JavaScript represents exactly."""
 Index = Annotated[int, Meta(ge=1, lt=1 << 53)]
 Micros = Annotated[int, Meta(ge=0, lt=10**15)]
 Name = Annotated[str, Meta(max_length=256)]
-Kind = Annotated[str, Meta(max_length=40, pattern=r"^[A-Za-z0-9_./+-]*$")]
+Kind = Annotated[str, Meta(max_length=MAX_KIND, pattern=r"^[A-Za-z0-9_./+-]*$")]
 Path = Annotated[tuple[str | Count, ...], Meta(min_length=1)]
 
 
@@ -177,7 +179,7 @@ class Leader(Line, frozen=True, tag="leader"):
 class Note(Line, frozen=True, tag="note"):
     """Write a text into the trace."""
 
-    text: Annotated[str, Meta(max_length=1000)]
+    text: Annotated[str, Meta(max_length=MAX_NOTE)]
 
 
 class Claim(Line, frozen=True, tag="claim"):
@@ -215,6 +217,11 @@ Effect = (
 ENCODER: Final = msgspec.json.Encoder()
 GREETING: Final = msgspec.json.Decoder(Greeting)
 EFFECTS: Final = msgspec.json.Decoder(list[Effect])
+
+
+def without_notes(answer: bytes) -> list[Effect]:
+    """The effects of a valid answer that affect the run."""
+    return [effect for effect in EFFECTS.decode(answer) if not isinstance(effect, Note)]
 
 
 def json_schema() -> dict[str, Any]:

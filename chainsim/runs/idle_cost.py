@@ -11,8 +11,8 @@ from typing import Final, NamedTuple
 from chainsim.runs.settings import parameters, world_settings
 from chainsim.text.quantities import long_duration, seconds
 from consensus.common.back_off import IDLE_INTERVALS
-from consensus.external import command_of
 from consensus.leader_timeout import leader_timeout
+from consensus.protocol import is_external
 from consensus.types import max_faulty
 from scenarios.faults.base import Fault, NodeFault
 from scenarios.faults.windows import windows
@@ -85,7 +85,7 @@ def _empty_blocks(scenario: Scenario) -> Repetition | None:
 
 def _heartbeats(scenario: Scenario) -> Repetition | None:
     protocol, shared = declared(scenario), parameters(scenario)
-    if command_of(scenario.consensus.protocol) is not None:
+    if is_external(scenario.consensus.protocol):
         advice = "the idle time of an external protocol can't be skipped" if protocol.elects else ""
     else:
         advice = "remove skip_idle = false to skip them" if scenario.skip_idle is False else ""

@@ -22,8 +22,8 @@ from consensus.crypto import Signer, Verifier
 from consensus.declaration import Declaration
 from consensus.effects import Effect, Milestone, TimerKey
 from consensus.events import Event
-from consensus.external import NOTE, command_of
-from consensus.protocol import find_protocol
+from consensus.external import NOTE
+from consensus.protocol import find_protocol, is_external
 from consensus.types import NodeId, View
 from nodes.byzantine import COALITION, Accessory, Attacker, Disguise, Draws, Options, disguise
 from nodes.hostile_clients import ATTACKS, ClientAttacker, Rogue, Tactics
@@ -65,9 +65,10 @@ class Setup:
         spec = chain_spec(scenario, self.genesis, self.verifier)
         if spec.protocol in legacy.replicas:
             spec = replace(spec, replica=find_protocol(legacy.replicas[spec.protocol]))
-        is_external = command_of(spec.protocol) is not None
         self.session: Final = (
-            Session(spec.protocol, scenario.seed, self._note) if is_external else None
+            Session(spec.protocol, scenario.seed, self._note)
+            if is_external(spec.protocol)
+            else None
         )
         """The link to an external protocol's process."""
         if self.session is not None:

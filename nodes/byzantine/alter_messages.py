@@ -283,9 +283,12 @@ class AlterMessages(Behaviour):
                 if (new := values.get(name, old)) != old:
                     *parents, last = packet.mutable[name]
                     with suppress(LookupError):  # a field around this one may have changed
-                        field_at(document, packet.mutable[name])
+                        before = field_at(document, packet.mutable[name])
                         copy = msgspec.json.decode(msgspec.json.encode(new))
                         field_at(document, parents)[last] = copy
+                        if not packet.admits(document):
+                            field_at(document, parents)[last] = before
+                            continue
                         changes.append(f"{name} {_shown(new)} instead of {_shown(old)}")
             if self._certificates_of(packet).is_forged(document):
                 return []

@@ -15,6 +15,7 @@ from consensus.protocol import (
     QbftOptions,
     declaration_of,
     find_protocol,
+    is_external,
 )
 from nodes.ledger.genesis import Genesis
 from nodes.mempool import Mempool
@@ -43,12 +44,15 @@ def protocol_problems(
         yield from unknown(PATH, "protocol", name, (*PROTOCOLS, PRESET))
         return
     try:
-        find_protocol(name)
+        declaration = declaration_of(name)
     except ConfigurationError as error:
         yield ScenarioError(PATH, str(error))
         return
-    given, wrongly_set = tuning(declaration_of(name), scenario.consensus.tuning)
+    given, wrongly_set = tuning(declaration, scenario.consensus.tuning)
     yield from wrongly_set
+    if is_external(name):
+        yield from _fixed_set_problems(scenario, "a chainsim.Node")
+        return
     if name in PROTOCOLS or genesis is None or wrongly_set:
         return
     if wrong := _replica_problem(name, genesis, keys, given):
@@ -79,7 +83,11 @@ def _external_problems(scenario: Scenario, command: str) -> Iterator[ScenarioErr
         yield ScenarioError(PATH, f"a scenario's command runs only with your consent: {remedy}")
     else:
         yield from tuning(declaration, scenario.consensus.tuning)[1]
-    fixed = "an external protocol has a fixed set of validators and no observers"
+    yield from _fixed_set_problems(scenario, "an external protocol")
+
+
+def _fixed_set_problems(scenario: Scenario, protocol: str) -> Iterator[ScenarioError]:
+    fixed = f"{protocol} has a fixed set of validators and no observers"
     if scenario.observers:
         yield ScenarioError("observers", fixed)
     for index, fault in enumerate(scenario.faults):

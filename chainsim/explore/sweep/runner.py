@@ -32,7 +32,7 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.stopping import POLL_S, is_interrupted, left_s, time_limit
-from consensus.external import command_of
+from consensus.protocol import is_external
 from scenarios.schema import Scenario
 
 AHEAD: Final = 3
@@ -185,7 +185,7 @@ class _Dispatcher:
         self._job = job
         self._total = last - first
         strategy = STRATEGIES[job.strategy]
-        is_long = strategy.is_long or command_of(job.base.consensus.protocol) is not None
+        is_long = strategy.is_long or is_external(job.base.consensus.protocol)
         is_timed = left_s() < inf
         self._always_singly = is_timed or is_long
         self._on_progress = tell

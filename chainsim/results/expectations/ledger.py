@@ -16,7 +16,7 @@ from chainsim.results.summary import ExpectationLine, Shown
 from chainsim.text.amounts import scenario_units
 from chainsim.text.quantities import plural
 from chainsim.text.receipts import Refusals
-from consensus.external import command_of
+from consensus.protocol import is_external
 from nodes.ledger.codes import E_CALENDAR
 from scenarios.errors import did_you_mean
 from scenarios.expect_spec import ExpectReceipts
@@ -48,7 +48,7 @@ def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     Other protocols filter replayed requests, and a scenario can bound those that get through."""
     if not scenario.expect.receipts:
         return
-    may_repeat = command_of(scenario.consensus.protocol) is not None
+    may_repeat = is_external(scenario.consensus.protocol)
     decided = facts.results() if may_repeat else facts.receipts
     counts = Counter((receipt.type, receipt.client, receipt.code) for receipt in decided)
     senders = {sender for _, sender, _ in counts}

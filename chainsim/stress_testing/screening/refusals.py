@@ -11,7 +11,7 @@ from chainsim.runs.build import Simulation
 from chainsim.stress_testing.screening.probe import Health
 from chainsim.stress_testing.screening.schedule import Pace
 from chainsim.text.moments import clock_of
-from consensus.external import command_of
+from consensus.protocol import is_external
 from scenarios.faults import Fault
 from scenarios.faults.network import Isolate, Partition
 from scenarios.faults.process import Crash, Pause
@@ -80,7 +80,7 @@ def obstacle_in(scenario: Scenario) -> str:
         return f"{scenario.name} has no assets"
     if not has_real_days(scenario):
         return 'in days shorter than calendar.day = "24h", latencies decide what is late'
-    if command_of(scenario.consensus.protocol) is not None:
+    if is_external(scenario.consensus.protocol):
         return "an external protocol's process can't be shared among its runs"
     for index, fault in enumerate(scenario.faults):
         if obstacle := _fault_obstacle(fault):

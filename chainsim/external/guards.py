@@ -1,0 +1,68 @@
+"""Guards against two mistakes in a ``Node``: an endless handler, and state in its class."""
+
+from __future__ import annotations
+
+import signal
+import threading
+from collections.abc import MutableMapping, MutableSequence, MutableSet
+from contextlib import suppress
+from copy import deepcopy
+from typing import Any, Final
+
+from chainsim.external.child import TIMEOUT_VARIABLE, timeout_s
+
+
+class EndlessHandler(BaseException):
+    """Raised inside a handler. It is no ``Exception``, so that the handler doesn't catch it."""
+
+
+class CpuLimit:
+    """Raises ``EndlessHandler`` in a block that computes for too long. A debugger's prompt uses no
+    CPU time, and so may stay open. Only the main thread gets signals, so others have no limit."""
+
+    def __init__(self) -> None:
+        self._limit_s: Final = timeout_s()
+        # A sampling profiler may own the signal. Sweeps use the other CPU timer, SIGVTALRM.
+        is_free = signal.getsignal(signal.SIGPROF) in (signal.SIG_DFL, _expire)
+        self._is_on: Final = is_free and _in_main_thread()
+        if self._is_on:
+            signal.signal(signal.SIGPROF, _expire)
+
+    def __enter__(self) -> None:
+        if self._is_on and _in_main_thread():
+            signal.setitimer(signal.ITIMER_PROF, self._limit_s)
+
+    def __exit__(self, *_: object) -> None:
+        if self._is_on and _in_main_thread():
+            signal.setitimer(signal.ITIMER_PROF, 0)
+
+
+def _in_main_thread() -> bool:
+    return threading.current_thread() is threading.main_thread()
+
+
+def _expire(*_: object) -> None:
+    raise EndlessHandler(f"used {timeout_s():g} s of CPU time ({TIMEOUT_VARIABLE})")
+
+
+class ClassState:
+    """Watches the lists, dicts and sets in a class's body, which all its nodes would share."""
+
+    def __init__(self, node_class: type) -> None:
+        self._watched: Final[list[tuple[type, str, Any]]] = []
+        for owner in node_class.__mro__:
+            for name, value in vars(owner).items():
+                is_mutable = isinstance(value, MutableMapping | MutableSequence | MutableSet)
+                if is_mutable and not name.endswith("__"):
+                    with suppress(Exception):  # not everything can be copied and compared
+                        if (copy := deepcopy(value)) == value:
+                            self._watched.append((owner, name, copy))
+
+    def undo_changes(self) -> list[str]:
+        """Name the attributes that have changed, and restore them so that a rerun fails alike."""
+        changed = []
+        for owner, name, copy in self._watched:
+            if getattr(owner, name, copy) != copy:
+                setattr(owner, name, deepcopy(copy))
+                changed.append(f"{owner.__name__}.{name}")
+        return changed

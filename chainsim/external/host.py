@@ -1,0 +1,139 @@
+"""Runs a ``Node`` class in this process, in the place of a ``Child``.
+
+It answers the pipe's lines with a call, so the replica, the attacker and the timeline serve both.
+"""
+
+from __future__ import annotations
+
+import traceback
+from bdb import BdbQuit
+from pathlib import Path
+from textwrap import indent
+from typing import Any, Final, NoReturn, TypeVar, cast
+
+import msgspec
+
+from chainsim.external import wire
+from chainsim.external.child import ChildFailure, shown
+from chainsim.external.guards import ClassState, CpuLimit, EndlessHandler
+from chainsim.external.node import Node
+from chainsim.external.node_class import greeting_of
+from chainsim.external.port import Port
+from chainsim.external.values import Codec
+from chainsim.text.foreign import harmless
+from consensus.protocol import find_protocol
+
+T = TypeVar("T")
+
+EVENT: Final = msgspec.json.Decoder(wire.AnyEvent)
+FRAMES_SHOWN: Final = 20
+
+
+class Host:
+    """The ``Node`` objects of one run. Raises ``ChildFailure``."""
+
+    def __init__(self, protocol: str, codec: Codec | None = None) -> None:
+        """A host that repeats another's events needs that host's ``codec``."""
+        self.protocol: Final = protocol
+        self.node_class: Final = cast("type[Node]", find_protocol(protocol))
+        self.greeting: Final = greeting_of(self.node_class)
+        self.codec: Final[Codec] = codec or Codec(self.greeting.signers)
+        self.nodes: Final[dict[int, Node]] = {}
+        """The running nodes by instance number, Byzantine ones and their twins included."""
+        self._ports: Final[dict[int, Port]] = {}
+        self._limit: Final = CpuLimit()
+        self._class_state: Final = ClassState(self.node_class)
+        self.line = b""
+        """The event that a failure shows."""
+        self._error: BaseException | None = None
+        """The exception that ended the handler of the last event."""
+
+    def running(self) -> dict[str, Node]:
+        """The running node of each validator, by id; of twins, the older one."""
+        found: dict[str, Node] = {}
+        for instance, node in self.nodes.items():
+            found.setdefault(self._ports[instance].boot.id, node)
+        return found
+
+    def exchange(self, line: bytes) -> bytes:
+        """Handle an event, and return the node's effects."""
+        self.line = line
+        self._error = None
+        event = EVENT.decode(line)
+        if type(event) is wire.Stop:
+            self.nodes.pop(event.instance, None)
+            self._ports.pop(event.instance, None)
+            return b"[]"
+        if type(event) is wire.Boot:
+            self._ports[event.instance] = Port(event, self.greeting, self.codec)
+        port = self._ports[event.instance]
+        port.now_us = event.now_us
+        port.is_handling = True
+        try:
+            with self._limit:
+                self._dispatch(event, port)
+        except BdbQuit:  # the author has left the debugger
+            raise KeyboardInterrupt from None
+        except EndlessHandler as error:
+            self._error = error
+            self.fail("hang", f"at node {port.boot.id} {error} in one handler. Look for a loop")
+        except (Exception, SystemExit) as error:
+            # The replica decides what follows, since a Byzantine validator only falls silent.
+            self._error = error
+            port.emit(wire.Panic(type(error).__name__))
+        if changed := self._class_state.undo_changes():
+            self.fail(
+                "misuse",
+                f"changed {' and '.join(changed)}, which all nodes share and no crash resets. "
+                "Create a node's state in __init__ or on_boot",
+            )
+        return port.take_answer()
+
+    def _dispatch(self, event: wire.Event, port: Port) -> None:
+        if type(event) is wire.Boot:
+            node = object.__new__(self.node_class)
+            vars(node)["_chainsim"] = port
+            self.node_class.__init__(node)
+            node.on_boot([self._value(record) for record in event.disk])
+            self.nodes[event.instance] = node
+            return
+        node = self.nodes[event.instance]
+        if type(event) is wire.Receive:
+            node.on_message(event.sender, self._value(event.data))
+        elif type(event) is wire.Synced:
+            port.on_synced()
+        elif type(event) is wire.Timer:
+            node.on_timer(event.name)
+        elif type(event) is wire.Submit:
+            node.on_submit(event.token)
+        elif type(event) is wire.Link:
+            node.on_link(event.peer, event.up)
+
+    def _value(self, data: msgspec.Raw) -> Any:
+        return self.codec.decode(msgspec.json.decode(data))
+
+    def decode(self, decoder: msgspec.json.Decoder[T], answer: bytes) -> T:
+        """Decode an answer, which its port has already validated."""
+        return decoder.decode(answer)
+
+    def take_stderr(self) -> str:
+        """The traceback of the last event, if any, for the timeline."""
+        return "" if self._error is None else _authors_traceback(self._error)
+
+    def fail(self, kind: str, what: str, *details: str) -> NoReturn:
+        """Raise ``ChildFailure`` with the last event, and the traceback of its handler."""
+        if kind == "panic":
+            node = self._ports[EVENT.decode(self.line).instance].boot.id
+            what = f"raised {type(self._error).__name__} at node {node}"
+        body = "\n".join((f"event: {shown(self.line)}", *details, harmless(self.take_stderr())))
+        message = f"The protocol {self.protocol} {what}.\n{indent(body.rstrip(), '  ')}"
+        raise ChildFailure(kind, message) from self._error
+
+
+def _authors_traceback(error: BaseException) -> str:
+    """Format an exception without the frames of this package."""
+    report = traceback.TracebackException.from_exception(error)
+    here = Path(__file__).parent
+    theirs = [frame for frame in report.stack if Path(frame.filename).parent != here]
+    report.stack[:] = (theirs or report.stack)[-FRAMES_SHOWN:]
+    return "".join(report.format())
