@@ -53,6 +53,7 @@ from chainsim.checks.safety.client_history import ClientHistory
 from chainsim.checks.safety.durability import Durability
 from chainsim.checks.safety.elections import OneLeader
 from chainsim.checks.safety.exactly_once import ExactlyOnce
+from chainsim.checks.safety.invariant import Invariant
 from chainsim.checks.safety.light_observers import LightObservers
 from chainsim.checks.safety.prepared import OnePrepared
 from chainsim.checks.safety.remembered import RememberedCommits
@@ -92,6 +93,7 @@ RANKS: Final[dict[type[Check], int]] = {
     Agreement: 1,
     OneLeader: 8,
     Claims: 8,
+    Invariant: 8,
     OnePrepared: 8,
     OneSigned: 8,
     Validity: 3,

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import traceback
 from bdb import BdbQuit
+from collections.abc import Container
 from pathlib import Path
 from textwrap import indent
 from typing import Any, Final, NoReturn, TypeVar, cast
@@ -41,6 +42,9 @@ class Host:
         self.nodes: Final[dict[int, Node]] = {}
         """The running nodes by instance number, Byzantine ones and their twins included."""
         self._ports: Final[dict[int, Port]] = {}
+        self.has_invariant: Final = any(
+            "invariant" in vars(owner) for owner in self.node_class.__mro__ if owner is not Node
+        )
         self._limit: Final = CpuLimit()
         self._class_state: Final = ClassState(self.node_class)
         self.line = b""
@@ -89,6 +93,31 @@ class Host:
             )
         return port.take_answer()
 
+    def invariant_violation(self, byzantine: Container[str]) -> str:
+        """Test the class's invariant, and return the author's message; empty if it holds."""
+        running = self.running()
+        peers = next(iter(self._ports.values())).boot.peers
+        honest = [running[peer] for peer in peers if peer in running and peer not in byzantine]
+        try:
+            with self._limit:
+                result: object = self.node_class.invariant(honest)
+        except BdbQuit:
+            raise KeyboardInterrupt from None
+        except AssertionError as error:
+            return _assertion_message(error)
+        except EndlessHandler as error:
+            self._error = error
+            self.fail("hang", f"{error} in its invariant. Look for a loop")
+        except (Exception, SystemExit) as error:
+            # A broken invariant says nothing about safety, so this is no violation.
+            self._error = error
+            self.fail("misuse", f"raised {type(error).__name__} in its invariant")
+        # A returned message, list of offenders or generator would be true, and so always pass.
+        if not isinstance(result, bool | None):
+            returned = f"returned a value of type {type(result).__name__} from its invariant"
+            self.fail("misuse", f"{returned}. Use assert, or return True or False")
+        return "the invariant returned False" if result is False else ""
+
     def _dispatch(self, event: wire.Event, port: Port) -> None:
         if type(event) is wire.Boot:
             node = object.__new__(self.node_class)
@@ -128,6 +157,13 @@ class Host:
         body = "\n".join((f"event: {shown(self.line)}", *details, harmless(self.take_stderr())))
         message = f"The protocol {self.protocol} {what}.\n{indent(body.rstrip(), '  ')}"
         raise ChildFailure(kind, message) from self._error
+
+
+def _assertion_message(error: AssertionError) -> str:
+    """The first line of an assertion's message, to which pytest appends more; else its source."""
+    lines = str(error).strip().splitlines()
+    source = traceback.extract_tb(error.__traceback__)[-1].line or "an assertion"
+    return harmless(lines[0][: wire.MAX_NOTE] if lines else f"{source} failed")
 
 
 def _authors_traceback(error: BaseException) -> str:

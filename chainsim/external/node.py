@@ -73,6 +73,18 @@ class Node:
     def on_link(self, peer: str, up: bool) -> None:
         """On ordered links, handle a connection that was established (``up``) or reset."""
 
+    @classmethod
+    def invariant(cls, nodes: Sequence[Any]) -> bool | None:
+        """Assert a property of the running honest ``nodes``, which come in the order of ``peers``.
+
+        It is called after every handler of an honest node. A failed assertion, or the result
+        False, fails the check ``invariant``. Only read the nodes, and keep nothing between calls.
+
+        A crashed node is absent until its new object has booted. A validator that is Byzantine at
+        any time is always absent, and so is its twin.
+        """
+        return None
+
     # Facts. A subclass may reuse the names of the cached ones, since chainsim never reads them.
 
     @cached_property

@@ -69,7 +69,7 @@ def _attribute_problem(given: dict[str, Any]) -> str:
 
 
 @cache
-def _handler_problem(node_class: type) -> str:
+def _handler_problem(node_class: Any) -> str:
     for name, parameters in HANDLERS.items():
         handler = getattr(node_class, name)
         if not inspect.isfunction(handler):
@@ -80,4 +80,9 @@ def _handler_problem(node_class: type) -> str:
             inspect.signature(handler, follow_wrapped=False).bind(*parameters)
         except TypeError:
             return f"must define {name} as {name}({', '.join(parameters)})"
-    return ""
+    try:
+        inspect.signature(node_class.invariant).bind("nodes")
+        is_shared = not inspect.isfunction(inspect.getattr_static(node_class, "invariant"))
+    except TypeError:
+        is_shared = False
+    return "" if is_shared else "must define invariant as a @classmethod invariant(cls, nodes)"

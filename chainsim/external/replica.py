@@ -199,6 +199,7 @@ class ExternalReplica:
                 effects += self._translate(event.now_us, effect)
             if self.halted:
                 break
+        self._session.check_invariant(self._env.id, event)
         return effects
 
     def _fail(self, kind: str, what: str) -> Effects:

@@ -74,6 +74,8 @@ class Session:
         self._transcript_bytes = 0
         self.host: Final = Host(protocol) if command_of(protocol) is None else None
         """The objects of a ``Node`` class, in the place of the child; None for a command."""
+        self.on_invariant: Callable[[NodeId, int, str], None] | None = None
+        """Traces a test of the host's invariant, given its node, local time and any violation."""
         self._grammar: Grammar | None = None
         self._child: Child | None = None
         self._release: weakref.finalize[[Child], Session] | None = None
@@ -147,6 +149,17 @@ class Session:
             self._transcript_bytes += len(line) + len(answer)
             self._transcript.append((line, answer))
         return effects
+
+    def check_invariant(self, node: NodeId, event: wire.Event) -> None:
+        """Test the invariant of a ``Node`` class, if ``event`` may have changed an honest node."""
+        if self.host is None or not self.host.has_invariant or self.on_invariant is None:
+            return
+        if node in self.hostile or type(event) is wire.Synced:
+            return
+        violation = self.host.invariant_violation(self.hostile)
+        self.on_invariant(node, event.now_us, violation)
+        if violation:  # the wrong state usually lasts, and later events are not to blame for it
+            self.on_invariant = None
 
     def check_determinism(self, *, has_failed: bool, must_return: bool) -> str:
         """Replay the run's events in a new process, and raise ``ChildFailure`` if it answers

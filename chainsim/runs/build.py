@@ -267,6 +267,8 @@ class Simulation(Setup):
     def _dry_run(self, recorder: Recorder) -> None:
         """Runs the scenario without checks, to find which validators the faults hit."""
         same = Simulation(self.scenario, recorder, frozenset(), legacy=self.legacy)
+        if same.session is not None:  # this run doesn't know yet which nodes are honest
+            same.session.on_invariant = None
         same.world.run(self.scenario.duration, stop=same.settled)
         same.release_child()
 

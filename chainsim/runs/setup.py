@@ -17,7 +17,7 @@ from chainsim.runs.settings import chain_spec, world_settings
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Handled, Reached
+from chainsim.trace.records import Handled, InvariantTested, Reached
 from consensus.crypto import Signer, Verifier
 from consensus.declaration import Declaration
 from consensus.effects import Effect, Milestone, TimerKey
@@ -73,6 +73,7 @@ class Setup:
         """The link to an external protocol's process."""
         if self.session is not None:
             spec = replace(spec, replica=partial(ExternalReplica, self.session))
+            self.session.on_invariant = self._trace_invariant
         self.spec: Final = spec
         self.parameters: Final = self.spec.parameters
         require_memory(scenario)
@@ -123,6 +124,10 @@ class Setup:
             return [Milestone(NOTE, term, cause=text)]
         recorder.note(Reached(self._virtual_us(node, local_us), node, NOTE, term, 0, b"", text))
         return []
+
+    def _trace_invariant(self, node: NodeId, local_us: int, violation: str) -> None:
+        at_us = self._virtual_us(node, local_us)
+        self.world.recorder.detail(InvariantTested(at_us, node, violation))
 
     def _adversary(self, id_: NodeId, behaviour: str, options: Options, draws: Draws) -> Disguise:
         """Builds a Byzantine behaviour that can sign only for its validator or its accomplices."""

@@ -246,6 +246,13 @@ class Claimed(Record, frozen=True, tag="claimed"):
     claim: Claim
 
 
+class InvariantTested(Record, frozen=True, tag="invariant"):
+    """A ``Node`` class's invariant was tested after an event at ``node``. For subscribers only."""
+
+    violation: str
+    """The author's message; empty if the invariant held."""
+
+
 class Accused(Record, frozen=True, tag="accused"):
     """``node`` reports provable misbehaviour of ``culprit``."""
 

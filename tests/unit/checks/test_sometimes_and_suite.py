@@ -11,6 +11,7 @@ from chainsim.trace.records import (
     Executed,
     FaultChanged,
     FaultTouched,
+    InvariantTested,
     NodeChanged,
     Persisted,
     Reached,
@@ -94,6 +95,7 @@ def three_blocks() -> Story:
         story.decide(height * 1000, block)
         story.final(height * 1000 + 100, act, block)
     story.add(Claimed(8000, "v0", Claim("vote/0", "v0")))
+    story.add(InvariantTested(8000, "v0", ""))
     return story
 
 
