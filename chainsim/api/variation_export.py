@@ -6,6 +6,7 @@ import csv
 import io
 import re
 from collections.abc import Sequence
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -18,6 +19,10 @@ from chainsim.text.foreign import as_cell
 
 Further = Sequence[dict[str, object]]
 """The cells that a ranking adds to each run; empty if the runs are not ranked."""
+
+_NUMBER: Final = r"[0-9]+(\.[0-9]+)?"
+_SIGNED: Final = re.compile(rf"[-+]({_NUMBER}( ?%)?|({_NUMBER} ?(us|ms|s|min|m|h|d|y) ?)+)")
+"""Matches a signed number, percentage or duration, none of which can name a cell or a function."""
 
 
 def as_csv(rows: Sequence[Row], answer: Capacity | None, further: Further = ()) -> str:
@@ -37,8 +42,8 @@ def as_csv(rows: Sequence[Row], answer: Capacity | None, further: Further = ()) 
 
 
 def _cell(value: object) -> object:
-    """Escapes a formula. Settings are text as typed, so a signed number among them is exempt."""
-    return value if re.fullmatch(r"[-+][0-9]+(\.[0-9]+)?", str(value)) else as_cell(value)
+    """Escapes a formula. Settings are text, so a signed quantity among them is exempt."""
+    return value if _SIGNED.fullmatch(str(value)) else as_cell(value)
 
 
 def as_json(

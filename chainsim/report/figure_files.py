@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from io import BytesIO
 from pathlib import Path
 from typing import Final
@@ -16,6 +17,18 @@ from chainsim.report.chart_fonts import add_fallbacks
 from chainsim.text.foreign import harmless
 
 DPI: Final = 150
+
+
+@contextmanager
+def own_settings() -> Iterator[None]:
+    """Suspends the user's Matplotlib settings, such as those of a ``matplotlibrc``.
+
+    Matplotlib reads settings both when a figure is built and when it is saved.
+    """
+    with matplotlib.rc_context():
+        matplotlib.rcdefaults()
+        matplotlib.rcParams["svg.hashsalt"] = "chainsim"  # or element ids would be random
+        yield
 
 
 def literal(text: str) -> str:
@@ -33,6 +46,7 @@ def write(figure: Figure, target: Path) -> None:
     write_file(target, _render(figure, target.suffix.lower().removeprefix(".")))
 
 
+@own_settings()
 def write_pages(figures: Sequence[Figure], target: Path) -> None:
     """Saves the figures as one PDF, with a page for each. Raises ``OSError``."""
     content = BytesIO()
@@ -48,11 +62,11 @@ def svg(figure: Figure) -> str:
     return _render(figure, "svg", figure.dpi).decode()
 
 
+@own_settings()
 def _render(figure: Figure, kind: str, dpi: float = DPI) -> bytes:
     """Renders a figure in memory, because Matplotlib doesn't recover from a failed write."""
     add_fallbacks(figure)
     content = BytesIO()
     stamp = {"svg": {"Date": None}, "pdf": {"CreationDate": None}}.get(kind, {})
-    with matplotlib.rc_context({"svg.hashsalt": "chainsim"}):  # or element ids would be random
-        figure.savefig(content, format=kind, dpi=dpi, metadata=stamp)
+    figure.savefig(content, format=kind, dpi=dpi, metadata=stamp)
     return content.getvalue()

@@ -14,7 +14,7 @@ import msgspec
 from matplotlib.figure import Figure
 
 from chainsim.report import figure_files
-from chainsim.report.figure_files import literal
+from chainsim.report.figure_files import literal, own_settings
 from chainsim.report.narrative import longest_wait
 from chainsim.report.observed import read_summary, recorded_requests
 from chainsim.report.style import SERIES, time_unit
@@ -58,11 +58,13 @@ class Chart(msgspec.Struct, frozen=True):
     figure: Any
 
 
+@own_settings()
 def charts(runs: Sequence[Run]) -> list[Chart]:
     """Draws the presentation charts of the runs' request rates and waiting times, with captions."""
     return [_chart(name, runs) for name in CHARTS]
 
 
+@own_settings()
 def write(runs: Sequence[Run], target: Path) -> list[Path]:
     """Saves the charts as one PDF, or as one image file each; returns the paths."""
     drawn = charts(runs)

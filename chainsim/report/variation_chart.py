@@ -11,7 +11,7 @@ from matplotlib.figure import Figure
 from chainsim.planning.medians import by_point, median_figure
 from chainsim.planning.setting_labels import labels
 from chainsim.planning.variation import Row
-from chainsim.report.figure_files import literal, write
+from chainsim.report.figure_files import literal, own_settings, write
 from chainsim.report.liquidity_chart import plot_liquidity
 from scenarios.metrics import METRICS
 
@@ -24,6 +24,7 @@ PANELS: Final = {
 """(axis label, size of its unit) for each ``Metric.row`` whose columns are plotted."""
 
 
+@own_settings()
 def draw(rows: Sequence[Row], target: Path) -> None:
     """Saves the chart in the format of the file's extension, with medians over seeds."""
     figure = Figure(figsize=SIZE, layout="constrained")

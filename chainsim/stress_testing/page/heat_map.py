@@ -18,7 +18,7 @@ from matplotlib.ticker import FuncFormatter, NullFormatter
 
 from chainsim.planning.money import HARM
 from chainsim.planning.variation import Row
-from chainsim.report.figure_files import literal, write
+from chainsim.report.figure_files import literal, own_settings, write
 from chainsim.results.measured import FORMATS
 from chainsim.stress_testing.findings.labels import DATED, Axes
 from chainsim.stress_testing.ranking import BY_MONEY, MAX_ASSETS, Ranking
@@ -47,6 +47,7 @@ def maps_of(ranking: Ranking, asset: str) -> list[HeatMap]:
     return [HeatMap(ranking, asset, name) for name in names or [ranking.figure]]
 
 
+@own_settings()
 def figure_of(maps: Sequence[HeatMap]) -> Figure:
     """Draws maps one below the other."""
     heights = [0.5 + 0.22 * len(it.targets) for it in maps]

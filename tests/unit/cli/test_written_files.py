@@ -5,8 +5,10 @@ import gc
 import tempfile
 from pathlib import Path
 
+import matplotlib
 import pytest
 
+from chainsim.report import slides
 from chainsim.results import run_folder
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text
@@ -78,6 +80,32 @@ def test_name_of_another_format_is_refused(chainsim, command):
 def test_csv_of_variations_escapes_formulas_but_not_numbers(chainsim, small):
     done = chainsim("run", small, "--vary", "title==1+1,-05", "--csv", "--jobs", "1")
     assert [row["title"] for row in csv.DictReader(done.stdout.splitlines())] == ["'=1+1", "-05"]
+
+
+def test_csv_of_variations_keeps_negative_quantities_but_not_what_follows_them(chainsim, small):
+    kept, escaped = ["-400ms", "-1h30m", "-0.5%"], ["-1s+A1", "-1m1"]
+    done = chainsim(
+        "run", small, "--vary", f"title={','.join(kept + escaped)}", "--csv", "--jobs", "1"
+    )
+    titles = [row["title"] for row in csv.DictReader(done.stdout.splitlines())]
+    assert titles == kept + [f"'{text}" for text in escaped]
+
+
+@pytest.mark.slow
+def test_charts_ignore_and_keep_the_users_matplotlib_settings(chainsim, small, run, tmp_path):
+    def drawn():
+        chainsim(
+            "run", small, "--vary", "title=a", "--jobs", "1", "--chart", str(tmp_path / "a.svg")
+        )
+        slides.write([slides.read_run(Path(run), "run")], tmp_path / "b.pdf")
+        charts = [(tmp_path / name).read_bytes() for name in ("a.svg", "b.pdf")]
+        (tmp_path / "a.svg").unlink()
+        return charts
+
+    usual = drawn()
+    with matplotlib.rc_context({"text.usetex": True, "font.size": 30, "savefig.facecolor": "red"}):
+        assert drawn() == usual
+        assert matplotlib.rcParams["font.size"] == 30
 
 
 def test_run_folder_at_an_absolute_path_does_not_name_it(run):
