@@ -11,6 +11,8 @@ from msgspec.structs import asdict
 from chainsim.text.amounts import Units, scenario_units, unit_of
 from nodes.ledger import details
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments.validation import explained_problems
+from nodes.ledger.issuance.series import from_body
 from nodes.ledger.later_rules import advice
 from nodes.ledger.transactions import AuctionOpen, Body, DvpPropose, Money, SeriesDefine, decode
 from nodes.ledger.versions import LATEST_RULES
@@ -64,7 +66,7 @@ class Refusals:
 
     def readable(self, detail: str, submission: Submission) -> str:
         """The ``detail`` with which the ledger refused ``submission``, in major units, and any
-        upgrade of the rules that it needs."""
+        change of terms or upgrade of the rules that it needs."""
         body = _body(submission)
         money = body.delivery.amount if isinstance(body, DvpPropose) else getattr(body, "amount", 0)
         subject = (
@@ -73,6 +75,9 @@ class Refusals:
             or self._traded.get(getattr(body, "id", ""), "")
         )
         text = readable(detail, self._units, subject)
+        if isinstance(body, SeriesDefine):
+            problems = explained_problems(from_body(body))
+            text = next((str(problem) for problem in problems if problem.detail == detail), text)
         return "; ".join(filter(None, (text, self.upgrade(detail, submission))))
 
     def upgrade(self, detail: str, submission: Submission) -> str:

@@ -24,7 +24,8 @@ from nodes.ledger.currencies import CURRENCIES, MAX_DECIMALS, PKR, amount
 from nodes.ledger.identifiers import valid_lei
 from nodes.ledger.instruments.bonds import is_discount_taxed
 from nodes.ledger.instruments.pricing import PER_100_E4, locked_value_cents
-from nodes.ledger.instruments.registry import EARLIEST_YEAR, INSTRUMENTS, LATEST_YEAR, term_problems
+from nodes.ledger.instruments.registry import EARLIEST_YEAR, INSTRUMENTS, LATEST_YEAR
+from nodes.ledger.instruments.validation import explained_problems
 from nodes.ledger.records import (
     MAX_AMOUNT,
     MAX_RATE_E4,
@@ -403,7 +404,7 @@ def _check_assets(genesis: Genesis) -> Iterator[str]:
     values = {asset.id: asset.value for asset in genesis.assets}
     valued_in = {asset.id: asset.currency or genesis.currency for asset in genesis.assets}
     for index, item in enumerate(genesis.series):
-        for problem in term_problems(item, genesis.rules_version):
+        for problem in explained_problems(item, genesis.rules_version):
             yield f"series[{index}]: {problem}"
         if item.currency not in genesis.currencies:
             yield f'series[{index}].currency: unknown currency "{item.currency}"'

@@ -11,7 +11,7 @@ import msgspec
 from consensus.limits import MAX_OPERATION_BYTES
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.instruments.registry import term_problems
+from nodes.ledger.instruments.validation import explained_problems
 from nodes.ledger.records import Series
 from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import TYPES, AnyBody, Transaction
@@ -114,7 +114,7 @@ class Context(msgspec.Struct, frozen=True):
         """The reason why the ledger would refuse to define a series; empty if it is valid."""
         if series.currency not in self.genesis.currencies:
             return f"currency: {series.currency} is not in genesis.currencies"
-        return next(iter(term_problems(series, LATEST_RULES)), "")
+        return next(map(str, explained_problems(series, LATEST_RULES)), "")
 
     def version_problems(self, rule: Rule, **used: object) -> Iterator[ScenarioError]:
         """Report each given field that is set, if the chain's rules version predates ``rule``."""
