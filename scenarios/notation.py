@@ -41,6 +41,7 @@ from scenarios.syntax.toml_writer import to_document
 from scenarios.timetable import Timetable, timetable_of
 from scenarios.units import (
     CURRENCIES,
+    LOWEST_YIELD_FRACTION,
     Decimals,
     UnitError,
     as_loaded,
@@ -74,6 +75,8 @@ class Notation:
         """Series -> the path, text and value of its first amount like "10.00 RTB-31"."""
         self._fractions: Final[dict[str, Decimal]] = {}
         """Path -> a number of percent so small that it was probably meant as a fraction."""
+        self._in_percent: Final[set[str]] = set()
+        """The paths of auctions, or single rates, that a negative yield shows to be in percent."""
 
     def plain(self, unit: str, value: Any, path: str) -> Any:
         """Rewrite ``value`` in the notation that ``UNITS[unit]`` parses. Raises ``UnitError``."""
@@ -81,7 +84,9 @@ class Notation:
             return show_duration(self._time_of(moment, path))
         if unit == "percent":
             is_number = isinstance(value, Decimal) and value.is_finite()
-            if is_number and 0 < value.copy_abs() < _smallest_usual_percent(path):
+            if is_number and value <= LOWEST_YIELD_FRACTION and not path.endswith(".spread"):
+                self._in_percent.add(path.partition(".bids[")[0])
+            elif is_number and 0 < value.copy_abs() < _smallest_usual_percent(path):
                 self._fractions[path] = value
             return without_percent_sign(value)
         if unit == "money" and isinstance(value, str):
@@ -136,7 +141,7 @@ class Notation:
         ``imported`` are the paths of the arrays that were read from data files."""
         rows = tuple(f"{it}[" for it in imported)
         for path, value in self._fractions.items():
-            if not path.startswith(rows):
+            if not path.startswith((*rows, *self._in_percent)):
                 yield (
                     f'{path} = {value} means {value} %; write "{(value * 100).normalize():f}%" if '
                     f'you meant a fraction, or "{value}%" to confirm it'

@@ -293,6 +293,9 @@ def parse_factor(value: Any) -> int:
     return _whole(number, PPM, "a millionth")
 
 
+LOWEST_YIELD_FRACTION: Final = Decimal("-0.02")
+"""Nominal yields have stayed above -2 %, so a lower number is a percentage, not a fraction."""
+
 _PERCENT_WANTED: Final = 'a percentage, like 8.5 or "8.5%"'
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, ClassVar, Literal, TypeAlias
+from typing import Annotated, ClassVar, Final, Literal, TypeAlias
 
 import msgspec
 
@@ -26,6 +26,10 @@ Amount: TypeAlias = Annotated[int, msgspec.Meta(gt=0, le=MAX_AMOUNT)]
 
 Price: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=10**9)]
 """A price per 100 of face, a percentage or an exchange rate, in units of 10^-4."""
+
+MIN_YIELD_E4: Final = -990_000
+Quote: TypeAlias = Annotated[int, msgspec.Meta(ge=MIN_YIELD_E4, le=10**9)]
+"""A price or a rate in an auction, in units of 10^-4. Only a yield may be negative."""
 
 Index: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**31)]
 TimeUs: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**62)]

@@ -79,3 +79,4 @@ class RuleSet:
 
     intraday_credit = Rule(7)  # Banks can borrow from the central bank against securities.
     urgent_payments = Rule(7)  # An urgent queued payment goes before its payer's ordinary ones.
+    negative_yields = Rule(7)  # The yield of a bid or of a cut-off may be below zero.

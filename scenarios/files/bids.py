@@ -23,7 +23,14 @@ from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.raw_genesis import Raw
 from scenarios.short_lists import listed
-from scenarios.units import Amount, UnitError, parse_amount, places_of, show_amount
+from scenarios.units import (
+    LOWEST_YIELD_FRACTION,
+    Amount,
+    UnitError,
+    parse_amount,
+    places_of,
+    show_amount,
+)
 
 _PER_YEAR: Final = PERCENT | {"annum", "p", "a", "pa", "bp", "bps"}
 
@@ -169,6 +176,11 @@ def _factor(found: Table, options: Reading, key: str, series: Raw) -> Decimal:
     if any("%" in str(cell.value) for cell in cells):
         return Decimal(1)
     is_stated = bool(unit) and all(isinstance(cell.value, str) for cell in cells)
+    if key == "rate" and quotes[0] <= LOWEST_YIELD_FRACTION:
+        return Decimal(1)
+    if key == "rate" and quotes[0] < 0 and highest <= 0 and not is_stated:
+        text = f'the lowest rate is {quotes[0]}; if that means {quotes[0] * 100:f} % (else: "%")'
+        raise OptionNeeded(text, cells[0].line, cells[0].column, units={key: "fraction"})
     if 0 < highest < (2 if key == "price" else Decimal("0.3")) and not is_stated:
         text = f'the highest {key} is {highest}; if that means {highest * 100:f} % (else: "%")'
         raise OptionNeeded(text, cells[0].line, cells[0].column, units={key: "fraction"})

@@ -18,6 +18,8 @@ from typing import Final, NamedTuple
 import msgspec
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.codes import E_SCHEMA
+from nodes.ledger.versions import RULES_V6
 from scenarios.workload.base import Ordering, Submission
 
 Holding = tuple[str, str]
@@ -119,7 +121,11 @@ def opens_day(step: Submission) -> bool:
 
 def body_of(step: Submission) -> tx.Body | None:
     """The body of a planned transaction; None if it is malformed."""
-    transaction = tx.decode(step.operation)
+    if step.expect_code == E_SCHEMA:
+        # Earlier releases couldn't decode a negative yield, and their scripts keep their order.
+        transaction = tx.decode_under(RULES_V6, step.operation)
+    else:
+        transaction = tx.decode(step.operation)
     return transaction.body if transaction else None
 
 

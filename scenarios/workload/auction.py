@@ -16,6 +16,7 @@ from typing import Annotated, Final
 import msgspec
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.bodies import MIN_YIELD_E4
 from nodes.ledger.currencies import PKR, amount
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.registry import auction_rules
@@ -111,7 +112,7 @@ def bid_log(name: str) -> tuple[LoggedBid, ...]:
 
 
 def log_of(bids: str | tuple[BidSpec, ...]) -> tuple[LoggedBid, ...]:
-    """Resolve a shipped log's name, or inline bids, to bids; a rate becomes a negative price."""
+    """Resolve a shipped log's name, or inline bids, to bids; a negated rate is the price."""
     if isinstance(bids, str):
         return bid_log(bids)
     log = []
@@ -211,6 +212,15 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     def _by_rate(self) -> bool:
         return any(bid.rate is not None for _, bid in entries("bids", self.bids, BidSpec))
 
+    def _has_negative_rates(self) -> bool:
+        rates = (bid.rate for _, bid in entries("bids", self.bids, BidSpec))
+        return any(isinstance(rate, int | Decimal) and rate < 0 for rate in rates)
+
+    def rules_needed(self) -> int:
+        if self._has_negative_rates():
+            return RuleSet.negative_yields.since
+        return super().rules_needed()
+
     def _dealers(self, context: Context) -> tuple[str, ...]:
         dealers = tuple(p.id for p in context.genesis.parties if p.role == "dealer")
         return self.dealers or dealers
@@ -289,7 +299,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         above = sum(bid.amount for bid in self._competitive() if bid.price_e4 > cut_off_e4)
         if 0 < accepted < above:
             total = amount(above, currency, decimals=decimals)
-            message = f"bids above the cut-off total {total}, more than is accepted; raise cut_off"
+            side, change = ("below", "lower") if self._by_rate() else ("above", "raise")
+            message = f"bids {side} the cut-off total {total}, more than is accepted"
+            message += f"; {change} cut_off"
             yield ScenarioError("accept" if self.accept else "cut_off", message)
 
     def _bid_problems(self, currency: str) -> Iterator[ScenarioError]:
@@ -332,13 +344,16 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                     raise UnitError("expected a price per 100 of face value")
                 elif field == "rate" and bid.price is not None:
                     yield ScenarioError(f"{place}.price", "all bids must give prices, or all rates")
-                elif field == "rate" and not 0 <= ten_thousandths(quote) <= MAX_COUPON_E4:
-                    raise UnitError("expected a percentage from 0 to 100")
+                elif (
+                    field == "rate" and not MIN_YIELD_E4 <= ten_thousandths(quote) <= MAX_COUPON_E4
+                ):
+                    raise UnitError("expected a percentage from -99 to 100")
             except UnitError as error:
                 yield ScenarioError(f"{place}.{field}", f"{error}, got {quote}")
 
     def _format_problems(self, context: Context) -> Iterator[ScenarioError]:
-        """Report prices for a series that is always bid in yields, or the reverse."""
+        """Report prices for a series that is always bid in yields, or the reverse, and negative
+        rates that the series or the chain can't take."""
         series = context.series(self.series)
         if series is None or series.metal or not whole(self.bids):
             return
@@ -349,6 +364,13 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             yield ScenarioError(
                 "bids", f'{series.id} is auctioned by price: for rates, set terms.bids = "yield"'
             )
+        elif self._has_negative_rates() and not rules.by_yield:
+            cause = f"the bids set the coupon of {series.id}, which can't be negative"
+            remedy = 'for yields, give the series a coupon and set terms.bids = "yield"'
+            yield ScenarioError("bids", f"{cause}; {remedy}")
+        elif self._has_negative_rates() and not context.genesis.rules.negative_yields:
+            needed = f"genesis.rules_version = {self.rules_needed()}"
+            yield ScenarioError("bids", f"negative yields need {needed}")
 
     def _dealer_problems(self, context: Context) -> Iterator[ScenarioError]:
         known = {p.id: p.role for p in context.genesis.parties}
@@ -386,7 +408,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             yield ScenarioError("target", "expected an amount above zero")
         if self.cut_off is not None:
             try:
-                ten_thousandths(self.cut_off)
+                if ten_thousandths(self.cut_off) < MIN_YIELD_E4 and self._has_negative_rates():
+                    raise UnitError(f"expected a percentage of at least -99, got {self.cut_off}")
             except UnitError as error:
                 yield ScenarioError("cut_off", str(error))
 

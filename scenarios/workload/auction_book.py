@@ -66,7 +66,9 @@ class Book(msgspec.Struct):
         is_paid = auction_rules(self.series).uniform_price and self.rules.cutoff_is_accepted_bid
         if amount and (amount < better or (amount == better and is_paid)):
             cut_off_e4 = clearing(bids, amount)[0]
-        return tx.AuctionClose(auction=self.opening.id, cutoff_e4=abs(cut_off_e4), amount=amount)
+        is_signed = self.rules.negative_yields and auction_rules(self.series).by_yield
+        quote_e4 = self._worth(cut_off_e4) if is_signed else abs(cut_off_e4)
+        return tx.AuctionClose(auction=self.opening.id, cutoff_e4=quote_e4, amount=amount)
 
     def allotment(self) -> tx.AuctionAllot:
         """The allotment that follows from the bids and the close; empty without a valid close."""
@@ -100,7 +102,7 @@ class Book(msgspec.Struct):
         ]
 
     def _worth(self, quote_e4: int) -> int:
-        """A price or a rate on the scale of ``Offer``, where higher is better."""
+        """A price or a rate on the scale of ``Offer``, where higher is better; or the reverse."""
         return -quote_e4 if any(it.rate_e4 is not None for it in self.bids.values()) else quote_e4
 
     def _owner(self, bid: BidTerms) -> str:

@@ -84,6 +84,8 @@ def _close(step: Step, body: AuctionClose) -> Objections:
         yield Objection(AUCTIONS, "the amount doesn't fit the bids at this cut-off")
     if body.amount and by_yield(auction) and not is_valid_yield(auction, body.cutoff_e4):
         yield Objection(AUCTIONS, "the cut-off yield gives no price")
+    if body.cutoff_e4 < 0 and not by_yield(auction):
+        yield Objection(AUCTIONS, "the cut-off is negative, but is not a yield")
     sets_price = terms.term(auction.security.terms, "pricing") == "uniform" and body.amount > 0
     if sets_price and _demand(better) >= body.amount and step.books.rules.cutoff_is_accepted_bid:
         yield Objection(AUCTIONS, "the uniform price or rate is not that of an accepted bid")
@@ -169,7 +171,7 @@ def _price_e4(auction: Auction, entry: Entry) -> Fraction | int:
     elif entry.worth is None:
         return auction.average_e4
     else:
-        quote = abs(entry.worth)
+        quote = -entry.worth if auction.by_rate else entry.worth
     if by_yield(auction):
         return auction.pricer.quoted_price(quote)
     return terms.PAR_E4 if auction.by_rate else quote

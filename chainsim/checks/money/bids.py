@@ -130,8 +130,15 @@ def by_yield(auction: Auction) -> bool:
 
 
 def is_valid_yield(auction: Auction, rate_e4: int) -> bool:
-    """Whether a bid's yield is at most 100 % and gives a positive price."""
-    return rate_e4 <= terms.PAR_E4 and auction.pricer.quoted_price(rate_e4) > 0
+    """Whether a bid's yield is at most 100 % and gives a positive price, which for a negative
+    yield is at most ten times par."""
+    if rate_e4 > terms.PAR_E4:
+        return False
+    try:
+        price = auction.pricer.quoted_price(rate_e4)
+    except ZeroDivisionError:  # negative simple interest has used up the principal
+        return False
+    return price > 0 and (rate_e4 >= 0 or price <= 10 * terms.PAR_E4)
 
 
 def _is_valid_quote(auction: Auction, bid: Bid | BidReveal) -> bool:

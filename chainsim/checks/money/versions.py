@@ -11,7 +11,10 @@ from typing import Final
 
 from nodes.ledger.terms import Tax, Terms
 from nodes.ledger.transactions import (
+    AuctionClose,
     AuctionOpen,
+    Bid,
+    BidReveal,
     Body,
     FxFixing,
     OfferOpen,
@@ -81,6 +84,10 @@ def _version_of_fields(body: Body) -> int:
         case RulesUpgrade():
             return body.version
         case PaymentQueue(urgent=bool()):
+            return RULES_V7
+        case (
+            Bid(rate_e4=int(quote)) | BidReveal(rate_e4=int(quote)) | AuctionClose(cutoff_e4=quote)
+        ) if quote < 0:
             return RULES_V7
         case SeriesDefine(
             terms=Terms(equal_coupons=bool())

@@ -18,7 +18,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import details
-from nodes.ledger.bodies import Amount, Body, Name, NewName, Price, TimeUs
+from nodes.ledger.bodies import Amount, Body, Name, NewName, Quote, TimeUs
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.codes import (
     E_CAP,
@@ -62,6 +62,8 @@ __all__ = ["AuctionClose", "AuctionOpen", "Bid"]
 
 BIDDERS_BY_PROXY: Final = ("investor", "vasp")
 """Roles for which a dealer may make a non-competitive bid; banks aren't among them."""
+MAX_PREMIUM_PRICE_E4: Final = 10_000_000
+"""The highest price that a negative yield may give: ten times par."""
 
 
 class AuctionOpen(Body, frozen=True, kw_only=True, tag="AUCTION_OPEN"):
@@ -235,18 +237,33 @@ def _check_price(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
 
 
 def _check_yield(series: Series, auction: Auction, yield_e4: int) -> None:
-    if yield_e4 > MAX_COUPON_E4 or Quotes(series, auction).price_e4(yield_e4) <= 0:
+    if yield_e4 < 0:
+        _check_negative_yield(Quotes(series, auction), yield_e4)
+    elif yield_e4 > MAX_COUPON_E4 or Quotes(series, auction).price_e4(yield_e4) <= 0:
         raise Refused(E_PRICE, "a yield is at most 100 % and gives a price above zero")
+
+
+def _check_negative_yield(quotes: Quotes, yield_e4: int) -> None:
+    """Limit the price, which grows without bound as the yield falls."""
+    try:
+        has_price = 0 < quotes.price_e4(yield_e4) <= MAX_PREMIUM_PRICE_E4
+    except ZeroDivisionError:  # the simple interest to maturity is exactly -100 %
+        has_price = False
+    if not has_price:
+        raise Refused(E_PRICE, "a negative yield must give a price above zero and at most 1,000")
 
 
 class AuctionClose(Body, frozen=True, kw_only=True, tag="AUCTION_CLOSE"):
     """Closes an auction with the central bank's decision: the cut-off and the accepted amount."""
 
     auction: Name
-    cutoff_e4: Price
+    cutoff_e4: Quote
     """The cut-off price, or the cut-off rate if bids are rates; in 10^-4."""
     amount: Annotated[int, msgspec.Meta(ge=0, le=MAX_AMOUNT)]
     """Face value accepted from competitive bids, minor units; 0 rejects all bids."""
+
+    def rules_needed(self) -> int:
+        return RuleSet.negative_yields.since if self.cutoff_e4 < 0 else self.SINCE
 
 
 def close(ctx: TxContext, body: AuctionClose) -> None:
@@ -266,6 +283,8 @@ def close(ctx: TxContext, body: AuctionClose) -> None:
     if body.amount > sum(bid.amount for bid in bids if bid.price_e4 >= cutoff):
         raise Refused(E_PRICE, "bids down to the cut-off don't reach the amount")
     series = series_of(ctx, auction)
+    if body.cutoff_e4 < 0 and not auction_rules(series).by_yield:
+        raise Refused(E_PRICE, "the cut-off may be negative only if bids are yields")
     if body.amount and auction_rules(series).by_yield:
         _check_yield(series, auction, body.cutoff_e4)
     ctx.put(

@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.bodies import Amount, Body, Index, Name, Price
+from nodes.ledger.bodies import Amount, Body, Index, Name, Price, Quote
 from nodes.ledger.codes import E_STATE, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments import bonds
@@ -18,6 +18,7 @@ from nodes.ledger.issuance.allotment import Offer
 from nodes.ledger.kinds import AUCTION, BID, SERIES, KeyOf
 from nodes.ledger.market_records import Auction, BidEntry, PricingBasis
 from nodes.ledger.records import Series
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.versions import RULES_V2, RULES_V3
 
 
@@ -56,8 +57,11 @@ class BidTerms(Body, frozen=True, kw_only=True):
     securities_account: Name
     price_e4: Price | None = None
     """The price without accrued interest, per 100 of face value, 10^-4."""
-    rate_e4: Price | None = None
+    rate_e4: Quote | None = None
     """In place of a price: the yield, or the coupon rate of a new sukuk, in percent, 10^-4."""
+
+    def rules_needed(self) -> int:
+        return RuleSet.negative_yields.since if (self.rate_e4 or 0) < 0 else self.SINCE
 
 
 def is_competitive(bid: BidTerms | BidEntry) -> bool:
@@ -70,12 +74,16 @@ def series_of(ctx: TxContext, auction: Auction) -> Series:
     return ctx.existing((SERIES, auction.series))
 
 
+def quote_of(bid: BidEntry) -> int:
+    """A competitive bid's price or rate, in 10^-4."""
+    quote_e4 = bid.price_e4 if bid.rate_e4 is None else bid.rate_e4
+    assert quote_e4 is not None
+    return quote_e4
+
+
 def worth(bid: BidEntry) -> int:
     """A competitive bid's ranking value, highest first: its price, or its negated rate."""
-    if bid.rate_e4 is not None:
-        return -bid.rate_e4
-    assert bid.price_e4 is not None
-    return bid.price_e4
+    return quote_of(bid) if bid.rate_e4 is None else -bid.rate_e4
 
 
 def offers(bids: list[BidEntry]) -> list[Offer]:

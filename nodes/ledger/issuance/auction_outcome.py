@@ -35,9 +35,9 @@ from nodes.ledger.issuance.auction_book import (
     is_competitive,
     note,
     offers,
+    quote_of,
     series_of,
     sets_coupon,
-    worth,
 )
 from nodes.ledger.issuance.series import check_backing
 from nodes.ledger.kinds import AUCTION, NON_COMPETITIVE, REDEEMED, SERIES, SUPPLY, UPCOMING
@@ -139,7 +139,7 @@ def _allotments(
         return shares | numbers, round_half_up(Fraction(quotes.price_e4(auction.cutoff_e4)))
     with localcontext(CONTEXT):
         weighted = sum(
-            (quotes.yield_pct(abs(worth(b))) * shares.get(b.number, 0) for b in priced),
+            (quotes.yield_pct(quote_of(b)) * shares.get(b.number, 0) for b in priced),
             Decimal(0),
         )
         price = quotes.price_at(weighted / sum(shares.values()))
@@ -151,7 +151,7 @@ def _price(auction: Auction, series: Series, bid: BidEntry) -> Fraction | int:
     if auction_rules(series).uniform_price:
         return Quotes(series, auction).price_e4(auction.cutoff_e4)
     if is_competitive(bid):
-        return Quotes(series, auction).price_e4(abs(worth(bid)))
+        return Quotes(series, auction).price_e4(quote_of(bid))
     return auction.ncb_price_e4
 
 

@@ -334,4 +334,5 @@ def _millions(minor: Fraction, places: int) -> Decimal:
 
 
 def _rate(percent: Decimal) -> Decimal:
-    return percent.quantize(RATE_STEP, ROUND_HALF_UP, CONTEXT)
+    # The unary plus turns -0.0000 into 0.0000.
+    return CONTEXT.plus(percent.quantize(RATE_STEP, ROUND_HALF_UP, CONTEXT))

@@ -8,6 +8,7 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.bodies import MIN_YIELD_E4
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.registry import INSTRUMENTS, auction_rules
 from nodes.ledger.issuance.allotment import (
@@ -21,6 +22,7 @@ from nodes.ledger.issuance.allotment import (
 from nodes.ledger.issuance.sealed_bids import commitment_to
 from nodes.ledger.records import MAX_RATE_E4, Series
 from nodes.ledger.rules import RuleSet
+from scenarios.rng import Stream
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import trade, transfer
@@ -30,6 +32,8 @@ from scenarios.workload.market.terms import TERMS, define
 PRICES_E4: Final = (985_000, 990_000, 990_000, 997_531)
 RATES_E4: Final = (95_000, 100_000, 100_000, 103_217)
 """The prices and rates that random bids use; they are few, so that bids tie."""
+YIELD_CUTS_E4: Final = (0, 0, 100_000, 103_767)
+"""The amounts by which an auction may lower all its yields: to around zero, or below it."""
 WIDE_TARGET: Final = 800
 """An auction size, in denominations, large enough for non-competitive bids on a sukuk."""
 SEALED_ROUNDS: Final = 4
@@ -80,6 +84,10 @@ class _Auction:
         self._id: Final = plan.name("auction")
         rules = auction_rules(series)
         self._by_rate: Final = rules.by_yield or (rules.sets_coupon and not series.coupon_e4)
+        self._cut_e4 = 0
+        if rules.by_yield and plan.genesis.rules.negative_yields:
+            # A stream of its own leaves the other draws of the plan as they are.
+            self._cut_e4 = Stream(0, f"market/yields/{series.isin}/{self._id}").pick(YIELD_CUTS_E4)
         step = pro_rata_step(plan.genesis, series)
         self._unit: Final = (
             series.denomination if series.underlying else plan.pick(series.denomination, step)
@@ -135,7 +143,7 @@ class _Auction:
         dealers, unfunded = participants.trading("dealer"), []
         for _ in range(plan.stream.between(2, 5)):
             dealer = plan.trader(among=dealers)
-            quote = plan.stream.pick(RATES_E4 if self._by_rate else PRICES_E4)
+            quote = plan.stream.pick(RATES_E4 if self._by_rate else PRICES_E4) - self._cut_e4
             if cycle.misses() and plan.one_in(3):  # this account is unlikely to have the cash
                 dealer = replace(dealer, cash=dealer.securities)
                 unfunded.append(dealer)
@@ -181,7 +189,8 @@ class _Auction:
         ]
         self._cycle.wrong(dealer, wrong)
         if self._by_rate:  # such auctions are rare, so each gets a rate at or beyond a limit
-            rate_e4 = self._cycle.plan.pick(0, MAX_COUPON_E4, MAX_COUPON_E4 + 1)
+            lowest_e4 = MIN_YIELD_E4 if self._cut_e4 else 0
+            rate_e4 = self._cycle.plan.pick(lowest_e4, MAX_COUPON_E4, MAX_COUPON_E4 + 1)
             self._cycle.add(dealer, replace(extra, reference=1_003, rate_e4=rate_e4))
         dealer, bidder, bid = self._bids[-1]
         if bidder.id != dealer:
@@ -215,7 +224,7 @@ class _Auction:
         offers = [
             Offer(bid.reference, bid.reference, bid.amount, sign * quote)
             for _, _, bid in self._bids
-            if (quote := bid.price_e4 or bid.rate_e4)
+            if (quote := bid.price_e4 or bid.rate_e4) is not None
         ]
         cutoff, amount = clearing(offers, self._target)
         closing = tx.AuctionClose(auction=self._id, cutoff_e4=sign * cutoff, amount=amount)

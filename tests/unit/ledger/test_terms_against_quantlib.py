@@ -24,6 +24,7 @@ from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.schedule import ex_coupons, payment_day, redemption_day, schedule
 from nodes.ledger.records import Series
 from nodes.ledger.terms import Fixing
+from nodes.ledger.versions import RULES_V7
 from scenarios.rng import Stream
 from tests.cases import sized
 from tests.unit.ledger.quantlib_terms import (
@@ -95,9 +96,9 @@ def quantlib_day_count(series: Series) -> Any:
     """ICMA's rule gets the schedule for a long stub, which its other variant can't measure."""
     own = conventions(series)
     if own.day_count == "ACT/ACT-ICMA" and own.stub.startswith("long"):
-        is_single = len(quantlib_schedule(series)) == 2  # would be read as a first stub
-        is_last = own.stub == "long-last"
-        dates = quantlib_schedule(series, merged=not (is_single and is_last))
+        # QuantLib can't derive the notional periods from a schedule with a single period.
+        is_single = len(quantlib_schedule(series)) == 2
+        dates = quantlib_schedule(series, merged=not is_single)
         return ql.ActualActual(ql.ActualActual.ISMA, dates)
     return DAY_COUNTS[own.day_count]
 
@@ -218,6 +219,19 @@ def test_other_weekends_give_the_business_days_and_coupon_dates_of_quantlib(week
     drawn = (random_series(Stream(seed, "weekends")) for seed in range(9_999))
     for series in islice(filter(bonds.coupon_dates, drawn), sized(15, 1_000)):
         check_cash_flows(series, closed)
+
+
+def test_bids_at_negative_yields_get_the_prices_of_quantlib_for_200_bills_and_bonds() -> None:
+    for seed in range(200):
+        stream = Stream(seed, "negative yields")
+        series = random_series(stream)
+        age = stream.below((series.maturity_date - series.issue_date).days // 2)
+        day = payment_day(series.issue_date + timedelta(days=age), HOLIDAYS)
+        yield_e4, skipped = -stream.between(1, 30_000), ex_coupons(series, HOLIDAYS, day)
+        price = quantlib_quote(series, day, yield_e4 / 10**6)[0]
+        paid_e4 = bonds.price_at_yield_e4(series, day, yield_e4, skipped, RULES_V7)
+        assert abs(paid_e4 / 10**4 - price) < 0.5e-6 + TOLERANCE, seed  # rounded to 6 decimals
+        assert model.Pricer(series, day, skipped, exact=True).quoted_price(yield_e4) == paid_e4
 
 
 def test_us_bills_match_the_examples_of_31_cfr_356_appendix_b() -> None:

@@ -6,6 +6,7 @@ import csv
 from collections import Counter
 from collections.abc import Iterable
 from datetime import date
+from decimal import Decimal
 from itertools import chain, dropwhile
 from typing import Final
 
@@ -194,9 +195,9 @@ def _totals(report: AuctionReport) -> dict[str, str]:
         totals["lapsed"] = millions(lapsed, places)
     if report.paid:
         totals["paid"] = millions(report.paid, places)
-    if report.cutoff_e4 and report.accepted:
+    if report.accepted and (report.cutoff_e4 or report.by_yield):
         quote = "yield" if report.by_yield else "rate" if report.by_rate else "price"
-        totals[f"cut-off {quote}"] = f"{report.cutoff_e4 // 10_000}.{report.cutoff_e4 % 10_000:04d}"
+        totals[f"cut-off {quote}"] = f"{Decimal(report.cutoff_e4).scaleb(-4):f}"
     return totals
 
 
