@@ -113,7 +113,7 @@ def test_italian_bill_of_october_2015_is_sold_above_par():
     scenario = market()
     run = checked(scenario)
     assert (rules_version(scenario), list(run.warnings)) == (7, [])
-    assert run.summary.market.auctions[0].rows[0].price == "100.027813"
+    assert run.summary.settlement.auctions[0].rows[0].price == "100.027813"
     assert gain(run, "north/cash") == Decimal("-100027813.29")
 
 
@@ -145,7 +145,7 @@ def test_italian_bill_of_october_2015_is_sold_above_par():
 )
 def test_cut_off_and_prices_keep_the_sign_of_the_yields(settings, cut_off, north, saver):
     run = checked(market(*settings))
-    assert run.summary.market.auctions[0].totals["cut-off yield"] == cut_off
+    assert run.summary.settlement.auctions[0].totals["cut-off yield"] == cut_off
     assert (gain(run, "north/cash"), gain(run, "saver/main")) == (-Decimal(north), -Decimal(saver))
 
 
