@@ -41,4 +41,5 @@ class Meanings:
     opening_holdings_count = Rule(3)  # A stated cap counts opening holdings without per_usd.
 
     stated_cities = Rule(4)  # A city has one spelling, and its faults rely on no default city.
+    strict_weights = Rule(4)  # A weight of metal without a unit is a question.
     ordered_transfers = Rule(4)  # In real days, cash transfers keep their planned order.

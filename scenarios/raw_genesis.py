@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import tomllib
 from collections.abc import Iterator
+from contextlib import suppress
+from datetime import date
 from decimal import Decimal
 from functools import cache
 from typing import Any, Final
 
 from nodes.ledger.currencies import CURRENCIES, OUNCES, PKR
-from scenarios.data_files import data_names, data_text
+from scenarios.data_files import data_names, data_text, shipped_calendars, shipped_holidays
 from scenarios.genesis_spec import GenesisSpec
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.units import places_of
@@ -52,6 +54,17 @@ class RawGenesis:
     def included_cities(self) -> list[str]:
         """The cities of the parties of the included genesis."""
         return [party["city"] for party in tables(self._below, "parties") if "city" in party]
+
+    def holidays(self) -> frozenset[date]:
+        """The valid dates of the calendar, once its files have been read."""
+        calendar = self._own.get("calendar", self._below.get("calendar"))
+        if isinstance(calendar, str) and calendar in shipped_calendars():
+            return frozenset(shipped_holidays(calendar))
+        days = set()
+        for entry in calendar if isinstance(calendar, list) else ():
+            with suppress(ValueError):  # reported by the validation
+                days.add(date.fromisoformat(str(entry)))
+        return frozenset(days)
 
     def merged(self, field: str) -> dict[str, Raw]:
         """The tables of an array such as ``parties``, by id."""

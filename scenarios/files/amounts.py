@@ -16,6 +16,7 @@ from functools import lru_cache
 from math import prod
 from typing import Final
 
+from nodes.ledger.currencies import OUNCES
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
@@ -60,7 +61,7 @@ _SCALE_NAMES: Final = {
 }  # fmt: skip
 _PLURALS: Final = {"amount": "amounts", "quantity": "quantities"}
 _NEUTRAL: Final = ("face", "value", "nominal", "par", "amount")
-_ROUNDINGS: Final = {"half-even": ROUND_HALF_EVEN, "half-up": ROUND_HALF_UP, "down": ROUND_DOWN}
+ROUNDINGS: Final = {"half-even": ROUND_HALF_EVEN, "half-up": ROUND_HALF_UP, "down": ROUND_DOWN}
 
 
 def money(
@@ -80,7 +81,7 @@ def money(
     summary.totals[amount.asset] = summary.totals.get(amount.asset, 0) + amount.minor
     currency = options.currencies.get(amount.asset, amount.asset)
     if currency != amount.asset:
-        summary.currencies[amount.asset] = currency
+        summary.currencies[amount.asset] = OUNCES if amount.asset in options.metals else currency
     return text
 
 
@@ -160,7 +161,7 @@ def _converted(
         _refuse_undivided(cell)
     is_too_fine = number > 0 and not _is_whole(number, decimals)
     if is_too_fine and options.rounding:
-        minor = number.scaleb(decimals).to_integral_value(_ROUNDINGS[options.rounding])
+        minor = number.scaleb(decimals).to_integral_value(ROUNDINGS[options.rounding])
         exact, number, rounded = number, minor.scaleb(-decimals), options.summary.rounded
         count, change = rounded.get(asset, (0, Decimal(0)))
         rounded[asset] = count + 1, change + (number - exact)

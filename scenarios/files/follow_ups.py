@@ -14,6 +14,7 @@ from scenarios.files.headerless import kind_of
 from scenarios.files.meanings import Samples
 from scenarios.files.options import OPEN, OptionNeeded, Reading, merged
 from scenarios.files.quotes import BASES
+from scenarios.files.weight_units import CHOICES
 
 DEFAULTS: Final = {"from": "from", "to": "to", "account": "owner"}
 """For each required field that may be the same party in all rows, its key in ``defaults``."""
@@ -57,6 +58,10 @@ def _entries(
         yield "units.quantity", 'units.quantity is "ones", or the face value of each bond counted'
     if options.directory.series and "price" in fields:
         yield "units.price", PRICES
+    if options.metals and "quantity" in fields:
+        yield "units.quantity", f'units.quantity is {CHOICES}; with securities, like "ones, g"'
+    if options.metals and "price" in fields:
+        yield "units.price", 'units.price is like "per g"; with securities, "clean per 100, per g"'
     for values in ([*dict.fromkeys(it)] for it in samples.values()):
         if any(_is_negative(it) for it in values):
             yield "negative", SIGNS

@@ -74,9 +74,22 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
             raise FileError(text + inline({SECTION: record.at(0)}), record.line)
         first = found.date(record.required("date"))
         last = found.date(record.cells["until"]) if "until" in record.cells else first
+        if options.ends == "exclusive" and "until" in record.cells:
+            if last <= first:
+                text = 'with ends = "exclusive", a holiday must end after its first day'
+                raise FileError(
+                    f"{text}; correct the row or the option", record.line, 0, Remedy.STATED
+                )
+            last -= datetime.timedelta(1)
         return list(span(first, last, record.line))
 
-    days = [day for each in converted(found, days_of, options, records)[0] for day in each]
+    entries = converted(found, days_of, options, records)[0]
+    # Most holidays last one day, so a calendar without any probably names the day after each.
+    if options.ends is None and all(len(entry) > 1 for entry in entries):
+        cause = "no holiday ends on its first day, and each end date is taken to be closed too"
+        question = 'if it is, write "inclusive"; if it is the day after the holiday'
+        options.warn(cause, question, records[0].line, ends="exclusive")
+    days = [day for entry in entries for day in entry]
     summary.note(extent(day for day, _ in days))
     for line, cause in closed_weeks(days, options):
         if str(line) not in options.lines:

@@ -20,6 +20,7 @@ from scenarios.files.header import Column, find
 from scenarios.files.holidays import Days, holidays
 from scenarios.files.log import log
 from scenarios.files.money_words import MONEY
+from scenarios.files.opening_metal import refusing_metal
 from scenarios.files.options import OF_TABLES, Reading
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted
@@ -45,6 +46,11 @@ class Content(msgspec.Struct, frozen=True):
 def _content(rows: list[dict[str, Any]], found: Table) -> Content:
     columns = ({key: it.column for key, it in record.cells.items()} for record in found.records)
     return Content(rows, tuple(map(Place, (it.line for it in found.records), columns)))
+
+
+def _balances(sheets: list[Sheet], options: Reading) -> Content:
+    with refusing_metal(sheets, options):
+        return _content(*balances(sheets, options))
 
 
 def _log(sheets: list[Sheet], options: Reading) -> Content:
@@ -128,7 +134,7 @@ def of_days(days: Days) -> Content:
 
 KINDS: Final[dict[str, Callable[[list[Sheet], Reading], Content]]] = {
     "bids": lambda sheets, options: _content(*bids(sheets, options)),
-    "balances": lambda sheets, options: _content(*balances(sheets, options)),
+    "balances": _balances,
     "steps": _steps,
     "log": _log,
     "calendar": lambda sheets, options: of_days(holidays(sheets, options)),
@@ -142,7 +148,7 @@ OPTIONS: Final = {
     "balances": (*_OF_AMOUNTS, "names"),
     "steps": _OF_AMOUNTS,
     "log": (*_OF_AMOUNTS, *_OF_LOGS),
-    "calendar": (*OF_TABLES, "dates"),
+    "calendar": (*OF_TABLES, "dates", "ends"),
     "latency": matrix.OPTIONS,
 }
 """The options that have an effect on each kind of table."""

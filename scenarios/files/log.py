@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.calendar import next_business_day
+from nodes.ledger.calendar import is_business_day, next_business_day
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.files import names
@@ -26,6 +26,7 @@ from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.statements import check_signs
 from scenarios.files.unused import account_for, refuse_contradictions
+from scenarios.files.weights import Weights, for_cash, without_weights
 from scenarios.short_lists import listed
 from scenarios.units import parse_amount
 
@@ -73,6 +74,11 @@ class _Reader:
     """Converts the records of one log."""
 
     def __init__(self, found: Table, options: Reading) -> None:
+        self._weights: Final = Weights(found, options)
+        found, options = without_weights(found, options)
+        self._closed = ClosedDays(weekend=options.weekend)
+        if options.weekends == "next-business-day":
+            self._closed = ClosedDays(options.directory.genesis.holidays(), options.weekend)
         self._found: Final = found
         self._options: Final = options
         self._directory: Final = options.directory
@@ -114,10 +120,11 @@ class _Reader:
             times.day(cells[k]) if k in cells else None for k in ("date", "settlement_date")
         )
         day, clock = times.moment(record.required("time"), stated or due, cells.get("zone"))
-        if day and day.weekday() in self._options.weekend and self._options.weekends:
-            day = next_business_day(day, ClosedDays(weekend=self._options.weekend))
+        if day and (moved := self._moved(day)) != day:
+            kind = "weekends" if day.weekday() in self._closed.weekend else "holidays"
+            day = moved
             clock = datetime.time()
-            self._options.summary.note(f"rows on weekends are sent as the next {day:%A} begins")
+            self._options.summary.note(f"rows on {kind} are sent as the next {day:%A} begins")
         when: dict[str, Any] = {"time": clock.isoformat()}
         if clock.microsecond:
             when["time"] = when["time"].rstrip("0")
@@ -125,8 +132,16 @@ class _Reader:
             when["date"] = day
             due = due or (stated if times.had_date else None)  # an evening's next business day
             if due and due > day:
-                when["settlement_date"] = due
+                when["settlement_date"] = self._moved(due)
+                if when["settlement_date"] != due:
+                    self._options.summary.note("settlement dates on closed days are moved forward")
         return when
+
+    def _moved(self, day: datetime.date) -> datetime.date:
+        """The day to which the option ``weekends`` moves ``day``, or else that day itself."""
+        if not self._options.weekends or is_business_day(day, self._closed):
+            return day
+        return next_business_day(day, self._closed)
 
     def _what(self, record: Record) -> dict[str, Any]:
         """A row's amount, quantity and price."""
@@ -149,6 +164,9 @@ class _Reader:
             first = next(iter(self._directory.series), "SERIES")
             text = f"the row has a quantity, but names no security; if it is {first}"
             raise OptionNeeded(text, record.line, defaults={"asset": first})
+        if series in options.metals:
+            return self._metal(record, series, code)
+        self._weights.check_security(record)
         what: dict[str, Any] = {"quantity": money(found, record, options, "quantity", series)}
         _check_positive(what["quantity"], cells["quantity"], options)
         own = options.currencies.get(series, "")
@@ -163,6 +181,21 @@ class _Reader:
             what |= self._price(cells["price"], series)
         return what
 
+    def _metal(self, record: Record, series: str, code: str) -> dict[str, Any]:
+        """The quantity of a row of metal, and its cash unless it is free of payment."""
+        options = self._options
+        quantity, ounces = self._weights.quantity(record, series)
+        _check_positive(quantity, record.cells["quantity"], options)
+        what = {"quantity": quantity}
+        if "amount" in record.cells:
+            own = options.currencies[series]
+            cash = money(self._found, for_cash(record), options, "amount", code, own)
+            if parse_amount(cash, options.decimals).minor:
+                what["amount"] = cash
+        elif "price" in record.cells:
+            what["amount"] = self._weights.cost(record, ounces, series, code)
+        return what
+
     def _asset(self, record: Record) -> tuple[str, str]:
         """A row's series and currency; each is empty if the row doesn't name it."""
         cells = {it: record.cells[it] for it in names.ASSET_KEYS if it in record.cells}
@@ -175,8 +208,7 @@ class _Reader:
         """Refuse a trade whose cost suggests that its quantity counts bonds, not face value."""
         cash = parse_amount(what["amount"], self._options.decimals)
         face = parse_amount(what["quantity"], self._options.decimals)
-        is_metal = "metal" in self._directory.series[face.asset]
-        if is_metal or cash.asset != currency or "quantity" in self._options.units:
+        if cash.asset != currency or "quantity" in self._options.units:
             return
         if cash.minor > 5 * face.minor > 0:
             scale = 10 ** (Decimal(3 * cash.minor) / face.minor).adjusted()
@@ -231,9 +263,11 @@ class _Reader:
         if self._times.remark:
             summary.note(self._times.remark)
         is_priced = any("clean_price" in row or "dirty_price" in row for row in rows)
-        summary.ignored += [headers["price"]] if "price" in headers and not is_priced else []
+        if "price" in headers and not (is_priced or self._weights.has_read_prices):
+            summary.ignored.append(headers["price"])
         if is_priced:
-            summary.note("the cash of trades with a price is computed, and is not in the total")
+            trades = "securities" if self._weights.has_read_prices else "trades"
+            summary.note(f"the cash of {trades} with a price is computed, and is not in the total")
 
 
 def _kind(row: dict[str, Any]) -> str:

@@ -10,11 +10,12 @@ from scenarios.files import names, table
 from scenarios.files.amounts import UNIT_COLUMN
 from scenarios.files.clock_times import HEADER_ZONES
 from scenarios.files.header import Column, find
-from scenarios.files.money_words import MONEY
+from scenarios.files.money_words import CURRENCY_WORDS, MONEY, is_unit
 from scenarios.files.options import Reading
 from scenarios.files.records import Table
 from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
 from scenarios.files.statements import WAYS, by_way
+from scenarios.files.weight_units import WEIGHT, is_weight
 
 SIZE: Final = 20
 """A log may have this many times the rows and cells of other files."""
@@ -84,6 +85,17 @@ COLUMNS: Final = (
 )  # fmt: skip
 
 
+def _with_weights(column: Column) -> Column:
+    """A column as it is recognised in a market that has metal."""
+    if column.key == "quantity":
+        return replace(column, units=MONEY | WEIGHT)
+    if column.key == "price":
+        return replace(column, units={*column.units, *CURRENCY_WORDS, *WEIGHT, "10"})
+    if column.key == "unit":
+        return replace(column, fits=lambda cell: is_unit(cell) or is_weight(cell))
+    return column
+
+
 def read_table(sheets: list[Sheet], options: Reading) -> Table:
     """Read the log's table. The buyer and seller columns also serve as ``from`` and ``to`` if the
     option ``columns`` says so, or if their headers are like "Debtor" and "Creditor"."""
@@ -93,7 +105,8 @@ def read_table(sheets: list[Sheet], options: Reading) -> Table:
         s: t for s, t in pairs if s in mapped and same(str(mapped[s]), str(mapped.get(t, "")))
     }
     once = replace(options, columns={key: it for key, it in mapped.items() if key not in shared})
-    header = find(sheets, COLUMNS, once)
+    columns = tuple(map(_with_weights, COLUMNS)) if options.metals else COLUMNS
+    header = find(sheets, columns, once)
     keys = {key: n for n, (key, _) in header.places.items()}
     dates = keys.get("date", keys.get("settlement_date"))
     if "time" not in keys and "time" not in options.defaults and dates is not None:
@@ -103,7 +116,7 @@ def read_table(sheets: list[Sheet], options: Reading) -> Table:
             text = f"paid and received take the place of the {both[0]}; ignore its column or theirs"
             raise FileError(text, remedy=Remedy.STATED)
         once = replace(once, units={k: it for k, it in once.units.items() if k != "amount"})
-    found = by_way(table.read(header, COLUMNS, once, size=SIZE), options)
+    found = by_way(table.read(header, columns, once, size=SIZE), options)
     headers = found.headers
     for side, trader in pairs:
         if side not in headers and words(headers.get(trader, "")) in SIDES[side]:

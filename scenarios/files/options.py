@@ -52,8 +52,9 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     """For a log: a ``strptime`` format like "%H%M%S", or "unix", "unix-ms" or "unix-us"."""
     negative: Literal["debit", "credit", "ignore"] | None = None
     """For a log: whether ``from`` pays or receives the negative amounts, or pays all amounts."""
-    weekends: Literal["monday"] | None = None
-    """For a log: sends the rows of a weekend as the day after it begins, usually a Monday."""
+    weekends: Literal["monday", "next-business-day"] | None = None
+    """For a log: sends the rows of a weekend as the day after it begins, usually a Monday.
+    "next-business-day" also moves rows off holidays. Settlement dates move likewise."""
     columns: dict[str, str | int] = {}
     """The header, or the number from 1, of each field's column: ``{ amount = "Nennwert" }``."""
     units: dict[str, str] = {}
@@ -86,6 +87,8 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     """Whether a row that may be a total is one, by line: ``{ 14 = "total" }``."""
     urgent: tuple[str | int, ...] = ()
     """For a log: the values in the column ``priority`` that mark an urgent payment."""
+    ends: Literal["inclusive", "exclusive"] | None = None
+    """For a table of holidays: whether an end date is the last closed day, or the day after it."""
 
 
 OF_TABLES: Final = (
@@ -117,6 +120,10 @@ class Reading(FileTable, frozen=True, kw_only=True):
     """Whether ambiguities in the file are errors (from schema 2 on) rather than warnings."""
     has_strict_units: bool = False
     """Whether ambiguous units and scales are errors too (from schema 3 on)."""
+    has_strict_weights: bool = False
+    """Whether a weight without a unit is an error too (from schema 4 on)."""
+    metals: frozenset[str] = frozenset()
+    """The ids of the series of metal."""
     is_trial: bool = False
     """Whether this is a repeated read of a refused file, to find all the options that it needs."""
     weekend: Weekend = USUAL_WEEKEND

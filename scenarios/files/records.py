@@ -139,6 +139,8 @@ class Table(msgspec.Struct, frozen=True):
     """In a workbook, the number formats of each column that is read, by its number from 1."""
     settled: dict[tuple[str, str, str], tuple[str, int | None]] = {}
     """The asset and scale of bare numbers so far, by field, row's asset and default currency."""
+    own_units: dict[str, str] = {}
+    """Each column's unit as the file states it, whatever the options say."""
     _marks: dict[str, frozenset[str]] = {}
 
     def column(self, key: str) -> list[Entry]:

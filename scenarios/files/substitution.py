@@ -138,6 +138,8 @@ def fill(
         earlier=earlier,
         is_strict=Meanings.of(document).strict_files,
         has_strict_units=Meanings.of(document).strict_units,
+        has_strict_weights=Meanings.of(document).strict_weights,
+        metals=frozenset(id_ for id_, series in directory.series.items() if series.get("metal")),
     )
 
     def content(named: Any, path: str, use: str, parent: dict[str, Any]) -> Content:

@@ -66,6 +66,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     found = Table(
         records=tuple(records),
         units=units | {key: words(unit) for key, unit in options.units.items()},
+        own_units=units,
         numbers=_number_formats(header, records, columns, options),
         dates=_date_format(records, options),
         remarks=tuple(remarks[: 2 * DEEPEST_HEADER]),

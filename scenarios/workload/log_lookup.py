@@ -65,7 +65,8 @@ class Clock:
         """The virtual time of a clock time. Raises ``BadRow`` unless it is on a business day of the
         run, and ``margin_us`` before the end."""
         if not is_business_day(day, self._timetable.closed):
-            remedy = f"correct the date or genesis.calendar, or set {_OR_SKIP}"
+            remedy = f"correct the date or genesis.calendar, or set {_OR_SKIP}; to send the row "
+            remedy += 'later, give its file the option weekends = "next-business-day"'
             raise FixableRow("date", f"{day} is not a business day; {remedy}", "closed")
         if day < self.first:
             text = f"{day} is before the run's first day, {self.first}"
