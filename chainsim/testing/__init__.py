@@ -14,7 +14,7 @@
     ('a', 'b')
 
 A cluster is a simulation like any other: the real protocol, ledger, network, disks and checks.
-``cluster(protocol=MyProtocol)`` runs anything with the interface of
+``cluster(protocol=MyProtocol)`` runs a ``chainsim.Node``, or anything with the interface of
 ``consensus.protocol.ConsensusProtocol``; see docs/guides/own-protocol.md. With pytest there is a
 fixture ``cluster`` and a marker ``seeds`` (``chainsim.pytest_plugin``), and Hypothesis finds
 schedules and transactions in ``chainsim.testing.strategies``.
@@ -53,8 +53,8 @@ def cluster(
 ) -> Cluster:
     """A network of validators r0, r1 … with a central bank and four dealers as clients.
 
-    ``protocol`` is a name of ``consensus.protocol.PROTOCOLS``, or a class (or function) that
-    makes a replica of an ``Environment``, or ``"exec:COMMAND"`` for an external protocol.
+    ``protocol`` is a name of ``consensus.protocol.PROTOCOLS``, a subclass of ``chainsim.Node``, a
+    class (or function) that makes a replica of an ``Environment``, or ``"exec:COMMAND"``.
     ``scenario`` takes the place of the network of ``n``:
     a shipped name, a file, TOML text, or a ``Scenario``, which always keeps its own seed.
     Without ``seed``, so do the others, and the network of ``n`` has the seed 1.

@@ -11,11 +11,12 @@ from chainsim.api.loading import Source, load
 from chainsim.api.values import Settings, overrides
 from chainsim.exit_codes import Refused
 from chainsim.external import commands
+from chainsim.external.node import Node
 from chainsim.testing.errors import WrongUse
 from consensus.protocol import ConsensusProtocol, Environment
 from scenarios.schema import Scenario
 
-ProtocolFactory = Callable[[Environment], ConsensusProtocol]
+ProtocolFactory = Callable[[Environment], ConsensusProtocol] | type[Node]
 
 MOST_VALIDATORS: Final = 1000
 

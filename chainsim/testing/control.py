@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.checks.base import moment
+from chainsim.external.replica import ExternalReplica
 from chainsim.output_files import write_file
 from chainsim.results.complaints import complaints
 from chainsim.results.run_result import RunResult
@@ -311,7 +312,7 @@ class Cluster(Readings):
     # -- judging ----------------------------------------------------------------------
 
     def replica(self, node: str) -> Any:
-        """A running validator's protocol object, to read from; for an external protocol, a proxy
+        """A running validator's ``Node`` or replica; for an external protocol, a proxy
         with ``view``, ``executed`` and ``elected_leader``. Raises ``WrongUse``.
 
         Don't keep it: restarts replace it, and so do operations that replay the run, such as
@@ -321,7 +322,10 @@ class Cluster(Readings):
         validator = self._validator(node)
         if validator is None:
             raise WrongUse(f"{node} is down and has no replica; c.heights lists those that run")
-        return validator.replica
+        replica: object = validator.replica
+        if isinstance(replica, ExternalReplica) and replica.node is not None:
+            return replica.node
+        return replica
 
     def always(self, predicate: Callable[[Cluster], object]) -> None:
         """Require ``predicate(cluster)`` now and after every later event.

@@ -24,6 +24,8 @@ class History:
         self._blocks: Final[dict[Digest, Block]] = {}
         """The blocks that any validator executed, by the hash of their header."""
         self._tips: Final[dict[NodeId, Digest]] = {}
+        self._restarted: Final[set[NodeId]] = set()
+        """The validators that have added nothing to their chain since a restart."""
         self._operations: Final[dict[tuple[str, int], bytes]] = {}
 
     def add(self, record: Record) -> None:
@@ -35,6 +37,8 @@ class History:
         """Update the chains and results, without adding ``record`` to the trace."""
         if isinstance(record, Executed | Installed):
             self._tips[record.node] = record.header_hash
+            if not record.replayed:
+                self._restarted.discard(record.node)
         if isinstance(record, Executed) and record.block is not None:
             self._executed(record.node, record.block)
         elif isinstance(record, FinalRecord):
@@ -43,18 +47,22 @@ class History:
             self.final.append((operation, party, record.number))
         elif isinstance(record, NodeChanged) and record.state == "up":
             self._chains.pop(record.node, None)
-            self._tips.pop(record.node, None)
+            if self._tips.pop(record.node, None):
+                self._restarted.add(record.node)
 
     def chain(self, node: NodeId) -> tuple[Block, ...]:
         """The blocks that a validator executed since its last boot, including replayed ones."""
         blocks = self._chains.get(node, {})
         return tuple(blocks[height] for height in sorted(blocks))
 
-    def ancestry(self, node: NodeId, above: Sequence = 0) -> list[Block]:
+    def ancestry(self, node: NodeId, above: Sequence = 0, live_tip: Digest = b"") -> list[Block]:
         """The blocks after height ``above`` that lead to a validator's state, including those that
         a snapshot replaced. Following the hashes keeps the branches of a fork apart."""
         blocks = []
         block = self._blocks.get(self._tips.get(node, b""))
+        if node in self._restarted:
+            # A process has its stored chain at once, but the trace shows that only later.
+            block = self._blocks.get(live_tip, block)
         while block is not None and block.header.height > above:
             blocks.append(block)
             block = self._blocks.get(block.header.parent)

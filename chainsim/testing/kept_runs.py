@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from chainsim import wall_clock
 from chainsim.exit_codes import Interrupted
+from chainsim.external.child import ChildFailure
 from chainsim.external.commands import flag
 from chainsim.output_files import write_file
 from chainsim.results import run_folder
@@ -70,7 +71,10 @@ def _recorded(cluster: Savable, code: str) -> str:
         summary = run_recorded(cluster.scenario, run_folder.RUNS, "milestones", enforce_limit)
     except RunFailed as failure:
         command = _replay_command(failure.folder, cluster.scenario, code)
-        return f"{command}\nIt ends in {failure.__cause__!r}."
+        error = failure.__cause__
+        if isinstance(error, ChildFailure):  # it wraps the exception of a ``Node``
+            error = error.__cause__ or error
+        return f"{command}\nIt ends in {error!r}."
     warning = _divergence_warning(cluster, summary)
     return (
         f"{_replay_command(summary.run_dir, cluster.scenario, code)}\n{_verdict(summary)}{warning}"

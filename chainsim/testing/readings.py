@@ -15,6 +15,7 @@ from chainsim.testing.transcript import transcript
 from chainsim.trace.records import Record
 from nodes.block import Block
 from nodes.ledger import kinds
+from nodes.ledger.codes import E_NONCE
 from nodes.ledger.execution import Ledger
 from nodes.validator import Validator
 from scenarios.errors import did_you_mean
@@ -82,11 +83,17 @@ class Readings:
         return self._history.chain(node)
 
     def history(self, node: str) -> tuple[str, ...]:
-        """The labels of all requests in a validator's chain, in order, even if it has restarted
-        or fetched a state."""
-        blocks = self._history.ancestry(self._host(node).id)
-        requests = [request for block in blocks for request in block.batch.requests]
-        return tuple(self._labels.name(r.operation, r.sender, r.number) for r in requests)
+        """The labels of all requests that a validator's chain executed, in order, even if it has
+        restarted or fetched a state. Copies of a request, which the ledger skips, are left out."""
+        process = self._host(node).node
+        live_tip = process.chain.tip_hash if isinstance(process, Validator) else b""
+        labels = []
+        for block in self._history.ancestry(node, live_tip=live_tip):
+            for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+                if receipt.code != E_NONCE:
+                    name = (request.operation, request.sender, request.number)
+                    labels.append(self._labels.name(*name))
+        return tuple(labels)
 
     def balance(self, account: str, asset: str = "", *, node: str | None = None) -> int:
         """An account's free balance of ``asset`` (default: the home currency), in minor units.

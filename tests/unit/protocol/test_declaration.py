@@ -104,7 +104,8 @@ def test_byzantine_behaviours_use_declared_messages_or_are_refused() -> None:
     c.run_for("1s")
     digests = {r.digest for r in c.records if isinstance(r, Signed) and r.type == "offer"}
     assert len(digests) == 2, "two groups, two offers"
-    c.check("agreement")
+    with pytest.warns(UserWarning, match="no block was executed"):
+        c.check("agreement")
     with pytest.raises(WrongUse, match="bogus-new-view needs new-view, which this protocol lacks"):
         c.byzantine("r1", "bogus-new-view")
 

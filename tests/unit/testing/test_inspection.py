@@ -7,12 +7,32 @@ from pathlib import Path
 
 import pytest
 
+from chainsim import Node
 from chainsim.examples.one_leader import OneLeader
 from chainsim.testing import CheckFailed, Cluster, NotReached, NoVerdict, WrongUse, cluster
 
 WORDS = tuple("abcdefghijklmn")
 CASH = "dealer-a/cash"
 OPENING = 10**10
+
+
+class Sequencer(Node):
+    """r0 numbers the tokens, and all nodes decide each of them twice."""
+
+    fault_model = "crash"
+
+    def on_boot(self, records) -> None:
+        self.count = 0
+        self.set_leader(1, "r0")
+
+    def on_submit(self, token) -> None:
+        self.count += 1
+        self.send(self.peers, [self.count, token])
+
+    def on_message(self, sender, message) -> None:
+        count, token = message
+        self.decide(2 * count - 1, token)
+        self.decide(2 * count, token)
 
 
 def submit_words(c: Cluster) -> None:
@@ -106,6 +126,21 @@ def test_run_until_waits_for_a_declared_milestone() -> None:
     c.submit("a")
     c.run_until("assented", node="r2")
     assert c.replica("r2").agreed == 1
+
+
+def test_replica_of_a_node_class_is_the_authors_object() -> None:
+    c = cluster(protocol=Sequencer)
+    assert isinstance(c.replica("r0"), Sequencer)
+    c.always(lambda c: c.replica("r0").count < 2)
+    c.submit("a")
+    c.settle()
+    c.crash("r1").heal()
+    assert c.heights["r1"] == 2
+    assert (c.history("r1"), c.balance(CASH, node="r1")) == (("a",), OPENING - 1)
+    c.submit("b")
+    with pytest.raises(CheckFailed):
+        c.settle()
+    assert c.reproduces()
 
 
 def test_run_until_waits_for_a_state_transfer() -> None:

@@ -60,6 +60,7 @@ def test_pbft_finalises_all_orders_under_generated_schedules(
     c.check()
 
 
+@pytest.mark.filterwarnings("ignore::chainsim.testing.NoVerdict")  # refusals move no money
 def test_generated_transactions_cover_success_and_each_kind_of_rejection() -> None:
     codes: set[str] = set()
 
