@@ -8,6 +8,8 @@ from collections.abc import Callable
 from decimal import Decimal
 from typing import Final
 
+from msgspec.structs import replace
+
 from nodes.ledger.currencies import Units
 from scenarios.files import names, table
 from scenarios.files.amounts import FACE_VALUE, UNIT_COLUMN, money, readable_numbers, states_unit
@@ -74,6 +76,7 @@ def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     are_kinds = all(_NON_COMPETITIVE.fullmatch(it) for it in headings)
     account_for(found, COLUMNS, options, used=[SECTION] * are_kinds)
     key = _quote_key(found, options, series)
+    _move_trailing_minus(found)
     factor = _factor(found, options, key, series)
     dealers: list[str] = []
     number_of = _numbering(found, options)
@@ -149,6 +152,14 @@ def _quote_key(found: Table, options: Reading, series: Raw) -> str:
         options.directory.bid_in_yields(series["id"])
         options.summary.note(f'the bids are yields, so {series["id"]} has terms.bids = "yield"')
     return key
+
+
+def _move_trailing_minus(found: Table) -> None:
+    """Rewrite a rate like 0,055- as -0,055. After an amount, the dash may only mean "no cents"."""
+    for record in found.records:
+        cell = record.cells.get("rate")
+        if cell and (parts := re.fullmatch(r"([\d.,]*\d ?%?)[-\u2212]", str(cell.value))):
+            record.cells["rate"] = replace(cell, value=f"-{parts[1]}")
 
 
 def _factor(found: Table, options: Reading, key: str, series: Raw) -> Decimal:

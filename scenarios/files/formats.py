@@ -60,7 +60,7 @@ _LAYOUT: Final = re.compile(
 """Matches invisible marks, a spreadsheet's prefix for text, and the end of "5/-" and "5.-"."""
 _SIGNED: Final = re.compile(
     r"([^\d()+-]*)(?:(?P<sign>[+-]) ?(.*\d.*)|\( ?(.*\d.*)\)(\D*)"
-    r"|([\d.,]*\d[.,]\d\d|0[.,]\d+) ?-( [^\d()+-]+)?"
+    r"|([\d.,]*\d[.,]\d\d) ?-( [^\d()+-]+)?"
     r"|(\d.*?) ?(?<![a-z])dr\.?)",
     re.IGNORECASE,
 )

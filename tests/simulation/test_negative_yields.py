@@ -250,3 +250,8 @@ def test_error_names_the_remedy_and_drops_no_row(settings, remedy):
     with pytest.raises(ScenarioErrors, match=remedy) as raised:
         market(*settings)
     assert "skip" not in str(raised.value)
+
+
+def test_file_may_have_a_trailing_minus_in_every_row():
+    rates = [bid.rate for bid in market(bid_file("1,0555-", "0,5-")).workload[1].bids]
+    assert rates == [Decimal("-1.0555"), Decimal("-0.5")]
