@@ -129,6 +129,9 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     faults that sweeps draw, and the checks."""
     resilience: str = ""
     """The validators that f faults need, such as `5f+1`; the quorum is then n - f."""
+    membership: bool | None = None
+    """Whether sweeps draw membership changes and observers. By default they do if the replica, or
+    one that it wraps, has ``states_since``."""
     links: Literal["datagram", "ordered"] = "datagram"
     """The network that the protocol needs: single messages in any order, or connections that keep
     the order and report resets as ``events.LinkChanged``."""

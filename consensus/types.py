@@ -164,7 +164,7 @@ class Committee:
         self.f: Final = max_faulty(self.n, fault_model)
         self.max_byzantine: Final = max_byzantine(self.n, fault_model)
         self.quorum: Final = quorum_size(self.n, fault_model)
-        self.safe_quorum: Final = safe_quorum_size(self.n, fault_model)
+        self.safe_quorum: Final = min(self.quorum, safe_quorum_size(self.n, fault_model))
         self.weak_quorum: Final = weak_quorum_size(self.n, fault_model)
         self.positions: Final[Mapping[NodeId, int]] = {
             id_: position for position, id_ in enumerate(self.ids)

@@ -12,7 +12,7 @@ from chainsim.cli import output
 from chainsim.cli.progress import LINE_NS, display
 from chainsim.explore.shrink.shrinker import Step
 from chainsim.explore.sweep.failures import Group
-from chainsim.explore.sweep.runner import Sweep
+from chainsim.explore.sweep.runner import Sweep, rounded_rate
 from chainsim.text.quantities import plural
 
 _display = partial(display, line_ns=LINE_NS, estimate=True)
@@ -43,7 +43,7 @@ def _failure_text(group: Group) -> str:
 
 def _progress_text(found: Sweep, total: int) -> str:
     rate = max(0, found.runs - found.resumed) * 1e9 / max(1, found.wall_ns)
-    speed = f"{rate:,.0f}" if rate >= 10 else f"{rate:.1f}"
+    speed = f"{rate:,.0f}" if rate >= 10 else rounded_rate(rate)
     fails = f", {found.failures:,} failing" if found.failures else ""
     return f"{found.runs:,} of {total:,} seeds{fails}, {speed}/s"
 

@@ -20,6 +20,7 @@ from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import Ending
 from chainsim.runs.baseline import SHARED, BaselineUse, undisturbed
 from chainsim.runs.check_context import check_context
+from chainsim.runs.digest_guard import DigestGuard
 from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.hostility import hostile_validators
 from chainsim.runs.legacy import CURRENT, Legacy
@@ -34,6 +35,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Offered
 from consensus.crypto import Ed25519Scheme
 from consensus.cycles import break_cycles
+from consensus.protocol import PROTOCOLS
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import ExecutionMemo, Memo
@@ -92,6 +94,9 @@ class Simulation(Setup):
                 self.session.altering = hostile
         self._schedule_plan()
         self.context: Final = check_context(self, hostile, self.honest_clients())
+        names_digests = self.session is None and scenario.consensus.protocol not in PROTOCOLS
+        if names_digests and scenario.expect.safety != "ignore":
+            DigestGuard(self.context).listen(self.world.recorder)
         audited = genesis is not None or has_assets(scenario)  # a deployment may inherit assets
         usual = checks_of(self.context.protocol, has_assets=audited)
         self.suite: Final = CheckSuite(self.context, (*usual, *further))

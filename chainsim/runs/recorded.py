@@ -42,6 +42,7 @@ from chainsim.results.summary import (
     to_json,
 )
 from chainsim.runs.build import Simulation, build
+from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.runs.investigation import origin_of
 from chainsim.runs.memory import require_memory
 from chainsim.runs.stored_forks import store_forks
@@ -164,7 +165,7 @@ def record(
                 raise
             name = run_folder.run_name(scenario.name, scenario.seed, recorder.digest())
             kept = run_folder.finish(folder, name)
-            if isinstance(error, Exception) and not isinstance(error, MemoryError):
+            if isinstance(error, Exception) and not isinstance(error, MemoryError | ForeignDigest):
                 raise RunFailed(kept) from error
             raise
     with suppress(Exception):  # the verdict stands; ``forensics`` would replay and show the error

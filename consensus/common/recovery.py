@@ -82,8 +82,8 @@ class Recovery(ABC):
                 core.checkpoints.certified = record.certified
             case EpochRecord():
                 core.configurations.learn(record.certified)
-                state = record.certified.state
-                core.set_committee(core.committee.successor(state.epoch, state.members))
+                begun = record.certified.state
+                core.set_committee(core.committee.successor(begun.epoch, begun.members))
             case HaltedRecord():
                 core.halted = record.reason
             case MutedRecord():

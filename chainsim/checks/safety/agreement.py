@@ -33,6 +33,7 @@ class Agreement(Check):
         """Sequence -> the digest and record of the first decision."""
         self._headers: dict[Sequence, tuple[Digest, AtHeight]] = {}
         self._forgotten = 0
+        self._last_commit: Final[dict[NodeId, Reached]] = {}
         self._is_external: Final = Packet in context.protocol.others
         self._with_digest: dict[Sequence, Reached] = {}
         """The first decision of each index that has an external protocol's own digest."""
@@ -54,6 +55,7 @@ class Agreement(Check):
         elif self._is_external and self.findings:
             return  # the blocks after a fork differ only as its consequence
         elif type(record) is Reached:
+            self._last_commit[record.node] = record
             self._compare(self._decided, "batch", record, record.digest)
         elif type(record) is Executed:
             self._compare(self._decided, "batch", record, record.batch_digest)
@@ -113,6 +115,15 @@ class Agreement(Check):
             if how := difference(record, earlier, self.shown):
                 text = Text("executed the batch differently from {}: {}", who, how)
                 self.fail_at(record, text, what)
+                return
+            own = self._last_commit.get(record.node)
+            if own and (own.at_us, own.sequence, own.digest) == (
+                record.at_us,
+                record.sequence,
+                first,
+            ):
+                mismatch = "decided digest {}, but delivered a batch whose Batch.digest is {}"
+                self.fail_at(record, Text(mismatch, short(first), short(digest)), what)
                 return
             fork = Text("decided {} {}{}, but {} had decided ", what, short(digest), _in(view), who)
             fork += Text("{}{}: a fork", short(first), _in(before))

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.drawing import COSTLY, drawn_kinds
+from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, possible
 from chainsim.explore.generate.rare_faults import rare_kinds
 from consensus.declaration import Declaration
@@ -22,10 +23,13 @@ def excluded_kinds(protocol: Declaration) -> dict[str, str]:
     picking = [kind for kind, fault in FAULTS.items() if fault.PICKS_MESSAGES]
     if protocol.links == "ordered":
         excluded |= dict.fromkeys(picking, "its links are ordered")
+    if protocol.membership is False:
+        excluded |= dict.fromkeys(LASTING, "its validator set is fixed")
     if protocol.opaque:
         excluded |= dict.fromkeys((*picking, *LASTING), "its messages are opaque")
-    if protocol.fault_model == "crash":
+    if protocol.fault_model == "crash" or protocol.resilience:
         excluded |= dict.fromkeys(LASTING, "the ledger's membership rules assume 3f+1 validators")
+    if protocol.fault_model == "crash":
         excluded |= dict.fromkeys((BYZANTINE, *COSTLY, *ATTACKS), "it tolerates only crashes")
     return excluded
 
@@ -34,6 +38,15 @@ def excluded_in(base: Scenario) -> dict[str, str]:
     """Map each fault kind that a scenario's protocol or lack of assets rules out to the reason."""
     financial = () if has_assets(base) else ("revoke-licence", *ATTACKS)
     return dict.fromkeys(financial, "the scenario has no assets") | excluded_kinds(declared(base))
+
+
+def swept(base: Scenario, model: FaultModel) -> Declaration:
+    """The declaration that a sweep follows. A protocol that merely seems to have a fixed validator
+    set still gets the fault kinds that the user names."""
+    protocol = declared(base)
+    if protocol.opaque or model.kinds or not has_fixed_set(base):
+        return protocol
+    return replace(protocol, membership=False)
 
 
 def admitted(model: FaultModel, protocol: Declaration) -> FaultModel:

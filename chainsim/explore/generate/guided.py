@@ -13,12 +13,12 @@ from typing import Final
 
 import msgspec
 
-from chainsim.explore.generate.declared import admitted
+from chainsim.explore.generate.declared import admitted, swept
 from chainsim.explore.generate.fault_changes import mutated
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.timed import coverage
 from scenarios.rng import Stream
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 GENERATION: Final = 128
 """Seeds per generation; a multiple of the chunk size."""
@@ -75,7 +75,8 @@ class Corpus:
             two = [stream.pick(self._ready) for _ in range(2)]
             parent, donor = (it.scenario for it in sorted(two, key=lambda it: -it.fresh))
             stream = Stream(seed, "explore/coverage/change")
-            scenario = mutated(base, parent, donor, admitted(self._model, declared(base)), stream)
+            model = admitted(self._model, swept(base, self._model))
+            scenario = mutated(base, parent, donor, model, stream)
             if stream.chance(RESEEDED):
                 scenario = msgspec.structs.replace(scenario, seed=seed)
         self._proposed[seed] = scenario

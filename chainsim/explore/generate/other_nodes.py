@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.drawing import drawn_kinds
+from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, is_slow, possible
 from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, Reply, StateProof
 from nodes.byzantine.malformed import SHAPE
@@ -24,7 +25,7 @@ from scenarios.faults.network import Mangle
 from scenarios.genesis import merged, plain_clients
 from scenarios.plan.attackers import client_parties, hostile_parties
 from scenarios.rng import PPM, Stream
-from scenarios.schema import Observer, Scenario, declared, followers, ledger_nodes, light_observers
+from scenarios.schema import Observer, Scenario, followers, ledger_nodes, light_observers
 
 FAULT_ON: Final = "fault-on:"
 NODE_KINDS: Final = ("validator", "client", "observer", "light-observer")
@@ -77,7 +78,7 @@ def _takes_observers(base: Scenario) -> bool:
     """Whether observers can be added to ``base`` without one of its own faults hitting them."""
     taken = {*client_parties(base), *(node.id for node in (*base.validators, *base.observers))}
     return (
-        not declared(base).opaque
+        not has_fixed_set(base)
         and taken.isdisjoint((FULL, LIGHT))
         and not any(fault.is_outage() and fault.length_us() is None for fault in base.faults)
         and not any(

@@ -13,14 +13,14 @@ from typing import Final
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.bursts import around_traffic
 from chainsim.explore.generate.byzantine import draw_hostile, with_minimal_deviations
-from chainsim.explore.generate.declared import admitted
+from chainsim.explore.generate.declared import admitted, swept
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.environment import draw_environment, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from scenarios.faults import FAULTS, Fault
 from scenarios.rng import Stream
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 DEPTH: Final = 4
 """Maximum bug depth d: the number of change points plus one."""
@@ -39,7 +39,7 @@ MAX_OTHERS: Final = 2
 def pct(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Add faults for probabilistic concurrency testing: message delays by validator priority, which
     changes up to three times, plus Byzantine validators and process faults."""
-    stream, model = Stream(seed, "explore/pct"), admitted(model, declared(base))
+    stream, model = Stream(seed, "explore/pct"), admitted(model, swept(base, model))
     scenario = draw_environment(base, model, seed, stream)
     draw = Draw(stream, cast_of(scenario), model)
     draw.budget = min(draw.budget, Budget(scenario).spare)

@@ -7,7 +7,7 @@ import msgspec
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.bursts import around_traffic
 from chainsim.explore.generate.byzantine import draw_hostile, with_minimal_deviations
-from chainsim.explore.generate.declared import admitted
+from chainsim.explore.generate.declared import admitted, swept
 from chainsim.explore.generate.draw import Draw
 from chainsim.explore.generate.drawing import draw_faults, drawn_kinds, weighted
 from chainsim.explore.generate.environment import draw_environment, with_faults, with_steady_traffic
@@ -33,13 +33,13 @@ from chainsim.explore.generate.reconfiguration import with_joiner, with_licences
 from chainsim.explore.generate.recovery import draw_recovery
 from scenarios.faults import Fault
 from scenarios.rng import PPM, Stream
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario
 
 
 @around_traffic
 def random(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Return the scenario ``base`` plus random faults of any kind that the model allows."""
-    model = admitted(model, declared(base))
+    model = admitted(model, swept(base, model))
     return _drawn(base, model, seed, Stream(seed, "explore/random"), model)
 
 
@@ -49,14 +49,14 @@ def swarm(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 
     One kind can mask another: a crash may hide the effect of a bad link.
     """
-    stream, model = Stream(seed, "explore/swarm"), admitted(model, declared(base))
+    stream, model = Stream(seed, "explore/swarm"), admitted(model, swept(base, model))
     return _drawn(base, narrowed(model, stream), seed, stream, model)
 
 
 @around_traffic
 def coverage(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Generate a fresh scenario for coverage-guided search, from a random subset of fault kinds."""
-    stream, model = Stream(seed, "explore/coverage"), admitted(model, declared(base))
+    stream, model = Stream(seed, "explore/coverage"), admitted(model, swept(base, model))
     return _drawn(base, narrowed(model, stream), seed, stream, model)
 
 

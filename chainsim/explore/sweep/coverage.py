@@ -21,9 +21,12 @@ from chainsim.trace.records import (
     NodeChanged,
     Reached,
     Record,
+    Sent,
     TimerExpired,
 )
+from consensus.external import Packet
 from nodes.ledger.transactions import BODIES, Transaction, decode
+from scenarios.faults.byzantine import ALTER
 from scenarios.schema import Scenario
 
 WANTED: Final = (
@@ -36,6 +39,9 @@ WANTED: Final = (
     "misbehaviour",
 )
 """Events that every sweep should contain, besides each kind of fault that it may draw."""
+MUTABLE: Final = "mutable:"
+IMMUTABLE: Final = "immutable:"
+"""Prefixes of the kinds of packet that did, or didn't, offer an attacker a field to alter."""
 
 
 class Coverage:
@@ -51,6 +57,8 @@ class Coverage:
         self._events: Final = Events()
         for kind in (Reached, Executed, TimerExpired, NodeChanged, FaultChanged, Accused):
             recorder.subscribe(kind, self._on_record)
+        if any(getattr(fault, "behaviour", "") == ALTER for fault in scenario.faults):
+            recorder.subscribe(Sent, self._on_packet, (Packet.TYPE,))
 
     def seen(self, result: RunResult) -> tuple[str, ...]:
         """Return the sorted names of all events that occurred in the finished run."""
@@ -59,6 +67,11 @@ class Coverage:
         names += [f"dropped:{cause}" for cause, count in messages.dropped_by_cause.items() if count]
         names += [f"claim:{rule}" for check in result.checks for rule in check.claim_rules]
         return tuple(sorted({*self._seen, *names}))
+
+    def _on_packet(self, record: Sent) -> None:
+        packet = record.message
+        assert isinstance(packet, Packet)
+        self._seen.add((MUTABLE if packet.mutable else IMMUTABLE) + (packet.KIND or packet.TYPE))
 
     def _on_record(self, record: Record) -> None:
         if type(record) is Reached:

@@ -20,6 +20,7 @@ from chainsim.results.expectations import tolerated
 from chainsim.results.outcome import is_undecided
 from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build
+from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.simulation.status import Progress
 from chainsim.stopping import Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
@@ -191,7 +192,8 @@ def run_scenario(
             simulation.release_child()
         if isinstance(error, Abandoned):
             raise
-        before = () if simulation is None else simulation.suite.so_far()
+        is_misread = isinstance(error, ForeignDigest)  # the checks took the digest for a fork
+        before = () if simulation is None or is_misread else simulation.suite.so_far()
         return outcome(found=(broken(error), *unexpected(scenario, before)))
     simulation.discard()
     found = unexpected(scenario, result.checks)
@@ -221,6 +223,8 @@ def broken(error: Exception) -> Found:
     """Describe an exception that ended a run as a violation."""
     if isinstance(error, ChildFailure):
         return Found(CHILD_FAILURE, "error", str(error), category=error.kind)
+    if isinstance(error, ForeignDigest):
+        return Found(BROKEN, "error", str(error), category="interface")
     if isinstance(error, EndlessLoop):
         return Found(BROKEN, "error", str(error)[:DETAIL], category=ENDLESS)
     place = _where(error)

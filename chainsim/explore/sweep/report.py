@@ -17,9 +17,10 @@ from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import PROPERTY_KINDS, property_kinds
-from chainsim.explore.sweep.runner import LATE_LISTED, Sweep
+from chainsim.explore.sweep.runner import LATE_LISTED, Sweep, rounded_rate
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.explore.sweep.untried import (
+    attacks_not_made,
     features_ruled_out,
     never_claimed,
     never_seen,
@@ -109,6 +110,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """The parts of a default sweep that no seed ran."""
     never_claimed: tuple[str, ...] = ()
     """The rules of claims that a user's protocol never used."""
+    attacks_not_made: dict[str, str] = {}
+    """The attacks that could not be made on a user's protocol, each with the reason."""
 
     @property
     def title(self) -> str:
@@ -136,7 +139,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         coverage=dict(sorted(found.coverage.items())),
         never_seen=() if job.goal else never_seen(job, found.coverage),
         median_deliveries=found.median_deliveries,
-        seeds_per_s=round(found.runs * share / seconds, 1),
+        seeds_per_s=rounded_rate(found.runs * share / seconds),
         seeds_per_core_s=found.seeds_per_core_second,
         deliveries_per_s=int(found.deliveries * share / seconds),
         wall_s=round(found.wall_ns / 1e9, 3),
@@ -163,6 +166,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         strategies=dict(sorted(found.strategies.items())),
         strategies_not_tried=strategies_not_tried(job, found),
         never_claimed=never_claimed(job, found),
+        attacks_not_made=attacks_not_made(job, found),
     )
 
 
@@ -314,6 +318,8 @@ def caveats(one: SweepReport) -> Iterator[str]:
         yield f"not ranked: {runs} whose {one.worst.metric} is unknown, and may be worse"
     if one.strategies_not_tried and one.runs:
         yield f"strategies not tried: {', '.join(one.strategies_not_tried)}"
+    for attack, reason in one.attacks_not_made.items() if one.runs else ():
+        yield f"not tested: {attack}, because {reason}"
     if one.never_claimed:
         rules = ", ".join(one.never_claimed)
         yield f"kinds of claim that the protocol never made: {rules}; see docs/reference/claims.md"
@@ -387,7 +393,8 @@ def _failure(group: Group) -> Iterator[RenderableType]:
 
 
 def _speed(one: SweepReport) -> str:
-    text = f"{one.seeds_per_s:,} seeds/s, {one.seeds_per_core_s:,} per core and second"
+    rate = f"{one.seeds_per_s:,} seeds/s," if one.runs > one.resumed else "no new seeds; earlier"
+    text = f"{rate} {one.seeds_per_core_s:,} per core and second"
     if STRATEGIES[one.strategy].has_network:
         text += f"; median {one.median_deliveries:,} deliveries a run"
         text += f", {one.deliveries_per_s:,} a second"

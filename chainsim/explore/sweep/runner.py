@@ -139,7 +139,12 @@ class Sweep:
 
     @property
     def seeds_per_core_second(self) -> float:
-        return round(self.runs * 1e9 / max(1, self.busy_ns), 1)
+        return rounded_rate(self.runs * 1e9 / max(1, self.busy_ns))
+
+
+def rounded_rate(per_s: float) -> float:
+    """Round a rate to one decimal, but keep two significant digits of a slow one."""
+    return round(per_s, 1) if per_s >= 1 else float(f"{per_s:.2g}")
 
 
 OnProgress = Callable[[Sweep], None]

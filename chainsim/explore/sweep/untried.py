@@ -5,17 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from chainsim.explore.generate.budget import Budget
-from chainsim.explore.generate.declared import excluded_in
+from chainsim.explore.generate.declared import excluded_in, excluded_kinds, swept
+from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.ledger import has_market
-from chainsim.explore.generate.model import BYZANTINE
+from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
 from chainsim.explore.generate.other_nodes import FAULT_ON, node_kinds_drawn
-from chainsim.explore.sweep.coverage import WANTED, optional_fields
+from chainsim.explore.sweep.coverage import IMMUTABLE, MUTABLE, WANTED, optional_fields
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.shares import suitable
 from chainsim.explore.sweep.strategies import STRATEGIES
 from consensus.claims import RULES
+from consensus.external import Packet
 from consensus.protocol import PROTOCOLS
+from consensus.types import max_byzantine
+from scenarios.faults.byzantine import ALTER
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.plan.submissions import context_of
@@ -36,6 +40,48 @@ def never_claimed(job: Job, found: Sweep) -> tuple[str, ...]:
     if job.base.consensus.protocol in PROTOCOLS or found.unrecorded or not found.deliveries:
         return ()
     return tuple(rule for rule in RULES if not found.coverage[f"claim:{rule}"])
+
+
+def attacks_not_made(job: Job, found: Sweep) -> dict[str, str]:
+    """Map each attack that the sweep could not make on a user's protocol to the reason."""
+    if job.base.consensus.protocol in PROTOCOLS or not STRATEGIES[job.strategy].has_network:
+        return {}
+    protocol = swept(job.base, job.model)
+    missing = _lies_not_told(job, found) if protocol.fault_model == "byzantine" else {}
+    changes = excluded_kinds(protocol).get("add-validator")
+    if has_fixed_set(job.base):
+        reason = "the protocol's validator set is fixed"
+        if not protocol.opaque:
+            reason = "the protocol doesn't declare membership=True"
+        missing["membership changes and observers" if changes else "observers"] = reason
+    elif changes:
+        missing["membership changes"] = changes
+    return missing
+
+
+def _lies_not_told(job: Job, found: Sweep) -> dict[str, str]:
+    protocol, n = declared(job.base), max(job.model.sizes, default=len(job.base.validators))
+    if not max_byzantine(n, protocol.fault_bound):
+        needed = protocol.fault_bound.fewest(1)
+        return {"Byzantine validators": f"the protocol needs {needed} validators to tolerate one"}
+    if not protocol.opaque:
+        wanted = behaviours_of(job.model)
+        unfit = ", ".join(
+            name for name in wanted if name not in (ALTER, *possible(wanted, protocol))
+        )
+        return {unfit: "they forge PBFT's view changes"} if unfit and protocol.changes else {}
+    if Packet not in protocol.messages:
+        return {"forged messages": "the protocol declares opaque=True"}
+    mutable, immutable = (
+        {name.removeprefix(prefix) for name in found.coverage if name.startswith(prefix)}
+        for prefix in (MUTABLE, IMMUTABLE)
+    )
+    if kinds := ", ".join(sorted(immutable - mutable)):
+        attack = f"forged messages ({kinds})" if mutable else "forged messages"
+        return {attack: "they have no mutable field"}
+    if mutable or found.resumed:  # an older journal doesn't say
+        return {}
+    return {"forged messages": f"no finished run had the behaviour {ALTER}"}
 
 
 def features_ruled_out(base: Scenario) -> tuple[str, ...]:
@@ -67,7 +113,7 @@ def _wanted_steps(job: Job, coverage: dict[str, int]) -> Iterator[str]:
 
 def _wanted_faults(job: Job) -> tuple[str, ...]:
     protocol = declared(job.base)
-    excluded = excluded_in(job.base)
+    excluded = excluded_in(job.base) | excluded_kinds(swept(job.base, job.model))
     strategy = STRATEGIES[job.strategy]
     kinds = tuple(kind for kind in strategy.kinds(job.base, job.model) if kind not in excluded)
     faults = [f"fault:{kind}" for kind in kinds]

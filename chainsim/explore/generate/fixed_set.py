@@ -1,0 +1,52 @@
+"""Tells whether a protocol follows changes of the validator set and serves observers."""
+
+from __future__ import annotations
+
+import gc
+from types import FunctionType, ModuleType
+from typing import Final
+
+from chainsim.runs.settings import chain_spec
+from consensus.protocol import PROTOCOLS, Environment
+from nodes.validator import Validator
+from scenarios.genesis import make_genesis
+from scenarios.keys import Keys
+from scenarios.schema import Scenario, declared
+
+DEPTH: Final = 5
+"""The most references that may lead from a wrapper to the replica inside it."""
+OUTSIDE: Final = (type, ModuleType, FunctionType, Environment, Validator)
+"""The kinds of object whose references lead away from the replica."""
+
+_inferred: Final[dict[str, bool]] = {}
+
+
+def has_fixed_set(base: Scenario) -> bool:
+    """Whether the scenario's protocol supports neither membership changes nor observers."""
+    protocol, name = declared(base), base.consensus.protocol
+    if protocol.opaque or name in PROTOCOLS:
+        return protocol.opaque
+    if protocol.membership is not None:
+        return not protocol.membership
+    if name not in _inferred:
+        _inferred[name] = not _proves_committees(base)
+    return _inferred[name]
+
+
+def _proves_committees(base: Scenario) -> bool:
+    """Whether a replica, or one that it wraps, has ``states_since``. A factory may be any callable,
+    so only an instance can tell."""
+    keys, id_ = Keys(base.seed, "fast"), base.validators[0].id
+    spec = chain_spec(base, make_genesis(base, keys), keys.scheme.verifier())
+    try:
+        level: list[object] = [Validator(id_, spec, (keys.validator(id_),)).replica]
+    except Exception:  # the runs report the error of the user's constructor
+        return True
+    if hasattr(level[0], "states_since"):
+        return True
+    for _ in range(DEPTH + 1):
+        if any(hasattr(type(part), "states_since") for part in level):
+            return True
+        parts = gc.get_referents(*level)
+        level = [part for part in parts if not isinstance(part, OUTSIDE)]
+    return False

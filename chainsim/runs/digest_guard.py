@@ -1,0 +1,95 @@
+"""Stops a Python protocol that names its decisions by anything but ``Batch.digest``.
+
+The checks would take such a name, a block hash for example, for that of another batch.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+import msgspec
+
+from chainsim.checks import CheckContext
+from chainsim.exit_codes import Refused
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed, Reached, Sent
+from consensus.messages import NULL_DIGEST, Batch
+from consensus.types import Digest, NodeId, Sequence
+
+MAX_MESSAGES: Final = 20_000
+"""The guard gives up if more messages than this precede the first request's block."""
+
+
+class ForeignDigest(Refused):
+    """A protocol decided a digest that is no batch's."""
+
+
+class DigestGuard:
+    """Examines the blocks up to the first with a request. A protocol that names that one rightly
+    knows the interface, so any later mismatch is a matter for the checks."""
+
+    def __init__(self, context: CheckContext) -> None:
+        self._context: Final = context
+        self._sent: Final[list[Sent]] = []
+        self._committed: Final[dict[tuple[NodeId, Sequence], Digest]] = {}
+        self._is_done = False
+
+    def listen(self, recorder: Recorder) -> None:
+        recorder.subscribe(Sent, self._on_sent, self._context.protocol.types)
+        recorder.subscribe(Reached, self._on_committed, ("committed",))
+        recorder.subscribe(Executed, self._on_executed)
+
+    def _on_sent(self, record: Sent) -> None:
+        if not self._is_done:
+            self._sent.append(record)
+            self._is_done = len(self._sent) > MAX_MESSAGES
+
+    def _on_committed(self, record: Reached) -> None:
+        if not self._is_done:
+            self._committed[record.node, record.sequence] = record.digest
+
+    def _on_executed(self, record: Executed) -> None:
+        if self._is_done or record.block is None or record.node not in self._context.honest:
+            return
+        self._is_done = bool(record.block.batch.requests)
+        right, certificate = record.batch_digest, record.block.certificate
+        named = {
+            '"committed" milestone': self._committed.get((record.node, record.sequence), right)
+        }
+        if self._context.protocol.shows_votes:
+            named["certificate"] = certificate.digest
+            named |= {f"vote from {vote.sender}": vote.digest for vote in certificate.votes}
+        for part, digest in named.items():
+            if digest != right and self._is_foreign(digest):
+                raise ForeignDigest(
+                    f"the protocol misuses the interface: {record.node} delivered batch "
+                    f"{right.hex()[:8]} at height {record.sequence}, but its {part} names "
+                    f"{digest.hex()[:8] or 'nothing'}, which is no batch's digest. Votes, "
+                    "certificates and milestones must name Batch.digest; put a block hash of your "
+                    "own into another field"
+                )
+
+    def _is_foreign(self, digest: Digest) -> bool:
+        """Whether honest code made the digest up. To accept that of another batch, or an
+        attacker's invention, is a real violation."""
+        first_sender = None
+        for sent in self._sent:
+            for part in _parts(sent.message):
+                if isinstance(part, Batch) and part.digest == digest:
+                    return False
+                if part == digest:
+                    first_sender = first_sender or sent.node
+        return digest != NULL_DIGEST and first_sender in (None, *self._context.honest)
+
+
+def _parts(value: object) -> Iterator[object]:
+    """A value and everything inside it."""
+    yield value
+    if isinstance(value, msgspec.Struct):
+        value = msgspec.structs.astuple(value)
+    elif isinstance(value, dict):
+        value = tuple(value.items())
+    if isinstance(value, tuple | list):
+        for item in value:
+            yield from _parts(item)
