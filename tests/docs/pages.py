@@ -5,7 +5,7 @@
   lines that the page leaves out.
 - A ``toml`` block that begins with ``schema`` is a whole scenario: it is saved as NAME.toml in that
   folder before the first command. One that begins with ``# Add to NAME.toml`` is appended to that
-  file, for the commands below it.
+  file, for the commands below it. So is a ``python`` block with that or ``# Save as NAME.py``.
 - An ``sh`` block holds commands that are only parsed: names, arguments and options must exist. An
   indented line continues the one above it.
 - Between ``<!-- generated: NAME -->`` and ``<!-- end -->`` stands what ``GENERATED`` makes.
@@ -43,7 +43,7 @@ PROGRESS = re.compile(
 )
 WALL = re.compile(r"^ *(.* simulated in )\d+\.\d s", re.MULTILINE)
 """Matches the wall time, and the indentation of its centred line, which depends on it."""
-ADDITION = re.compile(r"# Add to (\S+\.toml)\n")
+ADDITION = re.compile(r"# (?:Save as|Add to) (\S+\.(?:toml|py))\n")
 GAP = "...\n"
 
 

@@ -44,6 +44,7 @@ SLOW = {
     "docs/guides/collateral.md",
     "docs/guides/data-files.md",
     "docs/guides/logs.md",
+    "docs/guides/own-protocol.md",
     "docs/guides/planning.md",
     "docs/guides/results.md",
     "docs/guides/scenarios.md",

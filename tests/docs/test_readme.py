@@ -17,8 +17,9 @@ from tests.live.person import Person
 from tests.unit.cli.conftest import SMALL
 from tests.unit.cli.stress_market import MARKET
 
-RUN_ELSEWHERE = ("make run", "power-cut.toml", "--live", "--real")
-"""The manual's transcripts have the first two, and ``tests/live/`` the other two."""
+FINDS_A_BUG = "--stop-on-failure --no-shrink"
+RUN_ELSEWHERE = ("make run", "power-cut.toml", FINDS_A_BUG, "--live", "--real")
+"""The manual's transcripts have the first three, and ``tests/live/`` the other two."""
 
 
 def run(command: str, session: Session) -> tuple[int, str]:
@@ -58,7 +59,7 @@ def shortened(command: str) -> str:
 
 @pytest.mark.slow
 @pytest.mark.timeout(sized(600, 3600))
-def test_every_readme_command_exits_0(tmp_path: Path) -> None:
+def test_every_readme_command_exits_0_unless_it_finds_a_bug(tmp_path: Path) -> None:
     """Below full size, other tests run the commands in ``RUN_ELSEWHERE``."""
     (tmp_path / "small.toml").write_text(SMALL)
     (tmp_path / "market.toml").write_text(MARKET)
@@ -68,4 +69,4 @@ def test_every_readme_command_exits_0(tmp_path: Path) -> None:
     session = Session(tmp_path)
     for command in sized(short, commands()):
         code, output = run(command, session)
-        assert code == 0, f"{command}\n{output}"
+        assert code == (3 if command.endswith(FINDS_A_BUG) else 0), f"{command}\n{output}"

@@ -1,10 +1,11 @@
-"""Runs the examples of protocols with custom messages in docs/guides/own-protocol.md."""
+"""Runs the released examples of protocols with custom messages."""
 
 from __future__ import annotations
 
 import re
 import shlex
 import sys
+import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -17,9 +18,7 @@ from tests.unit.cli.conftest import Chainsim, chainsim
 
 __all__ = ["chainsim"]
 
-PAGE = (ROOT / "docs/guides/own-protocol.md").read_text("utf-8").split("# Custom messages")[1]
-DECLARED, _, IMPATIENT = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
-SHOWN = re.findall(r"^```text\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
+RELEASED = tomllib.loads(Path(__file__).with_name("released_examples.toml").read_text("utf-8"))
 EXAMPLE = (ROOT / "chainsim/examples/one_leader.py").read_text("utf-8")
 
 
@@ -27,7 +26,7 @@ EXAMPLE = (ROOT / "chainsim/examples/one_leader.py").read_text("utf-8")
 def outside(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """Install both example protocols as user modules outside the checkout."""
     (tmp_path / "mine.py").write_text(EXAMPLE, encoding="utf-8")
-    text = IMPATIENT.replace("chainsim.examples.one_leader", "mine")
+    text = RELEASED["impatient"].replace("chainsim.examples.one_leader", "mine")
     (tmp_path / "impatient.py").write_text(text, encoding="utf-8")
     monkeypatch.syspath_prepend(tmp_path)
     for module in ("mine", "impatient"):  # those of the test before
@@ -48,15 +47,17 @@ def test_protocol_with_custom_messages_passes_the_quick_scenario(
 
 @pytest.mark.acceptance
 def test_explore_finds_the_safety_bug_of_the_impatient_protocol(chainsim: Chainsim) -> None:
-    line = next(line for line in PAGE.splitlines() if line.startswith("chainsim explore "))
+    line = RELEASED["impatient_sweep"]
     done = chainsim(*shlex.split(line)[1:], COLUMNS="100")
     assert done.returncode == 3, done.stderr
-    pytest.LineMatcher(done.stdout.splitlines()).fnmatch_lines(patterns(SHOWN[0]))
+    pytest.LineMatcher(done.stdout.splitlines()).fnmatch_lines(
+        patterns(RELEASED["impatient_output"])
+    )
     (path,) = Path("runs").glob("*/smallest.toml")
     assert load(f"./{path.as_posix()}").consensus.protocol == "impatient:Impatient"
 
 
 def test_declaration_and_tuning_in_the_guide_match_the_example_protocol() -> None:
-    assert all(line.strip() in EXAMPLE for line in DECLARED.splitlines())
-    line = next(line for line in PAGE.splitlines() if line.startswith("chainsim run "))
+    assert all(line.strip() in EXAMPLE for line in RELEASED["declaration"].splitlines())
+    line = RELEASED["tuned_run"]
     assert load("quick", [shlex.split(line)[4], shlex.split(line)[6]]).consensus.tuning

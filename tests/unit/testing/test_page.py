@@ -1,9 +1,10 @@
-"""Runs the examples of docs/guides/own-protocol.md, and compares their output with the page."""
+"""Runs the released examples of the lower interface, and compares their output."""
 
 from __future__ import annotations
 
 import re
 import shlex
+import tomllib
 from collections.abc import Iterator
 from contextlib import redirect_stdout
 from io import StringIO
@@ -21,9 +22,7 @@ from tests.unit.cli.conftest import Chainsim, chainsim
 
 __all__ = ["chainsim"]
 
-PAGE = (ROOT / "docs/guides/own-protocol.md").read_text("utf-8")
-PYTHON = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
-TEXT = re.findall(r"^```text\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
+RELEASED = tomllib.loads(Path(__file__).with_name("released_examples.toml").read_text("utf-8"))
 
 
 @pytest.fixture
@@ -38,23 +37,25 @@ def no_shrinking() -> Iterator[None]:
 def test_guide_script_example_prints_the_documented_output() -> None:
     printed = StringIO()
     with redirect_stdout(printed):
-        exec(PYTHON[0], {})
-    pytest.LineMatcher(printed.getvalue().splitlines()).fnmatch_lines(patterns(TEXT[0]))
+        exec(RELEASED["script"], {})
+    pytest.LineMatcher(printed.getvalue().splitlines()).fnmatch_lines(
+        patterns(RELEASED["script_output"])
+    )
 
 
 @pytest.mark.slow
 def test_guide_pytest_example_fails_with_the_documented_output(pytester: pytest.Pytester) -> None:
-    pytester.makepyfile(test_page=PYTHON[1])
+    pytester.makepyfile(test_page=RELEASED["pytest"])
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
     assert result.parseoutcomes()["failed"] >= 1
-    result.stdout.fnmatch_lines(patterns(TEXT[1]))
+    result.stdout.fnmatch_lines(patterns(RELEASED["pytest_output"]))
 
 
 @pytest.mark.slow
 def test_guide_hypothesis_example_finds_the_fork(
     pytester: pytest.Pytester, no_shrinking: None
 ) -> None:
-    pytester.makepyfile(PYTHON[2])
+    pytester.makepyfile(RELEASED["hypothesis"])
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["E *CheckFailed: agreement: *", "*python -m chainsim replay *"])
@@ -64,10 +65,10 @@ def test_guide_hypothesis_example_finds_the_fork(
 def test_guide_explore_command_shrinks_the_fork_to_a_scenario_that_pbft_passes(
     chainsim: Chainsim,
 ) -> None:
-    line = next(line for line in PAGE.splitlines() if line.startswith("chainsim explore "))
+    line = RELEASED["sweep"]
     done = chainsim(*shlex.split(line)[1:], COLUMNS="100")
     assert done.returncode == 3, done.stderr
-    pytest.LineMatcher(done.stdout.splitlines()).fnmatch_lines(patterns(TEXT[2]))
+    pytest.LineMatcher(done.stdout.splitlines()).fnmatch_lines(patterns(RELEASED["sweep_output"]))
     (path,) = Path("runs").glob("*/smallest.toml")
     small = load(f"./{path.as_posix()}")
     assert [found.check for found in run_scenario(small).found][:1] == ["agreement"]
