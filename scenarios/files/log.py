@@ -26,7 +26,7 @@ from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.statements import check_signs
 from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.files.weights import Weights, for_cash, without_weights
+from scenarios.files.weights import Weights, for_cash, for_securities, without_weights
 from scenarios.short_lists import listed
 from scenarios.units import parse_amount
 
@@ -167,6 +167,7 @@ class _Reader:
         if series in options.metals:
             return self._metal(record, series, code)
         self._weights.check_security(record)
+        record = for_securities(record)
         what: dict[str, Any] = {"quantity": money(found, record, options, "quantity", series)}
         _check_positive(what["quantity"], cells["quantity"], options)
         own = options.currencies.get(series, "")

@@ -29,7 +29,7 @@ CHOICES: Final = '"oz" (troy), "g", "kg", "tola", or a multiple like "10 g"'
 _TOKEN: Final = re.compile(rf"\d+(?:[.,]\d+)*s?|[^\W\d_]+|[/{CURRENCY_SIGNS}]")
 _FACTOR: Final = re.compile(r"(?=.*[1-9])[0-9]{1,13}(\.[0-9]{1,9})?")
 _BRACKETS: Final = re.compile(r"[(\[](.*?)[)\]]")
-_FILLERS: Final = frozenset(("in", "of", "per", "/", "units"))
+_FILLERS: Final = frozenset(("in", "of", "units"))
 
 
 class WeightUnit(msgspec.Struct, frozen=True):
@@ -65,10 +65,15 @@ def weight_unit(text: str) -> WeightUnit:
     scale: int | None = None
     currency: tuple[str, ...] = ()
     is_clear = True
+    is_basis = False
     for word in _tokens(text):
-        if word in _OUNCES:
+        if word in ("per", "/"):
+            is_basis = True
+        elif word in _OUNCES:
             sizes.append(_OUNCES[word])
-        elif SCALES.get(word):
+        elif SCALES.get(word) and is_basis and not sizes:  # "per thousand oz"
+            factor *= SCALES[word]
+        elif word in SCALES:
             scale = (scale or 1) * SCALES[word]
         elif _FACTOR.fullmatch(word) and not sizes:  # a later number may be the fineness
             factor *= Fraction(word)
@@ -90,7 +95,7 @@ def header_unit(header: str) -> WeightUnit:
         if word[0].isdigit() and word not in SCALES:
             # Only "per 10 g" is certain; "Gold 999 g" may give the fineness.
             kept.append(word if previous in ("per", "/") else "unclear")
-        elif word in WEIGHT or word in MONEY or word in inside:
+        elif word in WEIGHT or word in MONEY or word in (*inside, "per", "/"):
             kept.append(word)
         previous = word
     return weight_unit(" ".join(kept))

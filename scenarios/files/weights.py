@@ -17,8 +17,9 @@ from nodes.ledger.currencies import OUNCES
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
-from scenarios.files.amounts import ROUNDINGS, money
-from scenarios.files.money_words import is_unit, titles
+from scenarios.files.amounts import FACE_VALUE, ROUNDINGS, money
+from scenarios.files.extent import DIVISION
+from scenarios.files.money_words import MINOR, is_unit, titles
 from scenarios.files.number_formats import format_text
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import Entry, Record, Table
@@ -56,10 +57,21 @@ def without_weights(found: Table, options: Reading) -> tuple[Table, Reading]:
     return replace(found, units=units), replace(options, units=given)
 
 
+def for_securities(record: Record) -> Record:
+    """A record without the "nominal" by which a mixed log's unit column marks securities."""
+    if "unit" not in record.cells or words(record.cells["unit"].text) not in FACE_VALUE:
+        return record
+    return _without_unit(record)
+
+
 def for_cash(record: Record) -> Record:
     """A record without a unit of weight in its unit column, which otherwise scales the cash."""
     if "unit" not in record.cells or not is_weight(record.cells["unit"].text):
         return record
+    return _without_unit(record)
+
+
+def _without_unit(record: Record) -> Record:
     return replace(record, cells={key: cell for key, cell in record.cells.items() if key != "unit"})
 
 
@@ -76,7 +88,7 @@ class Weights:
         cell = record.cells["quantity"]
         options = self._options
         number, beside = self._found.figure(cell)
-        unit = self._row_unit(record, beside) or self._quantity_unit(cell, beside)
+        unit = self._row_unit(record, beside) or self._quantity_unit(record, beside)
         if unit is None:
             self._doubt_ounces(cell)
             text = money(self._found, record, options, "quantity", series)
@@ -96,7 +108,7 @@ class Weights:
         options = self._options
         price, beside = self._found.figure(_with_per(cell))
         own = weight_unit(beside or _format_text(cell))
-        if not own.is_clear or own.scale:
+        if not own.is_clear:
             raise FileError(f"the unit of {quoted(cell.text)} is unknown", cell.line, cell.column)
         given, header = self._column_units("price", cell)
         unit = next((place for place in (own, given, header) if place.ounces), None)
@@ -106,16 +118,18 @@ class Weights:
             raise self._question("price", f"the price of {series} needs a unit of weight", cell)
         assert unit.ounces
         # Numbers multiply the weight and scales the money, as in "EUR thousand per 10 kg".
-        scale = given.scale or header.scale or 1
+        scale = next((place.scale for place in (own, given, header) if place.scale is not None), 1)
         currency = self._currency((own, given, header), cell, code, options.currencies[series])
-        cash = Fraction(price) * scale * ounces / (unit.ounces * unit.factor)
-        minor = round(cash * 10 ** places_of(currency, options.decimals))
+        cash = Fraction(price) * ounces / (unit.ounces * unit.factor)
+        if scale != MINOR:
+            cash *= scale * 10 ** places_of(currency, options.decimals)
+        minor = round(cash)
         if not 0 < minor <= MAX_AMOUNT:
             text = "expected a price at which the trade costs from 1 to 10^17 minor units"
             raise FileError(text, cell.line, cell.column)
         self.has_read_prices = True
         basis = _shown(replace(unit, scale=None))
-        options.summary.note(f"prices of {series} are in {currency} per {basis}")
+        options.summary.note(f"prices of {series} are per {basis}, and paid in {currency}")
         return self._counted(Amount(minor, currency))
 
     def check_security(self, record: Record) -> None:
@@ -164,7 +178,7 @@ class Weights:
             header = weight_unit(below)
         rest, of_metal = split_option(self._options.units.get(key, ""))
         if not of_metal:
-            return weight_unit(rest if key == "quantity" else ""), header
+            return weight_unit(rest), header
         given = weight_unit(of_metal)
         if not given.is_clear:
             raise self._question(key, f"{quoted(of_metal)} is not one unit of weight", cell)
@@ -174,13 +188,14 @@ class Weights:
             raise FileError(text, remedy=Remedy.OPTION)
         return given, header
 
-    def _quantity_unit(self, cell: Entry, beside: str) -> WeightUnit | None:
+    def _quantity_unit(self, record: Record, beside: str) -> WeightUnit | None:
         """The unit of a quantity whose row names no weight; None if the column doesn't either."""
+        cell = record.cells["quantity"]
         given, header = self._column_units("quantity", cell)
         if not given.ounces:
             if not header.ounces:
                 return None
-            if not (header.is_clear and given.is_clear):
+            if not (header.is_clear and given.is_clear) or MINOR in (header.scale, given.scale):
                 if header.ounces == 1:
                     return None  # the default, whose scale is read as for money
                 name = quoted(self._found.headers["quantity"])
@@ -189,12 +204,16 @@ class Weights:
         if beside and not (own.is_clear and own.scale):
             message = f"{quoted(beside)} is not a unit of weight, such as {CHOICES}"
             raise FileError(message, cell.line, cell.column)
-        scale = own.scale or given.scale
+        if not beside and "unit" in record.cells:
+            own = weight_unit(record.cells["unit"].text)
+        scale = (None if own.currency else own.scale) or given.scale
         if scale is None and given.factor == 1:
             # A scale with a currency belongs to the securities of a mixed log.
             scale = None if header.currency else header.scale
             if scale is None and not given.ounces:
                 scale = self._title_scale(cell)
+            if (division := DIVISION.search(cell.format)) and scale == 1000 ** len(division[1]):
+                scale = 1  # the scale describes the number as the workbook shows it
         return replace(given, ounces=given.ounces or header.ounces, scale=scale)
 
     def _title_scale(self, cell: Entry) -> int | None:

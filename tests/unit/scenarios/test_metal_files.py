@@ -39,6 +39,7 @@ def read(header: str, *rows: str, options: str = "", schema: int = 4, title: str
         ("Quantity (kg)", "1", "rounding = 'down'", 32150),
         ("Quantity (000 oz)", "2", "", 2_000_000),
         ("Quantity", "10 tolas", "", 3750),
+        ("Quantity (oz),Unit", "2,EUR", "", 2000),
         ("Quantity", "100g", "", 3215),
         ("Quantity (g)", "1.5 troy ounces", "", 1500),
         ("Quantity,Unit", "1,KG", "", 32151),
@@ -61,6 +62,8 @@ def test_weight_is_converted_to_ounces(header: str, cells: str, options: str, mi
         ("Price per 10 g", "820", "", "164000.00 EUR"),
         ("Price", "82.50 EUR/g", "", "165000.00 EUR"),
         ("Price", "30", "units.price = 'per oz'", "1929.04 EUR"),
+        ("Price (cents/g)", "82", "columns.price = 6", "1640.00 EUR"),
+        ("Price", "82", "units.price = 'per thousand g'", "164.00 EUR"),
         ("Price per unit,Ccy", "7,KWD", "", "14.000 KWD"),
     ],
 )
@@ -111,7 +114,7 @@ def test_mixed_log_has_units_for_bonds_and_for_metal() -> None:
     (bond, gold), _ = read("Quantity,Price", "BUND,2,99", "GOLD,100,82", options=units)
     assert (bond.quantity, bond.clean_price) == ("200000 BUND", 99)
     assert (gold.quantity, gold.amount) == ("3215 GOLD", "8200.00 EUR")
-    rows, _ = read("Quantity,Unit,Amount", "BUND,200,EUR,199", "GOLD,100,g,8200")
+    rows, _ = read("Quantity,Unit,Amount", "BUND,200,nominal,199", "GOLD,100,g,8200")
     assert [row.quantity for row in rows] == ["20000 BUND", "3215 GOLD"]
 
 
