@@ -175,8 +175,8 @@ class Grammar:
         document = msgspec.json.decode(data)
         for place, sort in self._types(kind_of(document), "", document):
             self._known.add((place, sort))
-            if sort in ("votes", "votes by id"):  # a certificate may be emptied
-                self._known.add((place, 0 if sort == "votes" else ()))
+            if sort in ("list", "map"):  # a certificate may be emptied
+                self._known.add((place, 0 if sort == "list" else ()))
 
     def admits(self, document: Any) -> bool:
         """Whether a forged message has only known types, and its classes accept its values."""
@@ -192,7 +192,7 @@ class Grammar:
         self, place: Hashable, key: Key, value: Any, *, is_exact: bool = False
     ) -> Iterator[tuple[Hashable, Hashable]]:
         """Yield each place in a value with its type. A tuple's type is its length, and a dict's
-        is its keys."""
+        is its keys; only certificates, lists, sets and marked dicts may have any size."""
         members = parts(value)
         if not isinstance(value, dict | list):
             yield place, repr(value) if is_exact else self._scalar_type(value)
@@ -200,12 +200,12 @@ class Grammar:
         # One class or set of keys may serve several kinds of messages, with other types in each.
         kind = tuple(str(members[name]) for name in (MARK, *KIND_FIELDS) if name in members)
         if MARK in members:
-            yield place, value[MARK]
-            exact = _exact_fields(self._codec.classes[value[MARK]])
+            yield place, members[MARK]
+            exact = _exact_fields(self._codec.classes[members[MARK]])
             for name, part in members.items():
                 yield from self._types((kind, name), name, part, is_exact=name in exact)
         elif MARK in str(key) or (not is_exact and self._layout.entries(key, value)):
-            yield place, "votes" if type(value) is list else "votes by id"
+            yield place, "list" if type(value) is list else "map"
             for part in members.values():
                 yield from self._types((place, "item"), "", part)
         else:

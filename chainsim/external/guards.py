@@ -21,7 +21,7 @@ class CpuLimit:
     CPU time, and so may stay open. Only the main thread gets signals, so others have no limit."""
 
     def __init__(self) -> None:
-        self._limit_s: Final = timeout_s()
+        self._limit_s: Final = min(timeout_s(), 1e6)  # the timer refuses infinity
         # A sampling profiler may own the signal. Sweeps use the other CPU timer, SIGVTALRM.
         is_free = signal.getsignal(signal.SIGPROF) in (signal.SIG_DFL, _expire)
         self._is_on: Final = is_free and _in_main_thread()

@@ -146,15 +146,17 @@ class Host:
         return decoder.decode(answer)
 
     def take_stderr(self) -> str:
-        """The traceback of the last event, if any, for the timeline."""
-        return "" if self._error is None else _authors_traceback(self._error)
+        """The exception of the last event, if any, for the timeline."""
+        return "" if self._error is None else "".join(traceback.format_exception_only(self._error))
 
     def fail(self, kind: str, what: str, *details: str) -> NoReturn:
         """Raise ``ChildFailure`` with the last event, and the traceback of its handler."""
         if kind == "panic":
             node = self._ports[EVENT.decode(self.line).instance].boot.id
             what = f"raised {type(self._error).__name__} at node {node}"
-        body = "\n".join((f"event: {shown(self.line)}", *details, harmless(self.take_stderr())))
+        if self._error is not None:
+            details += (harmless(_authors_traceback(self._error)),)
+        body = "\n".join((f"event: {shown(self.line)}", *details))
         message = f"The protocol {self.protocol} {what}.\n{indent(body.rstrip(), '  ')}"
         raise ChildFailure(kind, message) from self._error
 
@@ -171,5 +173,5 @@ def _authors_traceback(error: BaseException) -> str:
     report = traceback.TracebackException.from_exception(error)
     here = Path(__file__).parent
     theirs = [frame for frame in report.stack if Path(frame.filename).parent != here]
-    report.stack[:] = (theirs or report.stack)[-FRAMES_SHOWN:]
+    report.stack[:] = theirs[-FRAMES_SHOWN:]
     return "".join(report.format())

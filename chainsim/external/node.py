@@ -24,7 +24,7 @@ class Node:
     Each start of a validator creates a new object, so a crash loses all that wasn't passed to
     ``store``. An ``__init__`` takes no arguments, and may use every member of this class. Handlers
     must be deterministic: keep all state in ``self``, use ``now_us`` and ``random``, and sort a
-    set before you iterate over it.
+    set before you iterate over it. To check this, chainsim repeats some runs with new objects.
 
     Messages and records are copied, and keep their types. They may consist of dataclasses, named
     tuples, enums, tuples, lists, sets, dicts, strings, bytes, numbers and None.
@@ -66,9 +66,11 @@ class Node:
 
     def on_message(self, sender: str, message: Any) -> None:
         """Handle a message. It really comes from ``sender``, who may be lying."""
+        raise NotImplementedError("a message arrived; define on_message(self, sender, message)")
 
     def on_timer(self, name: str) -> None:
         """Handle the expiry of a timer."""
+        raise NotImplementedError(f"the timer {name} expired; define on_timer(self, name)")
 
     def on_link(self, peer: str, up: bool) -> None:
         """On ordered links, handle a connection that was established (``up``) or reset."""
@@ -110,7 +112,7 @@ class Node:
 
     @cached_property
     def quorum(self) -> int:
-        """The number of votes that a ``backed`` claim needs: a majority for crashes, more than
+        """The number of votes in a quorum: a majority for crashes, more than
         (n + f) / 2 for Byzantine faults, or n - f with a declared ``resilience``."""
         return quorum_size(len(self._chainsim.boot.peers), self._chainsim.fault_bound)
 

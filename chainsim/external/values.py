@@ -43,7 +43,7 @@ class Codec:
 
     def encode(self, value: Any, place: str) -> Any:
         """Return ``value`` as a JSON value. Raises ``TypeError``, which names the ``place``."""
-        kind = type(value)
+        kind: type = type(value)
         if kind is str:
             return f"@:{value}" if value.startswith(MARK) else value
         if kind is int or kind is bool or value is None:
