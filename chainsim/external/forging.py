@@ -166,6 +166,8 @@ class Grammar:
         self._tokens: Final = tokens
         self._known: Final[set[tuple[Hashable, Hashable]]] = set()
         self._learnt = b""
+        self._admitted: Final[deque[bytes]] = deque(maxlen=MAX_FIELDS)
+        """The last forgeries that passed, since an attacker repeats each for several peers."""
 
     def learn(self, data: bytes) -> None:
         """Remember the types in a true message."""
@@ -180,12 +182,16 @@ class Grammar:
 
     def admits(self, document: Any) -> bool:
         """Whether a forged message has only known types, and its classes accept its values."""
+        data = msgspec.json.encode(document)
+        if data in self._admitted:
+            return True
         try:
             if not self._known.issuperset(self._types(kind_of(document), "", document)):
                 return False
             self._codec.decode(document)
         except Exception:  # a __post_init__ may raise anything
             return False
+        self._admitted.append(data)
         return True
 
     def _types(
