@@ -373,8 +373,8 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     """The currencies of the ledger. Policies are in PKR if it is listed, otherwise in the first."""
     regulations_commenced: bool | None = None
     """Whether exchanges can apply for licences from the start."""
-    parties: tuple[PartySpec, ...] = ()
-    """Parties to add or change."""
+    parties: Annotated[tuple[PartySpec, ...], takes_file("parties")] = ()
+    """Parties to add or change, or a file with a list of participants."""
     accounts: tuple[AccountSpec, ...] = ()
     """Accounts to add or change."""
     crowds: tuple[CrowdSpec, ...] = ()

@@ -13,7 +13,7 @@ from scenarios.files.sheets import FileError, words
 from scenarios.units import CURRENCIES
 
 _FACE_VALUE: Final = re.compile(r"\b(face|nominal\w*|par|nennwert|shares)\b")
-_CASH: Final = re.compile(
+CASH: Final = re.compile(
     r"\b(amount|amt|balance|value|cash|betrag|saldo|montant|solde|importe|importo|valor)\b"
 )
 """The headers that the option ``columns`` may name as the amount without naming an asset."""
@@ -87,7 +87,7 @@ class Assets:
         elif (self._has_column or self._headed) and not has_unit:
             cause, likely = "the row names no asset", likely[-1:]
         else:
-            is_cash = _CASH.search(words(header)) or has_unit
+            is_cash = CASH.search(words(header)) or has_unit
             if "amount" in self._options.columns and not (is_cash or "amount" in self._found.units):
                 cause = f'"{header}" names no asset, and is taken for {likely[-1]}'
                 self._options.doubt(cause, "if so", defaults={"asset": likely[-1]})

@@ -80,7 +80,7 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     rows, found = converted(found, row, options)
     holders.question_conflicts()
     place_holders(rows, found, options)
-    _check_denominations(rows, found, options)
+    check_denominations(rows, found, options)
     balances = Counter((it["account"], it["amount"].split()[-1], "frozen_by" in it) for it in rows)
     if added := [f"{key[0]} ({count:,} rows)" for key, count in balances.items() if count > 1]:
         options.summary.note(f"rows added to one balance: {listed(added)}")
@@ -91,7 +91,7 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     return rows, found
 
 
-def _check_denominations(rows: list[Raw], found: Table, options: Reading) -> None:
+def check_denominations(rows: list[Raw], found: Table, options: Reading) -> None:
     """Raises ``OptionNeeded`` for a face value that is no multiple of its series' denomination."""
     tokens = options.decimals
     for row, record in zip(rows, found.records, strict=True):

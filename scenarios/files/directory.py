@@ -52,6 +52,12 @@ class Directory:
         self.node_cities: Final = set(map(str, placed))
         listed = document.get("cities")
         self._nodes, self._listed = nodes, [*map(str, listed if isinstance(listed, list) else ())]
+        self.node_roles: Final[dict[str, str]] = {
+            node["id"]: node["role"] for node in nodes if str(node.get("role")) in PARTY_ROLES
+        }
+        """The roles of nodes that a party can have too."""
+        self.is_complete = True
+        """False once a file of parties or balances is refused: any name may then be a party's."""
         self._declared = list(self.parties)
         own_names = filter(self._owns_name, nodes)
         self._parties = NameIndex(_names([*own_names, *self.parties.values()], "name", "lei"))
@@ -171,6 +177,24 @@ class Directory:
         self.created.add(id_)
         self._append("parties", party)
         return id_
+
+    def is_only_node(self, party: str) -> bool:
+        """Whether a party exists only because a node has its id."""
+        return self.parties.get(party, {}).get("role") == "validator"
+
+    def declare(self, party: str, **fields: str) -> None:
+        """Set fields of a known party in the genesis."""
+        known = {"id": party} if self.is_only_node(party) else self.parties[party]
+        self.parties[party] = known | fields
+        for table in named_tables(self._document.get("genesis", {}), "parties"):
+            if table["id"] == party:
+                table.update(fields)
+                return
+        self._append("parties", {"id": party, **fields})
+
+    def add_names(self, party: str, *names: str) -> None:
+        """Let later files call a party by these names."""
+        self._added.update((("party", name_key(name)), party) for name in names if name)
 
     def city_of(self, party: str) -> str:
         """The city of a party, or else of its node; empty if neither states one."""

@@ -6,6 +6,7 @@ import datetime
 import re
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
+from itertools import combinations
 from typing import Final
 
 from scenarios.files.clock_times import zone_of
@@ -18,6 +19,8 @@ from scenarios.files.weight_units import CHOICES
 
 DEFAULTS: Final = {"from": "from", "to": "to", "account": "owner"}
 """For each required field that may be the same party in all rows, its key in ``defaults``."""
+_MAX_COMPARED: Final = 50
+"""The maximum number of columns that are searched for payers and payees."""
 
 SIGNS: Final = (
     'negative is "debit" if from is the statement\'s own account and pays the negative amounts, '
@@ -46,13 +49,18 @@ def _entries(
     samples: Samples, fields: Collection[str], options: Reading
 ) -> Iterator[tuple[str, str]]:
     """Yield each option that may matter, with an explanation unless it has the usual choices."""
-    for key in (it for field, it in DEFAULTS.items() if field in fields):
+    # Two columns with the same names are the payers and the payees, so neither needs a default.
+    texts = [{cell for cell in cells if kind_of(cell) == "text"} for cells in samples.values()]
+    pairs = combinations(texts[:_MAX_COMPARED] if {"from", "to"} & {*fields} else (), 2)
+    parties = next((one | other for one, other in pairs if len(one & other) > 2), set())
+    for key in (it for field, it in DEFAULTS.items() if field in fields and not parties):
         yield f"defaults.{key}", f"defaults.{key} is the party for rows where no column names it"
     if options.directory.series and "asset" in fields:
         yield "defaults.asset", ""
     if options.parent.get("kind") != "log":
         return
-    if "from" in fields or "to" in fields:
+    are_known = parties and all(map(options.directory.ledger_names().alike, parties))
+    if {"from", "to"} & {*fields} and options.directory.is_complete and not are_known:
         yield "defaults.role", 'defaults.role adds unknown parties, without funds, like "dealer"'
     if options.directory.series and "quantity" in fields:
         yield "units.quantity", 'units.quantity is "ones", or the face value of each bond counted'

@@ -13,7 +13,7 @@ from scenarios.errors import did_you_mean, nearest, quoted
 from scenarios.files.extent import DEEPEST_HEADER
 from scenarios.files.follow_ups import DEFAULTS, add_follow_ups
 from scenarios.files.headerless import bare_sheet, kind_of, numbered, with_header
-from scenarios.files.meanings import commonest, meanings_needed
+from scenarios.files.meanings import commonest, meanings_needed, possible_fields
 from scenarios.files.options import OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import HARMLESS, Column
 from scenarios.files.sheets import MAX_TEXT, Cell, FileError, Remedy, Sheet, same, words
@@ -289,6 +289,7 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
     text += "".join(f"; {quoted(names[n])} is the {key}" for n, key in read.items())
     text += "; say what these columns mean" if samples else ""
     fields = [it for it in columns if it.key not in options.columns]
+    fields = possible_fields(fields, samples, read.values(), options)
     wanted = [it for it in columns if it.key in lacking]
     question = meanings_needed(text, samples, fields, wanted, line)
     unmet = [

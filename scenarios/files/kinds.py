@@ -22,6 +22,8 @@ from scenarios.files.log import log
 from scenarios.files.money_words import MONEY
 from scenarios.files.opening_metal import refusing_metal
 from scenarios.files.options import OF_TABLES, Reading
+from scenarios.files.participant_columns import is_list
+from scenarios.files.participants import participants
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import Sheet
@@ -48,7 +50,14 @@ def _content(rows: list[dict[str, Any]], found: Table) -> Content:
     return Content(rows, tuple(map(Place, (it.line for it in found.records), columns)))
 
 
+def _parties(sheets: list[Sheet], options: Reading) -> Content:
+    with refusing_metal(sheets, options):
+        return _content(*participants(sheets, options))
+
+
 def _balances(sheets: list[Sheet], options: Reading) -> Content:
+    if is_list(sheets, options):
+        return _parties(sheets, options)
     with refusing_metal(sheets, options):
         return _content(*balances(sheets, options))
 
@@ -135,6 +144,7 @@ def of_days(days: Days) -> Content:
 KINDS: Final[dict[str, Callable[[list[Sheet], Reading], Content]]] = {
     "bids": lambda sheets, options: _content(*bids(sheets, options)),
     "balances": _balances,
+    "parties": _parties,
     "steps": _steps,
     "log": _log,
     "calendar": lambda sheets, options: of_days(holidays(sheets, options)),
@@ -146,6 +156,7 @@ _OF_LOGS: Final = ("names", "dates", "timezone", "time_format", "negative", "wee
 OPTIONS: Final = {
     "bids": (*_OF_AMOUNTS, "names"),
     "balances": (*_OF_AMOUNTS, "names"),
+    "parties": (*_OF_AMOUNTS, "names"),
     "steps": _OF_AMOUNTS,
     "log": (*_OF_AMOUNTS, *_OF_LOGS),
     "calendar": (*OF_TABLES, "dates", "ends"),

@@ -39,6 +39,8 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
             created.append(id_)
             for option, usual in (("cash", "cash"), ("securities", "bonds")):
                 directory.add_account(f"{id_}/{options.parent.get(option, usual)}", owner=id_)
+        elif not directory.is_complete:
+            continue  # the refused file may declare this party
         elif not before.alike(name) and (options.is_trial or before.nearest(name)):
             text = f"unknown party {quoted(name)}; to add all such parties, without funds"
             raise OptionNeeded(text, defaults={"role": "dealer"})

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import islice, product
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import islice, pairwise, product
 from typing import Final
 
 from scenarios.errors import quoted
 from scenarios.files.headerless import counts_rows, kind_of
-from scenarios.files.options import IGNORE, OPEN, OptionNeeded
+from scenarios.files.options import IGNORE, OPEN, REST, URGENT_IF, OptionNeeded, Reading
 from scenarios.files.records import Column
 from scenarios.short_lists import listed
 
@@ -20,6 +20,47 @@ _MAX_EXAMPLES: Final = 6
 """The maximum number of assignments of columns to fields that are tried."""
 _FEW: Final = 12
 """A column with at most this many different values is shown with all of them."""
+_OF_TRADES: Final = frozenset(("seller", "buyer", "quantity", "price", "isin", "asset"))
+_WITH_DIGITS: Final = ("time", "date", "settlement_date", "amount", "paid", "received")
+
+
+def possible_fields(
+    fields: list[Column], samples: Samples, read: Collection[str], options: Reading
+) -> list[Column]:
+    """The ``fields`` that a log's unknown columns may hold, beside those that are ``read``."""
+    if options.parent.get("kind") != "log":
+        return fields
+    columns = [list(islice(filter(None, cells), 1000)) for cells in samples.values()]
+    values = {cell for cells in columns for cell in cells}
+    impossible = {"role"}  # only a default
+
+    # A trade needs a security's name, or a second column of figures beside the amount.
+    figures = sum(map(_may_be_amounts, columns))
+    if "amount" in read:
+        figures += 1
+    may_trade = options.directory.series and (
+        figures > 1 or any(map(options.directory.security, values))
+    )
+    if not may_trade and _OF_TRADES.isdisjoint((*read, *options.defaults)):
+        impossible |= _OF_TRADES
+    if not any(map(str.isdigit, "".join(values))):
+        impossible.update(_WITH_DIGITS)
+    return [field for field in fields if field.key not in impossible]
+
+
+def _may_be_amounts(cells: Sequence[str]) -> bool:
+    """Whether a column has figures, other than a flag's digit or serial numbers."""
+    if len(cells) > 2 and all(cell.isdecimal() and len(cell) < 20 for cell in cells):
+        steps = {int(later) - int(earlier) for earlier, later in pairwise(cells)}
+        if steps == {1} or (len(cells) > _FEW and len(set(cells)) <= 3):
+            return False
+    return any(kind_of(cell) == "number" for cell in cells)
+
+
+def _choice(field: Column) -> str:
+    if field.key == "priority":
+        return f'"{URGENT_IF}VALUE" ({field.meaning}; "A|B" for several values)'
+    return f'"{field.key}"' + (f" ({field.meaning})" if field.meaning else "")
 
 
 def meanings_needed(
@@ -34,10 +75,12 @@ def meanings_needed(
     question = OptionNeeded(text, line)
     question.options = {"meanings": dict.fromkeys(samples, OPEN)} if samples else {}
     question.options |= {"units": units} if units else {}
-    choices = [f'"{it.key}"' + (f" ({it.meaning})" if it.meaning else "") for it in fields]
+    choices = list(map(_choice, fields))
     choices += [f'"{IGNORE}"', '"only VALUE" (reads only the rows with this value)']
     question.details = [*(commonest(*it) for it in samples.items())]
     question.details += [f"each meaning is one of {', '.join(choices)}"] if samples else []
+    if len(samples) > len(lacking) + 1:
+        question.details.append(f'"{REST}" = "{IGNORE}" ignores all those that you leave out')
     question.examples = [
         {"meanings": dict.fromkeys(samples, IGNORE) | it}
         for it in islice(_assignments(samples, lacking), _MAX_EXAMPLES)

@@ -21,6 +21,9 @@ from scenarios.syntax.earlier_amounts import EarlierReading
 OPEN: Final = "?"
 """Stands in an option for an answer that the user has yet to give."""
 IGNORE: Final = "ignore"
+REST: Final = "*"
+"""Stands for all the columns that are neither recognised nor named by an option."""
+URGENT_IF: Final = "urgent if "
 
 
 class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -149,7 +152,12 @@ class Reading(FileTable, frozen=True, kw_only=True):
         """A copy in which ``columns``, ``ignore``, ``where`` and ``skip`` say what ``meanings`` and
         ``lines`` do. Raises ``FileError`` if two columns have the same meaning."""
         columns, ignore, where = dict(self.columns), list(self.ignore), dict(self.where)
-        for header, meaning in self.meanings.items():
+        urgent = self.urgent
+        for header, answer in self.meanings.items():
+            meaning = answer
+            if answer.startswith(URGENT_IF):
+                meaning = "priority"
+                urgent += tuple(answer.removeprefix(URGENT_IF).split("|"))
             if meaning == IGNORE:
                 ignore.append(header)
             elif meaning.startswith("only "):
@@ -160,7 +168,13 @@ class Reading(FileTable, frozen=True, kw_only=True):
         totals = (int(n) if n.isdecimal() else n for n, it in self.lines.items() if it == "total")
         skip = tuple(dict.fromkeys((*self.skip, *totals)))
         return replace(
-            self, columns=columns, ignore=tuple(ignore), where=where, skip=skip, meanings={}
+            self,
+            columns=columns,
+            ignore=tuple(ignore),
+            where=where,
+            skip=skip,
+            urgent=urgent,
+            meanings={},
         )
 
     def assuming(self, answers: Mapping[str, Any]) -> Reading:
@@ -175,6 +189,11 @@ class Reading(FileTable, frozen=True, kw_only=True):
             both = f"{self.units.get(key, '')} {unit}".split()
             answers["units"][key] = " ".join(dict.fromkeys(both))
         return Reading(**merged(given, answers)).resolved()
+
+    @property
+    def ignores_rest(self) -> bool:
+        """Whether the options leave out every column without a meaning."""
+        return REST in self.ignore
 
     def ignores(self, header: str) -> bool:
         """Whether the option ``ignore`` names a column."""

@@ -64,7 +64,9 @@ def data_file_advice(path: str) -> str:
     text = "this is a data file, not a scenario; name it in a scenario file beside it, as "
     if name.lower().endswith(".ics"):
         return f'{text}genesis.calendar = "{name}"'
-    others = "genesis.calendar, network.latency, or a workload's rows, bids or steps"
+    others = (
+        "genesis.parties, genesis.calendar, network.latency, or a workload's rows, bids or steps"
+    )
     return f'{text}genesis.balances = "{name}", or likewise as {others}'
 
 
@@ -77,8 +79,15 @@ def _names_files(table: dict[str, Any], key: str, _path: str, use: str) -> bool:
     value = table[key]
     if use == "calendar" and isinstance(value, list):
         return any(isinstance(item, str | dict) for item in value)
+    if use == "parties" and isinstance(value, list):
+        return any(map(is_reference, value))
     if use == "calendar" and is_country_or_market(value):
         return True
+    return is_reference(value)
+
+
+def is_reference(value: Any) -> bool:
+    """Whether a value is a file's path, or a table of a file and its options."""
     return is_file(value) or (isinstance(value, dict) and "file" in value)
 
 
@@ -87,6 +96,7 @@ def _places(document: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str, str
     for section, key, use in (
         ("network", "latency", "latency"),
         ("genesis", "calendar", "calendar"),
+        ("genesis", "parties", "parties"),
         ("genesis", "balances", "balances"),
     ):
         table = document.get(section)

@@ -29,7 +29,7 @@ from scenarios.files.log_columns import SIZE as LOG_SIZE
 from scenarios.files.matrix import SIZE as LATENCY_SIZE
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines, answered
 from scenarios.files.questions import refusal, sampled
-from scenarios.files.references import Located, is_country_or_market, is_file
+from scenarios.files.references import Located, is_country_or_market, is_file, is_reference
 from scenarios.files.remedies import explained, skipping
 from scenarios.files.sheets import WORKBOOK, FileError, Remedy, Sheet, decoded, file_bytes, sheets
 from scenarios.files.summary import FileSummary, Report
@@ -37,6 +37,8 @@ from scenarios.files.weekends import Weekends
 from scenarios.genesis import USUAL_START
 from scenarios.meanings import Meanings
 from scenarios.party_names import matches_note
+from scenarios.raw_genesis import tables
+from scenarios.short_lists import listed
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
@@ -160,11 +162,21 @@ def fill(
                 report(summary)
                 origins[path] = (options, found.places)
                 return found
+        if use in ("parties", "balances"):
+            directory.is_complete = False
         return Content(_STAND_INS.get(use))
 
+    holdings: list[dict[str, Any]] = []
     for table, key, path, use in places:
         named = table.pop(key)
-        if isinstance(named, list) or is_country_or_market(named):
+        if use == "parties" and isinstance(named, list):
+            table[key] = [item for item in named if not is_reference(item)]
+            directory.is_complete = False
+            text = "expected either tables or one file; keep the tables here, and name the list of "
+            errors.append(ScenarioError(path, f"{text}participants as genesis.balances"))
+        elif use == "parties":  # the reader adds the parties itself, and returns their balances
+            holdings = content(named, path, use, table).value or []
+        elif isinstance(named, list) or is_country_or_market(named):
             table[key], weekends = [], Weekends(document)
             for item in named if isinstance(named, list) else [named]:
                 if is_file(item) or isinstance(item, dict):
@@ -176,7 +188,20 @@ def fill(
             origins.pop(path, None)
         elif (value := content(named, path, use, table).value) is not None:
             table[key] = value
+    if origin := origins.pop("genesis.parties", None):
+        if not document["genesis"].get("balances"):
+            origins["genesis.balances"] = origin
+        _add_holdings(document["genesis"], holdings, report)
     return errors, partial(_located, origins)
+
+
+def _add_holdings(genesis: dict[str, Any], holdings: list[dict[str, Any]], report: Report) -> None:
+    """Add the balances in a list of participants, except to the accounts that a register lists."""
+    registered = {str(row.get("account")) for row in tables(genesis, "balances")}
+    if both := sorted(registered & {row["account"] for row in holdings}):
+        report(f"genesis.balances replaces the amounts in genesis.parties of {listed(both)}")
+    if isinstance(genesis.setdefault("balances", []), list):
+        genesis["balances"] += [row for row in holdings if row["account"] not in registered]
 
 
 def _currencies(directory: Directory) -> dict[str, str]:

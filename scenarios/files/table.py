@@ -18,7 +18,7 @@ from scenarios.errors import did_you_mean, quoted
 from scenarios.files.double_counting import doubt_double_counting
 from scenarios.files.formats import Dates, Numbers, written
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, Places
-from scenarios.files.options import OptionNeeded, Reading, SkippedLines
+from scenarios.files.options import REST, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import ERRORS, SECTION, Entry, Record, Table
 from scenarios.files.sheets import (
     MAX_ROWS,
@@ -109,7 +109,7 @@ def _check_options(found: Table, names: list[str], options: Reading) -> None:
     """Raises ``FileError`` for an entry of ``ignore`` or ``units`` that names nothing."""
     known = set(map(header_key, names))
     for name in options.ignore:
-        if name != SECTION and header_key(name) not in known:
+        if name not in (SECTION, REST) and header_key(name) not in known:
             text = f"ignore names the unknown column {quoted(name)}{did_you_mean(name, names)}"
             raise FileError(text, remedy=Remedy.OPTION)
     for key in options.units.keys() - found.headers.keys() - options.defaults.keys():

@@ -16,7 +16,7 @@ from scenarios.errors import quoted
 from scenarios.files import names
 from scenarios.files.header import Column, match
 from scenarios.files.headerless import counts_rows
-from scenarios.files.meanings import meanings_needed
+from scenarios.files.meanings import meanings_needed, possible_fields
 from scenarios.files.money_words import SCALES, is_unit, titles, unit_of
 from scenarios.files.options import Reading
 from scenarios.files.records import HARMLESS, SECTION, Table
@@ -59,7 +59,10 @@ def account_for(
         unused[SECTION] = headings
     read = "".join(f"; {quoted(it)} is the {key}" for key, it in found.headers.items())
     fields = [it for it in columns if it.key not in options.columns]
-    question(unused, options, fields, read if columns else "")
+    asked = {name: unused[name] for name in unused if name == SECTION or not options.ignores_rest}
+    if asked:
+        fields = possible_fields(fields, asked, found.headers, options)
+    question(asked, options, fields, read if columns else "")
     return [n for n, it in unread.items() if it not in unused and not options.ignores(it)]
 
 

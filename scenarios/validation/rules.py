@@ -79,8 +79,9 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
     """
     scenario = _with_stand_ins(scenario)
     keys = cheap_keys(scenario)
-    # If the register was refused, it is unknown which accounts, parties and cities exist.
-    is_complete = not any(f"{path}.".startswith("genesis.balances.") for path in invalid)
+    # If such a file was refused, it is unknown which accounts, parties and cities exist.
+    files = ("genesis.balances.", "genesis.parties.")
+    is_complete = not any(f"{path}.".startswith(files) for path in invalid)
     genesis, genesis_problems = checked_genesis(scenario, keys, is_complete=is_complete)
     matrix = _matrix(scenario)
     found = [

@@ -26,7 +26,7 @@ from nodes.ledger.issuance.allotment import (
 )
 from nodes.ledger.rules import RuleSet
 from scenarios.data_files import data_names, data_text
-from scenarios.errors import ScenarioError, did_you_mean, unknown
+from scenarios.errors import ScenarioError, unknown
 from scenarios.genesis_spec import AccountId, PartyId
 from scenarios.syntax.conversion import entries, whole
 from scenarios.units import (
@@ -387,10 +387,15 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             elif known[dealer] != "dealer":
                 yield ScenarioError(path, f'"{dealer}" has the role {known[dealer]}, not dealer')
             elif self.dealers or dealer in bidders:
-                for name in (f"{dealer}/{self.cash}", f"{dealer}/{self.securities}"):
+                for field, suffix in (("cash", self.cash), ("securities", self.securities)):
+                    name = f"{dealer}/{suffix}"
                     if name not in accounts:
-                        hint = did_you_mean(name, accounts)
-                        yield ScenarioError(path, f'"{dealer}" has no account "{name}"{hint}')
+                        text = (
+                            f'"{dealer}" has no account "{name}" for the {field} of its bids; add '
+                            f'{{ id = "{name}", owner = "{dealer}" }} to genesis.accounts, or set '
+                            f'the auction\'s field {field} to another suffix than "{suffix}"'
+                        )
+                        yield ScenarioError(path, text)
 
     def _own_bidders(self, dealers: tuple[str, ...]) -> set[str]:
         """The dealers that bid for their own accounts; invalid bids are left out."""
