@@ -72,8 +72,11 @@ def test_debit_and_credit_columns_with_dates_only_need_one_answer(
 def test_first_question_has_the_entries_that_its_answers_may_need(tmp_path: Path) -> None:
     text = "Tag,Zeit,Ort,Wer,Summe\n5/4/2026,09:00,CET,south,-5\n5/4/2026,10:00,CEST,east,7\n"
     first = asked(tmp_path, text)
-    for entry in ("dates", "weekends", "timezone", "negative", "from", "to", "role", "quantity"):
+    for entry in ("dates", "weekends", "timezone", "negative", "from", "to", "role"):
         assert f'{entry} = "?"' in first
+    assert "quantity" not in first
+    trades = "Zeit,Wer,Summe,Stück\n09:00,south,500,5\n10:00,east,700,7\n"
+    assert 'quantity = "?"' in asked(tmp_path, trades)
 
 
 def test_missing_party_is_asked_as_a_default_and_ignored_columns_stay_so(tmp_path: Path) -> None:
