@@ -21,6 +21,7 @@ from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.unused import account_for, refuse_contradictions
+from scenarios.genesis_spec import PARTY_ROLES
 from scenarios.raw_genesis import Raw
 from scenarios.short_lists import listed
 from scenarios.units import CURRENCIES, UnitError, parse_amount, places_of
@@ -188,6 +189,8 @@ class _Holders:
         name, custodian = names.renamed(cell, options), record.cells.get("custodian")
         bic, name = self._bics_and_names.get(name, ("", name))
         if party := (bic and directory.party(bic)) or directory.party(name):
+            if directory.is_only_node(party) and "role" in record.cells:
+                self._give_role(party, record.cells["role"])
             return party
         role = (
             names.renamed(record.cells["role"], options) if "role" in record.cells else "investor"
@@ -207,6 +210,14 @@ class _Holders:
                 return party
         self.owners.append(directory.add_party(name, role, bic, **fields))
         return self.owners[-1]
+
+    def _give_role(self, node: str, cell: Entry) -> None:
+        """Declare a holder that is so far only a validator, and so could make no payment."""
+        role = names.renamed(cell, self._options)
+        if not cell.line:  # a default for all rows says less than the node's own role
+            role = self._directory.node_roles.get(node, role)
+        if role in PARTY_ROLES and role != "investor":
+            self._directory.declare(node, role=role)
 
 
 def _second_name(found: Table, options: Reading) -> tuple[list[str], dict[str, tuple[str, str]]]:

@@ -26,7 +26,7 @@ def test_guide_goes_from_a_csv_file_to_a_chart_with_the_documented_columns(
     assert names["axes"].lines[0].get_ydata()[-1] == sum(names["paid"]["amount_minor"]) / 100
     assert list(names["latency"].index) == [0, 0.05]
     rows = re.findall(r"^\| `([a-z]+)` \| [^|]+ \| (.*) \|$", REFERENCE, re.MULTILINE)
-    assert len(rows) == 12
+    assert len(rows) == 13
     for table, columns in rows:
         if table == "requests":  # its columns are on another page
             reference = (ROOT / "docs/reference/figures.md").read_text("utf-8")

@@ -144,3 +144,16 @@ def test_cash_log_is_asked_nothing_about_securities_or_its_known_parties(header:
         market(LIST, log(f"{header}\n{rows}"), meanings=BONDS, defaults=BANKS)
     for word in ("price", "quantity", "isin", "defaults"):
         assert word not in str(refusal.value)
+
+
+@pytest.mark.parametrize(
+    ("text", "options", "role"),
+    [
+        ("Owner,Role,Amount\ncb,bank,5.00 KES", {"meanings": {"Role": "role"}}, "bank"),
+        ("Owner,Amount\ncb,5.00 KES", {"defaults": BANKS}, "central-bank"),
+    ],
+)
+def test_a_register_gives_its_role_to_a_holder_that_runs_a_validator(text, options, role):
+    treasury = 'genesis.parties=[{id="mof",role="ministry"}]'
+    scenario = market(text, treasury, field="balances", **options)
+    assert {party.id: party.role for party in scenario.genesis.parties}["cb"] == role
