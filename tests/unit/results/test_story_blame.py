@@ -177,3 +177,9 @@ def test_a_new_validator_joins_when_the_change_takes_effect_and_not_when_it_is_p
 
 def test_every_byzantine_behaviour_has_a_phrase():
     assert set(DEEDS) == {*BEHAVIOURS, "twins"}
+
+
+def test_a_payment_that_fails_anyway_is_not_explained_by_the_outage():
+    story = told(run(pay("1T16:30", "elm", "oak", 50), crash("1T16:00", NETWORK, "2h")))
+    assert "With or without the faults, 50.00 EUR" in story
+    assert "had not reached the ledger" not in story

@@ -53,9 +53,9 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
     for row in table.rows:
         if row.outcome not in BREACHES and not row.is_delayed:
             continue
-        reason = ground_of(row, table), limit_of(row)
         for account in row.amounts:
             for part in portions(row, account, table):
+                reason = _ground_of_portion(part, table), limit_of(row)
                 cause = part.cause and (part.cause.kind, bool(part.cause.outage), part.cause.censor)
                 groups[part.result, part.origin, reason, cause, row.asset].append(part)
     if not groups:
@@ -163,6 +163,15 @@ def ground_of(row: Movement, table: SettlementTable) -> tuple[Ground, str]:
     return "unknown", ""
 
 
+def _ground_of_portion(part: Portion, table: SettlementTable) -> tuple[Ground, str]:
+    """The reason for a portion. An outage can keep a payment from the ledger, so that is no known
+    reason for a setback that the run without faults has too."""
+    ground, code = ground_of(part.row, table)
+    if part.origin == "anyway" and ground == "not-received":
+        return "unknown", ""
+    return ground, code
+
+
 def _has_queued(row: Movement, table: SettlementTable) -> bool:
     """Whether a payment was in the ledger's queue at its deadline or, if it met that, for most
     of its delay."""
@@ -189,7 +198,7 @@ def _setback(
         payers[table.owner(payer)] += part.value or 0
         payees[table.owner(payee)] += part.value or 0
     days = {_day(part.row, table) for part in group}
-    ground, code = ground_of(first.row, table)
+    ground, code = _ground_of_portion(first, table)
     return Setback(
         result=first.result,
         origin=first.origin,
