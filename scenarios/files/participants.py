@@ -164,6 +164,8 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
         is_needed = role in ("central-bank", "ministry") and directory.is_only_node(node)
         if is_needed and not directory.with_role(PARTY_ROLES[role]):
             directory.declare(node, role=role)
+            if role == "ministry" and not directory.has_account(f"{node}/cash"):
+                directory.add_account(f"{node}/cash", owner=node)  # for a series' issuer_account
             options.summary.note(f"the validator {node} is also the party with the role {role}")
     return {line: party for party, line in lines.items()}
 

@@ -157,3 +157,8 @@ def test_a_register_gives_its_role_to_a_holder_that_runs_a_validator(text, optio
     treasury = 'genesis.parties=[{id="mof",role="ministry"}]'
     scenario = market(text, treasury, field="balances", **options)
     assert {party.id: party.role for party in scenario.genesis.parties}["cb"] == role
+
+
+def test_the_ministry_of_a_validator_gets_the_account_that_issues_bonds():
+    scenario = market(LIST, "genesis.accounts=[]", defaults=BANKS, meanings=BONDS)
+    assert {account.id: account.owner for account in scenario.genesis.accounts}["mof/cash"] == "mof"
