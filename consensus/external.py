@@ -136,6 +136,12 @@ def field_at(document: Any, path: Iterable[str | int]) -> Any:
     return document
 
 
+def known_term(view: View | None) -> View | None:
+    """The term of an external node or its decision, or None if it is unknown. The view stays 0
+    until the node reports a leader, which is optional, so 0 proves nothing."""
+    return view or None
+
+
 def decision_text(batch_digest: Digest, own_digest: str) -> str:
     """Format a decision for display, such as ``token 5f0c1e77a2b94d03 with digest b7``."""
     what = "a no-op" if batch_digest == NULL_DIGEST else f"token {token_of(batch_digest)}"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Set
-from functools import partial
+from functools import partial, wraps
 from pathlib import Path
 from typing import Any, Final
 
@@ -74,6 +74,18 @@ class Injected:
     def heal(self) -> None:
         """End the fault now; does nothing if it has already ended."""
         self._cluster.heal(self)
+
+
+def _types_may_come_first(delay: Callable[..., Injected]) -> Callable[..., Injected]:
+    """Let ``delay`` be called like ``drop``, although its released signature begins with ``by``."""
+
+    @wraps(delay)
+    def call(self: Cluster, *arguments: Any, **fields: Any) -> Injected:
+        if "by" in fields:
+            arguments = (fields.pop("by"), *arguments)
+        return delay(self, *arguments, **fields)
+
+    return call
 
 
 class Cluster(Readings):
@@ -156,8 +168,12 @@ class Cluster(Readings):
         """Drop messages of ``types``; filter with ``from_``, ``to``, ``view``, ``nth`` etc."""
         return self.fault("mangle", type=types, drop=True, **fields)
 
+    @_types_may_come_first
     def delay(self, by: Duration, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:
-        """Add the delay ``by`` to messages of ``types``; filters are as in ``drop``."""
+        """Add the delay ``by`` to messages of ``types``; filters are as in ``drop``.
+
+        Write ``delay("commit", by="20ms")`` or ``delay("20ms", "commit")``.
+        """
         return self.fault("mangle", type=types, delay=_text(by), **fields)
 
     def mangle(self, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:

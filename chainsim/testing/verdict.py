@@ -7,10 +7,12 @@ from collections.abc import Iterable, Iterator
 
 from chainsim.checks import CheckResult
 from chainsim.checks.liveness.progress import Liveness
+from chainsim.external.replica import ExternalReplica
 from chainsim.runs.build import Simulation
 from chainsim.simulation.world import World
 from chainsim.testing.errors import NoVerdict
 from chainsim.trace.records import FaultChanged, Record
+from consensus.external import known_term
 
 
 def warn_if_unjudged(name: str, results: Iterable[CheckResult]) -> None:
@@ -64,4 +66,8 @@ def _standing(world: World) -> Iterator[str]:
             yield f"{host.id} is down"
             continue
         view, active, executed, _ = host.node.status()  # type: ignore[attr-defined]
+        is_external = isinstance(getattr(host.node, "replica", None), ExternalReplica)
+        if is_external and known_term(view) is None:
+            yield f"{host.id} at height {executed}"
+            continue
         yield f"{host.id} at height {executed} {'in' if active else 'on its way to'} view {view}"

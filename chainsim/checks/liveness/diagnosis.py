@@ -21,6 +21,7 @@ from chainsim.text.quantities import long_duration, plural
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Reached, Signed
 from consensus.declaration import LEADER_ELECTED
+from consensus.external import Packet, known_term
 from consensus.types import NodeId, Sequence, View
 
 GROUPS_NAMED: Final = 4
@@ -272,8 +273,11 @@ class Diagnosis:
             return 3, "Byzantine"
         if status.waits_for and not status.idle:
             return 0, f"waiting for {status.waits_for}"
+        height = f"{'idle ' * status.idle}at height {status.executed}"
+        if Packet in self._context.protocol.others and known_term(status.view) is None:
+            return 1, height
         view = self._say("in view" if status.active else "changing to view")
-        return 1, f"{'idle ' * status.idle}at height {status.executed} {view} {status.view}"
+        return 1, f"{height} {view} {status.view}"
 
 
 class OpaqueDiagnosis(Diagnosis):

@@ -14,7 +14,7 @@ from chainsim.checks.base import AtHeight, Check, CheckResult, Text, Words, shor
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.safety.divergence import difference, with_balance
 from chainsim.trace.records import Executed, Installed, Reached, Record
-from consensus.external import INVALID_DECISION, Packet, decision_text
+from consensus.external import INVALID_DECISION, Packet, decision_text, known_term
 from consensus.types import Digest, NodeId, Sequence, View
 
 
@@ -84,10 +84,10 @@ class Agreement(Check):
             first = self._with_digest.setdefault(index, record) if record.cause else record
             if first.cause == record.cause:
                 return
-        fork = Text("decided {} at index {}", self._text(record), index) + _in(record.view, "term")
+        fork = Text("decided {} at index {}", self._text(record), index) + _in_term(record)
         fork += Text(", but {} had decided {}", first.node, self._text(first))
         why = "; it contradicts its own earlier decision" if first.node == record.node else ""
-        self.fail_at(record, fork + _in(_view(first), "term") + f": a fork{why}", category="batch")
+        self.fail_at(record, fork + _in_term(first) + f": a fork{why}", category="batch")
 
     def _text(self, record: AtHeight) -> str:
         if (record.node, record.sequence) in self._invented:
@@ -182,6 +182,10 @@ def _view(record: Record) -> View | None:
 
 def _in(view: View | None, word: str = "view") -> Words:
     return "" if view is None else Text(f" in {word} {{}}", view)
+
+
+def _in_term(record: Record) -> Words:
+    return _in(known_term(_view(record)), "term")
 
 
 def _violated_rules(one: View | None, other: View | None) -> Words:

@@ -109,7 +109,7 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     strategies_not_tried: tuple[str, ...] = ()
     """The parts of a default sweep that no seed ran."""
     never_claimed: tuple[str, ...] = ()
-    """The rules of claims that a user's protocol never used."""
+    """The rules of claims that no run of a user's protocol reached."""
     attacks_not_made: dict[str, str] = {}
     """The attacks that could not be made on a user's protocol, each with the reason."""
 
@@ -322,7 +322,10 @@ def caveats(one: SweepReport) -> Iterator[str]:
         yield f"not tested: {attack}, because {reason}"
     if one.never_claimed:
         rules = ", ".join(one.never_claimed)
-        yield f"kinds of claim that the protocol never made: {rules}; see docs/reference/claims.md"
+        yield (
+            f"kinds of claim that no run reached: {rules}; if the protocol has such claims, they "
+            "were not tested (docs/reference/claims.md)"
+        )
     if one.never_seen and one.runs:
         yield f"never seen: {_listed(one.never_seen)}: not tested by this sweep"
     if one.excluded_features:

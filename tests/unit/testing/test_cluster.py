@@ -138,6 +138,17 @@ def test_messages_are_dropped_and_delayed_by_type() -> None:
     assert slow.views["r0"] == 0
 
 
+def test_delay_takes_the_types_first_like_drop() -> None:
+    first, second, named = cluster(n=4), cluster(n=4), cluster(n=4)
+    first.delay("pre-prepare", by="200ms", from_="r0")
+    second.delay("200ms", "pre-prepare", from_="r0")
+    named.delay(types="pre-prepare", by="200ms", from_="r0")
+    for c in (first, second, named):
+        c.submit("a")
+        c.run_until("executed")
+    assert first.now_us == second.now_us == named.now_us > 200_000
+
+
 def test_byzantine_validator_is_excluded_from_checks_and_not_healed() -> None:
     c = cluster(n=4)
     c.byzantine("r0", "equivocate")

@@ -20,6 +20,8 @@ SLOT: Final = re.compile(r"(/|(?<![A-Za-z])[0-9]).*")
 """Matches the part of a claim's key that follows its family: ``/4/0`` in ``vote2/4/0``."""
 MAX_FAMILIES: Final = 8
 LAST_CONFLICTS: Final = 2
+PHASE_FIELDS: Final = ("phase", "step", "stage")
+"""The fields that say which vote of a round a message is, and not what it votes for."""
 
 Vote = tuple[str, NodeId, object]
 """(key, voter, value)"""
@@ -64,10 +66,17 @@ def _sent_values(steps: Iterable[Step]) -> Iterator[Vote]:
     for _, node, _, effects in steps:
         for effect in effects:
             if isinstance(effect, Send) and isinstance(packet := effect.message, Packet):
-                slot = f"{kind_of(packet)}/{packet.sequence}/{packet.view}"
-                for name, value in packet.mutable_values().items():
-                    if isinstance(value, str | None):
-                        yield f"{slot}/{name}", node, value
+                yield from _votes_in(packet, node)
+
+
+def _votes_in(packet: Packet, sender: NodeId) -> Iterator[Vote]:
+    values = packet.mutable_values()
+    # The phase of an enclosed certificate is not that of the message.
+    phases = [values.get(name) for name in PHASE_FIELDS if packet.mutable.get(name) == (name,)]
+    slot = "/".join(map(str, (kind_of(packet), *phases, packet.sequence, packet.view)))
+    for name, value in values.items():
+        if isinstance(value, str | None) and name.rpartition(".")[2] not in PHASE_FIELDS:
+            yield f"{slot}/{name}", sender, value
 
 
 def _text(value: object) -> str:
