@@ -31,6 +31,8 @@ MAX_FIELDS: Final = 24
 """The number of a message's fields, outermost first, after which nested ones aren't listed."""
 SHORT_TUPLE: Final = 4
 """Up to this length, each item of a tuple is a field. Of other collections, the last item is."""
+RECENT_MESSAGES: Final = 64
+"""The number of messages whose analysis is kept, since nodes broadcast and resend them."""
 _NOT_IN_LABEL: Final = re.compile(r"[^A-Za-z0-9_./+-]")
 
 
@@ -165,15 +167,15 @@ class Grammar:
         self._layout: Final = layout
         self._tokens: Final = tokens
         self._known: Final[set[tuple[Hashable, Hashable]]] = set()
-        self._learnt = b""
+        self._learnt: Final[deque[bytes]] = deque(maxlen=RECENT_MESSAGES)
         self._admitted: Final[deque[bytes]] = deque(maxlen=MAX_FIELDS)
         """The last forgeries that passed, since an attacker repeats each for several peers."""
 
     def learn(self, data: bytes) -> None:
         """Remember the types in a true message."""
-        if data == self._learnt:  # a broadcast repeats it for each peer
+        if data in self._learnt:
             return
-        self._learnt = data
+        self._learnt.append(data)
         document = msgspec.json.decode(data)
         for place, sort in self._types(kind_of(document), "", document):
             self._known.add((place, sort))

@@ -14,7 +14,7 @@ import msgspec
 from msgspec import Raw
 
 from chainsim.external import wire
-from chainsim.external.forging import Fields, Mutable, kind_of
+from chainsim.external.forging import RECENT_MESSAGES, Fields, Mutable, kind_of
 from chainsim.external.guards import EndlessHandler
 from chainsim.external.values import Codec, comparable
 from consensus.claims import Rule, Scope
@@ -44,6 +44,8 @@ class Port:
         self._codec: Final = codec
         self._is_byzantine: Final = greeting.fault_model == "byzantine"
         self._fields: Final = Fields(codec, Layout(greeting.signers, boot.peers), boot.id)
+        self._recent: Final[dict[bytes, wire.Send]] = {}
+        """The last messages with their default labels and mutable fields."""
         self._ready: list[bytes] = []
         self._held: Final[deque[list[bytes]]] = deque()
         """For each running sync, the effects that wait for it."""
@@ -97,12 +99,27 @@ class Port:
     ) -> wire.Send:
         """Encode and label a message once for all its receivers."""
         document = self._codec.encode(message, "message")
-        if term is None:
-            term = _number_in(document, TERM_FIELDS)
-        if index is None:
-            index = _number_in(document, INDEX_FIELDS) or 0
+        data = wire.ENCODER.encode(document)
+        if mutable is not None:
+            send = self._labelled(data, document, mutable)
+        elif data in self._recent:
+            send = self._recent[data]
+        else:
+            if len(self._recent) == RECENT_MESSAGES:
+                self._recent.clear()
+            send = self._recent[data] = self._labelled(data, document, None)
+        return msgspec.structs.replace(
+            send,
+            term=send.term if term is None else term,
+            index=send.index if index is None else index,
+            tokens=tokens,
+        )
+
+    def _labelled(self, data: bytes, document: Any, mutable: Mutable | None) -> wire.Send:
+        term = _number_in(document, TERM_FIELDS)
+        index = _number_in(document, INDEX_FIELDS) or 0
         fields = self._fields.of(document, mutable) if self._is_byzantine else None
-        return wire.Send("", _raw(document), term, index, tokens, kind_of(document), fields)
+        return wire.Send("", Raw(data), term, index, (), kind_of(document), fields)
 
     def send(self, to: str | Iterable[str], send: wire.Send, *, wait: bool) -> None:
         receivers = [to] if isinstance(to, str) or not isinstance(to, Iterable) else list(to)

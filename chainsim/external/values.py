@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import dataclasses
 import sys
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from enum import Enum, Flag
 from functools import cache
 from math import isfinite, isinf
@@ -49,17 +49,22 @@ class Codec:
         if kind is int or kind is bool or value is None:
             return value
         if (names := fields_of(kind)) is not None:
-            fields = [(name, getattr(value, name)) for name in names]
-            return {MARK: self._name_of(kind), **self._encode_members(fields, place)}
+            document = {MARK: self._name_of(kind)}
+            for name in names:
+                document[name] = getattr(value, name)
+            return self._encode_members(document, place)
         if kind is dict and all(type(key) is str and MARK not in key for key in value):
-            return self._encode_members(value.items(), place)
+            return self._encode_members(value, place)
         if kind is tuple or kind in COLLECTIONS.values():
             return self._encode_collection(value, f"{place}[…]")
         return self._encode_scalar(value, place)
 
-    def _encode_members(self, members: Iterable[tuple[str, Any]], place: str) -> dict[str, Any]:
+    def _encode_members(self, members: dict[str, Any], place: str) -> dict[str, Any]:
         document = {}
-        for key, value in members:
+        for key, value in members.items():
+            if type(value) is int or (type(value) is str and MARK not in value):
+                document[key] = value  # most fields are plain, and a call for each is slow
+                continue
             encoded = self.encode(value, f"{place}.{key}")
             if key in self._signers and (mark := mark_of(encoded)):
                 document[key + mark] = encoded[mark]
@@ -108,12 +113,13 @@ class Codec:
             return self._decode_scalar(document)
         if kind is not dict:
             return document
-        if mark := mark_of(document):
+        if MARK not in document and (mark := mark_of(document)):
             return COLLECTIONS[mark](self.decode(document[mark]))
         members = {}
         for key, part in document.items():
             if MARK not in key:
-                members[key] = self.decode(part)
+                is_plain = type(part) is int or (type(part) is str and MARK not in part)
+                members[key] = part if is_plain else self.decode(part)
             elif key != MARK:
                 name, _, collection = key.partition(MARK)
                 members[name] = self.decode({MARK + collection: part})
@@ -130,7 +136,7 @@ class Codec:
 
 
 def _built(kind: Any, fields: dict[str, Any]) -> Any:
-    if not dataclasses.is_dataclass(kind):
+    if issubclass(kind, tuple) or not dataclasses.is_dataclass(kind):
         return kind(**fields)
     # The class may have an __init__ with other parameters than its fields.
     value: Any = object.__new__(kind)  # type: ignore[arg-type]

@@ -132,6 +132,14 @@ def test_a_message_names_its_kind_and_mutable_fields(
     assert (send.kind, list(send.mutable)) == (kind, names.split())
 
 
+def test_a_repeated_message_has_the_labels_of_each_call(node: Blank) -> None:
+    node.send("b", A, term=7, index=0)
+    node.send("b", A, mutable=["value"])
+    node.send("b", A)
+    labels = [(send.term, send.index, len(send.mutable)) for send in effects_of(node)]
+    assert labels == [(7, 0, 2), (None, 1, 1), (None, 1, 2)]
+
+
 def test_actions_wait_for_earlier_writes_only(node: Blank) -> None:
     node.store(1)
     node.claim("vote", A)
