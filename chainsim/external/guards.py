@@ -1,11 +1,12 @@
-"""Guards against two mistakes in a ``Node``: an endless handler, and state in its class."""
+"""Guards against a ``Node``'s endless handlers, state in its class, and prints among results."""
 
 from __future__ import annotations
 
 import signal
+import sys
 import threading
 from collections.abc import MutableMapping, MutableSequence, MutableSet
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, redirect_stdout, suppress
 from copy import deepcopy
 from typing import Any, Final
 
@@ -43,6 +44,18 @@ def _in_main_thread() -> bool:
 
 def _expire(*_: object) -> None:
     raise EndlessHandler(f"used {timeout_s():g} s of CPU time ({TIMEOUT_VARIABLE})")
+
+
+class Prints:
+    """Keeps the author's prints out of a result on standard output, such as that of ``--json``."""
+
+    def __init__(self) -> None:
+        # A terminal shows both streams, and a debugger can edit lines only on the real one.
+        self._is_on: Final = sys.stdout is not None and not sys.stdout.isatty()
+
+    def diverted(self) -> AbstractContextManager[object]:
+        """Print to standard error in a block. Threads share the stream, so only one swaps it."""
+        return redirect_stdout(sys.stderr) if self._is_on and _in_main_thread() else nullcontext()
 
 
 class ClassState:

@@ -16,7 +16,7 @@ import msgspec
 
 from chainsim.external import wire
 from chainsim.external.child import ChildFailure, shown
-from chainsim.external.guards import ClassState, CpuLimit, EndlessHandler
+from chainsim.external.guards import ClassState, CpuLimit, EndlessHandler, Prints
 from chainsim.external.node import Node
 from chainsim.external.node_class import greeting_of
 from chainsim.external.port import Port
@@ -46,6 +46,7 @@ class Host:
             "invariant" in vars(owner) for owner in self.node_class.__mro__ if owner is not Node
         )
         self._limit: Final = CpuLimit()
+        self._prints: Final = Prints()
         self._class_state: Final = ClassState(self.node_class)
         self.line = b""
         """The event that a failure shows."""
@@ -74,7 +75,7 @@ class Host:
         port.now_us = event.now_us
         port.is_handling = True
         try:
-            with self._limit:
+            with self._prints.diverted(), self._limit:
                 self._dispatch(event, port)
         except BdbQuit:  # the author has left the debugger
             raise KeyboardInterrupt from None
@@ -99,7 +100,7 @@ class Host:
         peers = next(iter(self._ports.values())).boot.peers
         honest = [running[peer] for peer in peers if peer in running and peer not in byzantine]
         try:
-            with self._limit:
+            with self._prints.diverted(), self._limit:
                 result: object = self.node_class.invariant(honest)
         except BdbQuit:
             raise KeyboardInterrupt from None

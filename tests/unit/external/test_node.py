@@ -100,7 +100,9 @@ def test_a_long_stop_in_the_debugger_is_no_endless_handler_and_happens_once(
     monkeypatch.setenv("CHAINSIM_EXEC_TIMEOUT", "0.3")
     monkeypatch.setattr(sys, "breakpointhook", lambda: stops.append(Event().wait(0.4)))
     after_one_request(node_classes.Debugged).check()
-    assert len(stops) == capsys.readouterr().out.count("voting") == 1
+    printed = capsys.readouterr()
+    assert len(stops) == printed.err.count("voting") == 1
+    assert printed.out == ""
 
 
 @pytest.mark.parametrize(
