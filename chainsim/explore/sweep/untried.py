@@ -16,6 +16,7 @@ from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.shares import suitable
 from chainsim.explore.sweep.strategies import STRATEGIES
 from consensus.claims import RULES
+from consensus.declaration import LEADER_ELECTED
 from consensus.external import Packet
 from consensus.protocol import PROTOCOLS
 from consensus.types import max_byzantine
@@ -48,6 +49,9 @@ def attacks_not_made(job: Job, found: Sweep) -> dict[str, str]:
         return {}
     protocol = swept(job.base, job.model)
     missing = _lies_not_told(job, found) if protocol.fault_model == "byzantine" else {}
+    has_forged = any(name.startswith(MUTABLE) for name in found.coverage)
+    if has_forged and LEADER_ELECTED not in found.coverage:
+        missing["a leader's rival proposals"] = "no node reported that it leads"
     changes = excluded_kinds(protocol).get("add-validator")
     if has_fixed_set(job.base):
         reason = "the protocol's validator set is fixed"

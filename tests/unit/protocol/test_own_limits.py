@@ -159,7 +159,10 @@ def test_sweep_names_the_packets_without_mutable_fields():
     command = commands.setting(shlex.join([sys.executable, "-S", tendermint.__file__]))
     liar = 'faults=[{kind="byzantine", node="n2", behaviour="alter-messages"}]'
     own = load("explore-protocol", [command, liar])
-    seen = [name for name in run_scenario(own).coverage if name.startswith("mutable:")]
+    coverage = run_scenario(own).coverage
+    seen = [name for name in coverage if name.startswith("mutable:")]
+    assert "a leader's rival proposals" in reported(own, seen).attacks_not_made
+    seen += [name for name in coverage if name == "leader-elected"]
     assert "forged messages (ping)" in reported(own, [*seen, "immutable:ping"]).attacks_not_made
     assert [*reported(own, seen).attacks_not_made] == ["membership changes and observers"]
 
