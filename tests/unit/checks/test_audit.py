@@ -168,7 +168,7 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
         (drop(auction_outcome, "allot", "E_ALLOT"), AUCTION),
         ((allotment, "rank", "bid.reference, bid.number", "bid.number, bid.reference"), AUCTION),
         ((auction_outcome, "settle", "clean_e4 + accrued_e4", "clean_e4"), AUCTION),
-        ((auction_outcome, "_price", "abs(worth(bid))", "auction.cutoff_e4"), AUCTION),
+        ((auction_outcome, "_price", "quote_of(bid)", "auction.cutoff_e4"), AUCTION),
         ((auction_outcome, "_allotments", "to_e4(price)", "to_e4(price) + 1"), AUCTION),
         ((auction_outcome, "settle", 'status="SETTLED"', 'status="ALLOTTED"'),
          play(sample(s.settle_auction, times=2))),
