@@ -31,8 +31,8 @@ MAX_FIELDS: Final = 24
 """The number of a message's fields, outermost first, after which nested ones aren't listed."""
 SHORT_TUPLE: Final = 4
 """Up to this length, each item of a tuple is a field. Of other collections, the last item is."""
-RECENT_MESSAGES: Final = 64
-"""The number of messages whose analysis is kept, since nodes broadcast and resend them."""
+MAX_UNREAD_BYTES: Final = 1 << 25
+"""The total size up to which true messages are kept until a forgery needs their types."""
 _NOT_IN_LABEL: Final = re.compile(r"[^A-Za-z0-9_./+-]")
 
 
@@ -167,26 +167,34 @@ class Grammar:
         self._layout: Final = layout
         self._tokens: Final = tokens
         self._known: Final[set[tuple[Hashable, Hashable]]] = set()
-        self._learnt: Final[deque[bytes]] = deque(maxlen=RECENT_MESSAGES)
+        self._unread: Final[set[bytes]] = set()
+        self._unread_bytes = 0
         self._admitted: Final[deque[bytes]] = deque(maxlen=MAX_FIELDS)
         """The last forgeries that passed, since an attacker repeats each for several peers."""
 
     def learn(self, data: bytes) -> None:
-        """Remember the types in a true message."""
-        if data in self._learnt:
-            return
-        self._learnt.append(data)
-        document = msgspec.json.decode(data)
-        for place, sort in self._types(kind_of(document), "", document):
-            self._known.add((place, sort))
-            if sort in ("list", "map"):  # a certificate may be emptied
-                self._known.add((place, 0 if sort == "list" else ()))
+        """Remember the types in a true message. They are read later, as the attack may be over."""
+        if data not in self._unread:
+            self._unread.add(data)
+            self._unread_bytes += len(data)
+        if self._unread_bytes > MAX_UNREAD_BYTES:
+            self._read_types()
+
+    def _read_types(self) -> None:
+        self._unread_bytes = 0
+        while self._unread:
+            document = msgspec.json.decode(self._unread.pop())
+            for place, sort in self._types(kind_of(document), "", document):
+                self._known.add((place, sort))
+                if sort in ("list", "map"):  # a certificate may be emptied
+                    self._known.add((place, 0 if sort == "list" else ()))
 
     def admits(self, document: Any) -> bool:
         """Whether a forged message has only known types, and its classes accept its values."""
         data = msgspec.json.encode(document)
         if data in self._admitted:
             return True
+        self._read_types()
         try:
             if not self._known.issuperset(self._types(kind_of(document), "", document)):
                 return False

@@ -14,7 +14,7 @@ import msgspec
 from msgspec import Raw
 
 from chainsim.external import wire
-from chainsim.external.forging import RECENT_MESSAGES, Fields, Mutable, kind_of
+from chainsim.external.forging import Fields, Mutable, kind_of
 from chainsim.external.guards import EndlessHandler
 from chainsim.external.values import Codec, comparable
 from consensus.claims import Rule, Scope
@@ -28,6 +28,8 @@ MAX_ACTIONS: Final = 100_000
 """More actions in one handler mean an endless loop, which would soon fill the memory."""
 MAX_DIGEST: Final = 80
 """A longer id of a block is replaced by its hash."""
+RECENT_MESSAGES: Final = 64
+"""The number of messages whose analysis is kept, since nodes broadcast and resend them."""
 _EFFECT: Final = msgspec.json.Decoder(wire.Effect)
 
 
