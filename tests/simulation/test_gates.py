@@ -182,6 +182,13 @@ BOUNDS: Final = {
     "beside_finality_p99_ppm": ("<= 2000000", "outage"),
 }
 
+LIQUIDITY_BOUNDS: Final = {
+    # figure: (its limit in a market with credit, the urgent payment that breaks it)
+    "overnight_credit": ("0.00 EUR", "6500.00 EUR"),
+    "urgent_unsettled": ("0.00 EUR", "9000.00 EUR"),
+    "urgent_delay": ("1s", "9000.00 EUR"),
+}
+
 
 class Gate(NamedTuple):
     """A key's line, the mishap that fails it, and a pattern for the start of its result."""
@@ -300,7 +307,23 @@ def lines(mishap: str) -> dict[str, ExpectationLine]:
 
 def test_every_key_and_every_figure_has_a_mishap_that_fails_it() -> None:
     assert set(KEYS) == set(Expect.__struct_fields__)
-    assert set(BOUNDS) == set(METRICS)
+    assert {*BOUNDS, *LIQUIDITY_BOUNDS} == set(METRICS)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", LIQUIDITY_BOUNDS)
+def test_bound_on_credit_or_urgent_payments_fails_for_a_large_payment(name: str) -> None:
+    limit, large = LIQUIDITY_BOUNDS[name]
+    market = MARKET.partition("[expect]")[0].replace('"TRANSFER"', '"PAYMENT_QUEUE"')
+    market += '[[workload]]\nkind = "intraday-credit"\nhaircut = 10\n'
+    gate = f'expect.metric=[{{name="{name}", op="<=", value="{limit}"}}]'
+    body = "workload[2].steps[2].body"
+    for amount, is_met in (("10.00 EUR", True), (large, False)):
+        settings = [gate, f"{body}.urgent=true", f'{body}.amount="{amount}"']
+        rows = build(load_text(market, overrides=settings)).run().expectations
+        [line] = [row for row in rows if row.name == f"metric {name}"]
+        assert line.ok == is_met, line.got
+        assert line.got != "nothing measured"
 
 
 @pytest.mark.slow
