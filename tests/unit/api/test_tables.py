@@ -36,6 +36,8 @@ def test_tables_are_equal_when_fresh_stored_and_exported(cli):
         lines = list(csv.DictReader(Path(f"csv/{name}.csv").read_text("utf-8").splitlines()))
         table = {key.removesuffix("_minor"): it for key, it in getattr(fresh, name).items()}
         for column in lines[0].keys() - {"cosigners"}:
+            # The export writes flags as 0 and 1.
+            table[column] = [int(it) if isinstance(it, bool) else it for it in table[column]]
             assert ["" if it is None else str(it) for it in table[column]] == [
                 line[column] for line in lines
             ]
