@@ -29,6 +29,9 @@ class Predicates:
         except (KeyboardInterrupt, TimeoutError):
             raise
         except BaseException as error:  # ``pytest.fail`` raises no ``Exception``
+            # pytest-timeout calls pytest.fail too, and only its message tells the two apart.
+            if "Timeout" in str(getattr(error, "msg", "")):
+                raise
             self._error = error
             return True
         finally:
