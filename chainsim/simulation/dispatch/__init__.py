@@ -16,8 +16,11 @@ still held. A client that is offline, or only just back, overtakes no deferred s
 return together don't race.
 
 Like a node, ``dispatcher`` is a state machine: ``handle(event)`` returns effects (``interface``),
-and ``driver`` connects it to a world. ``steps`` has the queues that keep the order, ``funds`` tells
-which steps need recent money, and ``resending`` finds the refused steps that get another attempt.
+and ``driver`` connects it to a world. The dispatcher decides when a step is sent; ``waiting`` keeps
+the step until then, and ``attempts`` follows it to its result.
+
+``steps`` has the queues that keep the order, and ``funds`` tells which steps need recent money.
+``resending`` finds the refused steps that get another attempt.
 One that lacked funds is held until no earlier step is under way, and is sent again if ``timeline``
 shows that the steps planned before it have brought them.
 ``closing`` decides when an auction or offer closes, and ``auctions`` on what terms an auction does.

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
 from msgspec import UNSET
 
+from chainsim.simulation.dispatch.attempts import Attempts
 from chainsim.simulation.dispatch.auctions import Auctions
-from chainsim.simulation.dispatch.closing import CLOSES, Closing
+from chainsim.simulation.dispatch.closing import Closing
 from chainsim.simulation.dispatch.day_end import DayEnd
 from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.interface import (
@@ -27,15 +28,14 @@ from chainsim.simulation.dispatch.interface import (
 from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import Probe, Queues, Sender, Step
+from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
-from chainsim.trace.records import Awaited, Deferred, Held, Offered, Submitted
-from consensus.types import Digest, NodeId
-from nodes.block import Block
+from chainsim.trace.records import Awaited, Held, Offered, Submitted
+from consensus.types import NodeId
 from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
-from scenarios.plan.order import Holding, opens_day
-from scenarios.plan.remedies import may_be_repeated
+from scenarios.plan.order import Holding
 
 
 class Dispatcher:
@@ -62,28 +62,32 @@ class Dispatcher:
         self._tickets: Final[Counter[NodeId]] = Counter()
         self._queues: Final = Queues()
         self._funds: Final = Funds(genesis.balances if genesis else ())
-        self._resending: Final = Resending()
         self._day_end: Final = DayEnd()
         self._auctions: Final = Auctions(genesis, settings.answer_us) if genesis else None
-        self._closings: Final[dict[Step, Closing]] = {}
-        """The closes of auctions and offers that are held."""
         self._congested_until_us = 0
         """The time by which clients have sent again what the last full block left waiting."""
-        self._unexecuted: Final[dict[Digest, Step]] = {}
-        """The requests that ``senders`` have signed, and that no block contains yet."""
-        self._unexamined: Final[deque[Step]] = deque()
-        """The waiting steps whose prerequisites have changed, and that may now be sendable."""
         self._withheld: Final[list[Step]] = []
         """The steps that may not overtake a deferred step yet; see ``_waits_for_return``."""
-        self._unfunded: Final[set[Step]] = set()
-        """The held steps that were refused for lack of funds, and don't have them yet."""
-        self._is_disturbed = False
-        """Whether a fault may have delayed a step. Until then, a lack of funds is final."""
-        self.held = 0
-        """The number of steps that are due, and wait to be sent."""
         self._will_examine = self._will_look = False
         """Whether an alarm is already set for ``_examine_next`` and for ``_look``."""
-        self._effects: list[Effect] = []
+        self._effects: Final[list[Effect]] = []
+        """The effects of the current event. All parts add to this one list, to keep their order."""
+        resending = Resending()
+        self._waiting: Final = Waiting(self._senders, resending, self._effects)
+        self._attempts: Final = Attempts(
+            senders=self._senders,
+            waiting=self._waiting,
+            resending=resending,
+            funds=self._funds,
+            auctions=self._auctions,
+            answer_us=settings.answer_us,
+            effects=self._effects,
+        )
+
+    @property
+    def held(self) -> int:
+        """The number of steps that are due, and wait to be sent."""
+        return self._waiting.held
 
     def handle(self, event: Event) -> list[Effect]:
         """Apply an event, and return the effects in the order in which to carry them out."""
@@ -98,22 +102,23 @@ class Dispatcher:
             if event.is_full:
                 self._congested_until_us = now_us + self._settings.patience_us
             if isinstance(event, Appended):
-                self._on_block(now_us, event.block)
+                self._attempts.on_block(now_us, event.block)
             else:
-                self._on_netted(now_us, event)
+                self._attempts.on_netted(now_us, event)
         elif isinstance(event, Conditions):
-            self._is_disturbed |= bool(now_us and (event.offline or event.impaired))
+            self._waiting.is_disturbed |= bool(now_us and (event.offline or event.impaired))
             for client in self._patience.on_conditions(event):
                 self._on_return(now_us, client)
         else:
             self._on_answer(now_us, event)
-        if self._unfunded:
-            self._decide_unfunded(now_us)
+        if self._attempts.unfunded:
+            self._attempts.decide_unfunded(now_us, self._queues)
         if self._day_end.waiting:
-            self._unexamined.extend(self._day_end.released(now_us))
-        if self.held:
+            self._waiting.unexamined.extend(self._day_end.released(now_us))
+        if self._waiting.held:
             self._set_alarms(now_us)
-        effects, self._effects = self._effects, []
+        effects = self._effects.copy()
+        self._effects.clear()
         return effects
 
     def is_clear_for(self, now_us: int, client: NodeId) -> bool:
@@ -127,7 +132,7 @@ class Dispatcher:
         self._funds.set_balances(free)
 
     def _set_alarms(self, now_us: int) -> None:
-        if self._unexamined and not self._will_examine:
+        if self._waiting.unexamined and not self._will_examine:
             self._will_examine = True
             self._effects.append(Alarm(now_us, "examine"))
         if not self._will_look and (first := self._patience.first(now_us)):
@@ -143,11 +148,11 @@ class Dispatcher:
         elif alarm.timer == "patience":
             self._look(now_us)
         elif alarm.timer == "extension":
-            self._unexamined.extend(self._closings)
+            self._waiting.review_closings()
         elif alarm.timer == "resume":
             self._review_withheld()
         elif alarm.step is not None:
-            self._on_result(now_us, alarm.step, OK)
+            self._attempts.on_result(now_us, alarm.step, OK)
 
     # Sending
 
@@ -162,45 +167,38 @@ class Dispatcher:
         self._senders[step.client].steps[step] = None
         if self._auctions:
             self._auctions.on_due(step)
-        self._hold(step)
+        self._waiting.hold(step)
         self._examine_next(now_us)
         if step.state == "held":
             self._effects.append(Held(now_us, step.client, step.index, step.waited_for))
 
-    def _hold(self, step: Step) -> None:
-        step.state = "held"
-        self.held += 1
-        self._unexamined.append(step)
-        if step.plan.type in CLOSES:
-            self._closings[step] = Closing(step, self._senders)
-
     def _examine_next(self, now_us: int) -> None:
         """Send the first step that no longer has to wait; a client takes one step per event."""
         sendable = None
-        while self._unexamined and sendable is None:
-            step = self._unexamined.popleft()
+        while self._waiting.unexamined and sendable is None:
+            step = self._waiting.unexamined.popleft()
             sender = self._senders[step.client]
             if step.state == "held" and (sendable := self._sendable(now_us, step, sender)):
-                self.held -= sendable is step
-                self._closings.pop(sendable, None)
+                if sendable is step:  # a close stays held while its probe is sent
+                    self._waiting.release(step)
                 self._send(now_us, sendable)
-                self._unexamined.extend(self._closings)
+                self._waiting.review_closings()
             if sender.backlog:
-                self._unexamined.extend(sender.next_of_backlog())
+                self._waiting.unexamined.extend(sender.next_of_backlog())
 
     def _sendable(self, now_us: int, step: Step, sender: Sender) -> Step | None:
         """Return a held step if it may be sent now, or the probe that must precede it. A step that
         must wait is queued behind whatever blocks it."""
         absent = step.client if sender.is_absent else ""
         earlier = step.wait_in_deal()
-        self._defer(now_us, step, (earlier and earlier.absent) or absent)
+        self._waiting.defer(now_us, step, (earlier and earlier.absent) or absent)
         if earlier or absent:
             return None
         is_free = not step.wait_in_queues(may_overlap=self._may_overlap(step))
-        if step in self._unfunded:
-            if not (is_free and self._is_funded(step)):
+        if step in self._attempts.unfunded:
+            if not (is_free and self._attempts.is_funded(step)):
                 return None
-            self._unfunded.remove(step)
+            self._attempts.unfunded.remove(step)
         if is_free and self._day_end.must_wait(now_us, step):
             if not self._day_end.waiting:
                 self._effects.append(Alarm(step.plan.cut_off_us, "cut-off"))
@@ -208,7 +206,7 @@ class Dispatcher:
             return None
         if is_free and self._waits_for_return(now_us, step):
             return None
-        if closing := self._closings.get(step):
+        if closing := self._waiting.closings.get(step):
             if self._waits_for_queue(now_us, closing):
                 return None
             move = closing.next_move(now_us, is_free=is_free)
@@ -220,7 +218,7 @@ class Dispatcher:
 
     def _may_overlap(self, step: Step) -> bool:
         """Whether a step can do without the money that recent steps may bring."""
-        if step in self._unfunded:
+        if step in self._attempts.unfunded:
             return False
         return not (step.place and step.place.needs_funds) or self._funds.covers(step)
 
@@ -242,7 +240,7 @@ class Dispatcher:
         return True
 
     def _review_withheld(self) -> None:
-        self._unexamined.extend(self._withheld)
+        self._waiting.unexamined.extend(self._withheld)
         self._withheld.clear()
 
     def _waits_for_queue(self, now_us: int, closing: Closing) -> bool:
@@ -257,67 +255,20 @@ class Dispatcher:
     def _send(self, now_us: int, step: Step) -> None:
         client, plan = step.client, step.plan
         ticket = self._tickets[client] = self._tickets[client] + 1
-        step.state, step.sent_us, step.operation = "sent", now_us, self._operation(step)
-        if step.code:
-            self._resending.unwatch(step)
+        self._attempts.begin(now_us, step)
         if sender := self._senders.get(client):
             sender.offered(ticket, step)
-            for closing in self._closings.values():
+            for closing in self._waiting.closings.values():
                 closing.on_activity(client)
             if not sender.is_absent:
                 self._patience.expect(now_us, client)
         planned_us = plan.at_us if plan.at_us < now_us else UNSET
-        index, is_probe = UNSET if step.index < 0 else step.index, isinstance(step, Probe) or UNSET
-        self._effects += (
-            Offered(now_us, client, ticket, index, planned_us, step.waited_for, is_probe),
-            Submit(client, step.operation, plan.cosigners),
-        )
+        index = UNSET if step.index < 0 else step.index
+        is_probe = isinstance(step, Probe) or UNSET
+        offered = Offered(now_us, client, ticket, index, planned_us, step.waited_for, is_probe)
+        self._effects.extend((offered, Submit(client, step.operation, plan.cosigners)))
 
-    def _operation(self, step: Step) -> bytes:
-        return self._auctions.operation(step) if self._auctions else step.plan.operation
-
-    # Results
-
-    def _on_block(self, now_us: int, block: Block) -> None:
-        self._funds.on_block(block)
-        positions = {}
-        for number, request in enumerate(block.batch.requests[: len(block.receipts)]):
-            receipt = block.receipts[number]
-            if receipt.code == OK and self._auctions:
-                self._auctions.books.enter(receipt.client, receipt.type, request.operation)
-            if step := self._unexecuted.pop(request.digest, None):
-                self._on_executed(now_us, step, receipt.code)
-                if step.place is not None:
-                    positions[number] = step.index
-        if self._is_disturbed:
-            self._funds.timeline.enter(block, positions)
-            self._release_credited(now_us)
-
-    def _on_netted(self, now_us: int, netted: Netted) -> None:
-        for digest, code in netted.codes.items():
-            if step := self._unexecuted.pop(digest, None):
-                self._on_executed(now_us, step, code)
-        if self._is_disturbed and (netted.positions or netted.settled):
-            self._funds.timeline.enter_payments(netted.positions, netted.settled)
-            self._release_credited(now_us)
-
-    def _on_executed(self, now_us: int, step: Step, code: str) -> None:
-        step.executed_us = self._senders[step.client].served_us = now_us
-        if step.place is not None and self._is_disturbed and step.state == "sent":
-            self._resending.watch(step, code)
-        if code == OK:
-            self._funds.on_ended(step)
-            if self._resending.was_deferred(step):  # its client may never get the reply
-                self._effects.append(Alarm(now_us + self._settings.answer_us, "reply", step))
-
-    def _release_credited(self, now_us: int) -> None:
-        """Review the refused steps to which the latest block has brought money."""
-        if not self._resending.awaits_credit:
-            return
-        for account, position in self._funds.timeline.credits():
-            for parked in self._resending.on_credit(account, position):
-                self._hold_unfunded(now_us, parked)
-            self._release_displaced(now_us, account)
+    # Answers of clients
 
     def _on_answer(self, now_us: int, answer: Answer) -> None:
         client = answer.node
@@ -326,7 +277,7 @@ class Dispatcher:
             return
         if isinstance(answer, Submitted):
             if step := sender.on_signed(answer.number):
-                self._unexecuted[answer.digest] = step
+                self._attempts.on_signed(answer.digest, step)
         else:
             self._note_if_overdue(now_us, client)
             step = sender.on_result(answer)
@@ -340,109 +291,18 @@ class Dispatcher:
                 self._on_probed(now_us, step, code)
             elif step is not None and step.place is None:
                 self._day_end.unordered.pop(step, None)
-            elif step is not None and not self._is_early(step, code):
-                self._on_result(now_us, step, code)
+            elif step is not None and not self._attempts.is_early(step, code):
+                self._attempts.on_result(now_us, step, code)
             if sender.is_absent:
                 self._set_absent(now_us, client, is_absent=False)
         if sender.backlog:
-            self._unexamined.extend(sender.next_of_backlog())
-
-    def _is_early(self, step: Step, code: str) -> bool:
-        """Whether a real client reports a deferred step's success before the block is seen. Refused
-        steps depend on that block, so the result is taken from it."""
-        return code == OK and step.executed_us < step.sent_us and self._resending.was_deferred(step)
-
-    def _on_result(self, now_us: int, answered: Step, code: str) -> None:
-        """Mark a step as done, or keep it for resending if its refusal may not last."""
-        if answered.state != "sent":  # the ledger showed its result before its client got it
-            return
-        answered.code, plan = code, answered.plan
-        if code == OK and self._auctions:  # of real processes, a client may report first
-            self._auctions.books.enter(plan.party, plan.type, answered.operation)
-        if code == OK or not self._keep_refused(now_us, answered):
-            self._finish(now_us, answered)
-        self._unexamined.extend(self._closings)
-
-    def _finish(self, now_us: int, ended: Step) -> None:
-        """Mark a step as done, and also the parked steps that have nothing left to wait for."""
-        undecided = [ended]
-        for step in undecided:
-            if step is not ended and self._keep_refused(now_us, step):
-                continue
-            step.state, step.ended_us = "done", now_us
-            self._funds.on_ended(step)
-            del self._senders[step.client].steps[step]
-            self._unexamined.extend(step.leave_queues())
-            undecided += self._resending.on_done(step)
-            for (account, _), _ in step.debits if step.last_absent else ():
-                self._release_displaced(now_us, account)
-
-    def _keep_refused(self, now_us: int, step: Step) -> bool:
-        """Hold or park a refused step for another attempt; return False if it gets none."""
-        is_stale = step.operation != self._operation(step) and may_be_repeated(step.plan, step.code)
-        if not is_stale:
-            awaits_funds = self._is_disturbed and self._resending.watch(step, step.code)
-            remedy = None if awaits_funds and step.debits else self._resending.remedy(step)
-            if remedy is None:
-                if awaits_funds:
-                    self._hold_unfunded(now_us, step)
-                return awaits_funds
-            if remedy.state != "done":
-                self._park(now_us, step, remedy)
-                return True
-            step.waited_for = remedy.index
-        self._hold(step)
-        self._defer(now_us, step, "")
-        return True
-
-    def _park(self, now_us: int, step: Step, remedy: Step | None) -> None:
-        step.state, absent = "parked", step.last_absent
-        if remedy:
-            step.waited_for, absent = remedy.index, remedy.absent or remedy.client
-        self._defer(now_us, step, absent)
-        self._unexamined.extend(step.leave_queues())
-
-    def _hold_unfunded(self, now_us: int, step: Step) -> None:
-        self._unfunded.add(step)
-        self._hold(step)
-        self._defer(now_us, step, "")
-
-    def _is_funded(self, step: Step) -> bool:
-        """Whether the funds that a step lacked have arrived, from steps planned before it."""
-        funds, is_credited = self._funds, step in self._resending.credited
-        return is_credited and funds.can_pay(step) and funds.covers_as_planned(step)
-
-    def _is_displaced(self, step: Step) -> bool:
-        """Whether steps that overtook a step have spent the funds that it has by the plan."""
-        funds = self._funds
-        return bool(step.last_absent) and not funds.can_pay(step) and funds.covers_as_planned(step)
-
-    def _release_displaced(self, now_us: int, account: str) -> None:
-        for step in self._resending.release_displaced(account, self._funds.can_pay):
-            self._hold_unfunded(now_us, step)
-
-    def _decide_unfunded(self, now_us: int) -> None:
-        """Release, park or give up a step that lacked funds, once no earlier one is under way."""
-        while (step := self._queues.first()) and step in self._unfunded:
-            self._unfunded.remove(step)
-            if self._is_funded(step):
-                self._unexamined.append(step)
-                return
-            self.held -= 1
-            self._closings.pop(step, None)
-            if self._is_displaced(step):
-                self._resending.park_displaced(step)
-                self._park(now_us, step, None)
-            elif remedy := self._resending.park_unfunded(step):
-                self._park(now_us, step, remedy)
-            else:
-                self._finish(now_us, step)
-            self._unexamined.extend(self._closings)
+            self._waiting.unexamined.extend(sender.next_of_backlog())
 
     def _on_probed(self, now_us: int, probe: Step, code: str) -> None:
         """If the network serves, go on without the dealers that it has passed over. If not, extend
         the sale by the time in which clients send their requests again."""
-        closing = next((it for it in self._closings.values() if it.probe is probe), None)
+        closings = self._waiting.closings.values()
+        closing = next((closing for closing in closings if closing.probe is probe), None)
         if closing is None:  # all bids arrived first
             return
         if self._waits_for_queue(now_us, closing):
@@ -453,7 +313,7 @@ class Dispatcher:
         else:
             closing.extend(until_us := now_us + self._settings.patience_us)
             self._effects.append(Alarm(until_us, "extension"))
-        self._unexamined.extend(self._closings)
+        self._waiting.review_closings()
 
     # Absence
 
@@ -467,7 +327,7 @@ class Dispatcher:
         """Record an absence that ends unnoticed, since no step was held."""
         if self._patience.is_overdue(now_us, client):
             steps = self._senders[client].steps
-            self._effects += (Awaited(now_us, client, step.index) for step in steps)
+            self._effects.extend(Awaited(now_us, client, step.index) for step in steps)
 
     def _on_return(self, now_us: int, client: NodeId) -> None:
         """Make the others wait for a client that has come back, while it sends its steps again."""
@@ -489,24 +349,8 @@ class Dispatcher:
             self._patience.forget(client)
         for step in sender.steps:
             if step.state != "parked":
-                self._defer(now_us, step, client if is_absent else "")
+                self._waiting.defer(now_us, step, client if is_absent else "")
             if step.state == "held":
-                self._unexamined.append(step)
+                self._waiting.unexamined.append(step)
         if not is_absent:
             self._review_withheld()
-
-    def _defer(self, now_us: int, step: Step, absent: NodeId) -> None:
-        """Let later steps proceed without ``step``, because the client ``absent`` is unresponsive.
-        If ``absent`` is empty, make them wait for ``step`` again."""
-        if bool(absent) == bool(step.absent):
-            return
-        if opens_day(step.plan):
-            self._effects.append(Awaited(now_us, absent, step.index))
-            return
-        step.absent, step.last_absent = absent, absent or step.last_absent
-        self._is_disturbed = True
-        for closing in () if absent else self._closings.values():
-            closing.on_activity(step.client)
-        self._unexamined.extend(step.step_aside() if absent else step.rejoin_queues())
-        if absent and self._resending.on_deferred(step):
-            self._effects.append(Deferred(now_us, absent, step.index))

@@ -1,0 +1,82 @@
+"""Keeps the steps that wait: holds, parks and defers them, and lists those to examine again."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Mapping
+from typing import Final
+
+from chainsim.simulation.dispatch.closing import CLOSES, Closing
+from chainsim.simulation.dispatch.interface import (
+    Effect,
+)
+from chainsim.simulation.dispatch.resending import Resending
+from chainsim.simulation.dispatch.steps import Sender, Step
+from chainsim.trace.records import Awaited, Deferred
+from consensus.types import NodeId
+from scenarios.plan.order import opens_day
+
+
+class Waiting:
+    """The steps that are due, but neither under way nor done."""
+
+    def __init__(
+        self, senders: Mapping[NodeId, Sender], resending: Resending, effects: list[Effect]
+    ) -> None:
+        """Records of deferrals are appended to ``effects``."""
+        self._senders: Final = senders
+        self._resending: Final = resending
+        self._effects: Final = effects
+        self.held = 0
+        """The number of steps that are due, and wait to be sent."""
+        self.closings: Final[dict[Step, Closing]] = {}
+        """The closes of auctions and offers that are held."""
+        self.unexamined: Final[deque[Step]] = deque()
+        """The waiting steps whose prerequisites have changed, and that may now be sendable."""
+        self.is_disturbed = False
+        """Whether a fault may have delayed a step. Until then, a lack of funds is final."""
+
+    def hold(self, step: Step) -> None:
+        """Hold a step until an examination finds that it may be sent."""
+        step.state = "held"
+        self.held += 1
+        self.unexamined.append(step)
+        if step.plan.type in CLOSES:
+            self.closings[step] = Closing(step, self._senders)
+
+    def release(self, step: Step) -> None:
+        """Stop holding a step, which the caller sends, parks or finishes."""
+        self.held -= 1
+        self.closings.pop(step, None)
+
+    def review_closings(self) -> None:
+        """Examine the held closes again. They depend on bids and probes, which no queue shows."""
+        self.unexamined.extend(self.closings)
+
+    def park(self, now_us: int, step: Step, remedy: Step | None) -> None:
+        """Take a refused step out of the order until ``remedy``, or else any money, helps it."""
+        step.state = "parked"
+        absent = step.last_absent
+        if remedy:
+            step.waited_for, absent = remedy.index, remedy.absent or remedy.client
+        self.defer(now_us, step, absent)
+        self.unexamined.extend(step.leave_queues())
+
+    def defer(self, now_us: int, step: Step, absent: NodeId) -> None:
+        """Let later steps proceed without ``step``, because the client ``absent`` is unresponsive.
+        If ``absent`` is empty, make them wait for ``step`` again."""
+        if bool(absent) == bool(step.absent):
+            return
+        if opens_day(step.plan):
+            self._effects.append(Awaited(now_us, absent, step.index))
+            return
+        step.absent, step.last_absent = absent, absent or step.last_absent
+        self.is_disturbed = True
+        if absent:
+            self.unexamined.extend(step.step_aside())
+            if self._resending.on_deferred(step):
+                self._effects.append(Deferred(now_us, absent, step.index))
+        else:
+            for closing in self.closings.values():
+                closing.on_activity(step.client)
+            self.unexamined.extend(step.rejoin_queues())
