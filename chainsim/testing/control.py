@@ -20,20 +20,17 @@ from chainsim.external.replica import ExternalReplica
 from chainsim.output_files import write_file
 from chainsim.results.complaints import complaints
 from chainsim.results.run_result import RunResult
-from chainsim.runs.build import build
 from chainsim.runs.settings import world_settings
-from chainsim.simulation.scheduler import END, FAULT
 from chainsim.testing import black_box, verdict
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.events import EVENTS, Watch
 from chainsim.testing.faults import check_fault, ended, read_fault
-from chainsim.testing.history import History
 from chainsim.testing.orders import Labels, Order
 from chainsim.testing.predicates import Predicates, name_of
 from chainsim.testing.readings import Readings
 from chainsim.testing.recording import Recording
-from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import MILESTONES, MessageMoved, Record
+from chainsim.testing.stepper import Stepper
+from chainsim.trace.records import Record
 from scenarios.errors import did_you_mean
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
@@ -95,17 +92,13 @@ class Cluster(Readings):
         if scenario.skip_idle is None and world_settings(scenario).has_frequent_empty_blocks:
             scenario = replace(scenario, skip_idle=False)  # a test may wait for any round's votes
         self._recording: Final = Recording(scenario)
-        self._messages: Final = messages
         self.has_ended = False
         """Whether ``run`` has run the scenario to its end."""
         self.cut_short = False
         """Whether a test time-out or Ctrl-C interrupted an operation."""
-        self._now_us = -1
-        self._watch: Callable[[Record], bool] | None = None
         self._invariants: Final[list[Callable[[Cluster], object]]] = []
         self._predicates: Final = Predicates()
-        self._is_stopping = False
-        self._build()
+        self._stepper = Stepper(self._recording, messages=messages)
         self._planned: Final = self._simulation.plan
         self._labels = Labels(self._simulation.genesis)
         black_box.keep(self, self._recording, 0)
@@ -120,14 +113,14 @@ class Cluster(Readings):
         self._predicates.refuse_operation()
         for order in self._labels.orders(what, client):
             self._check_not_attackers({order.client})
-            at_us = self._now_us + 1
+            at_us = self._stepper.now_us + 1
             sent = step(at_us, order.client, order.transaction)
             self._recording.steps.append(replace(sent, wait=False))
             node = client_id(order.client, self.nodes)
             if node in self._simulation.clients:
                 self._simulation.world.submit(at_us, node, order.transaction.encode())
             else:
-                self._rebuild()  # the recorded step gives the party a client
+                self._stepper.rebuild()  # the recorded step gives the party a client
             self._run(at_us)
 
     # -- faults -----------------------------------------------------------------------
@@ -138,13 +131,13 @@ class Cluster(Readings):
         Without ``at`` or ``when`` it begins now; without ``for_`` or ``until`` it lasts until
         it is healed. Raises ``WrongUse``.
         """
-        at_us = self._now_us + 1
+        at_us = self._stepper.now_us + 1
         return self._inject(read_fault(self._recording.base, kind, fields, at_us))
 
     def schedule(self, *faults: Fault) -> None:
         """Add faults with their own start times, which must not be in the past."""
         for fault in faults:
-            check_fault(self._recording.base, fault, self._now_us + 1)
+            check_fault(self._recording.base, fault, self._stepper.now_us + 1)
         self._inject(*faults)
 
     def isolate(self, *nodes: str, **fields: Any) -> Injected:
@@ -192,18 +185,18 @@ class Cluster(Readings):
         self._predicates.refuse_operation()
         faults = self._recording.faults
         indices = [each.index for each in injected] or range(len(faults))
-        now_us = self._now_us + 1
+        now_us = self._stepper.now_us + 1
         healed = {index: ended(faults[index], now_us) for index in indices}
         changes = {index: fault for index, fault in healed.items() if fault is not None}
         if changes:
             for index, fault in changes.items():
                 faults[index] = fault
-            self._rebuild()
+            self._stepper.rebuild()
             self._run(now_us)
 
     def _inject(self, *faults: Fault) -> Injected:
         self._predicates.refuse_operation()
-        next_us = self._now_us + 1
+        next_us = self._stepper.now_us + 1
         known = self._recording.faults
         known.extend(faults)
         try:
@@ -212,7 +205,7 @@ class Cluster(Readings):
             del known[-len(faults) :]
             raise
         if any(fault.makes_hostile() or isinstance(fault, ClientFault) for fault in faults):
-            self._rebuild()  # the checks need the honest nodes before the run starts
+            self._stepper.rebuild()  # the checks need the honest nodes before the run starts
         else:
             self._simulation.world.add_faults(faults)
         if any(fault.begins_us() == next_us for fault in faults):
@@ -231,7 +224,7 @@ class Cluster(Readings):
 
     def run_for(self, duration: Duration) -> None:
         """Advance virtual time by ``duration``."""
-        self._run(max(self._now_us, 0) + _us(duration))
+        self._run(self.now_us + _us(duration))
 
     def run_until(
         self,
@@ -264,12 +257,12 @@ class Cluster(Readings):
             if event(self):
                 return
             watch = partial(self._meets, event)
-        self._watch = watch
+        self._stepper.watch = watch
         try:
             self._run(until_us)
-            is_reached = self._watch is None
+            is_reached = self._stepper.watch is None
         finally:
-            self._watch = None
+            self._stepper.watch = None
         if is_reached:
             return
         if isinstance(event, str):
@@ -278,13 +271,13 @@ class Cluster(Readings):
             raise self._not_reached("the condition wasn't reached", within)
 
     def _meets(self, condition: Callable[[Cluster], bool], record: Record) -> bool:
-        self._now_us = max(self._now_us, record.at_us)
+        self._stepper.now_us = max(self._stepper.now_us, record.at_us)
         return self._predicates.ends_run(partial(condition, self))
 
     def settle(self, within: Duration = "60s") -> None:
         """Runs until the network has no work left. Raises ``NotReached`` after ``within``."""
         world = self._simulation.world
-        self._run(max(self._now_us, 0) + _us(within), stop=world.settled)
+        self._run(self.now_us + _us(within), stop=world.settled)
         if not world.settled():
             raise self._not_reached("the network didn't settle", within)
 
@@ -298,22 +291,19 @@ class Cluster(Readings):
 
     def _boot(self) -> None:
         """Start the nodes, unless an operation has done so."""
-        if self._now_us < 0:
+        if self._stepper.now_us < 0:
             self._run(0)
 
     def _run(self, until_us: int, stop: Callable[[], bool] | None = None) -> None:
         self._predicates.refuse_operation()
         black_box.keep(self, self._recording, until_us)
-        world = self._simulation.world
-        world.scheduler.after_event = self._after_event if self._invariants else None
-        self._is_stopping = False
         try:
-            world.run(until_us, stop=stop)
+            self._stepper.advance(
+                until_us, stop, self._breaks_invariant if self._invariants else None
+            )
         except BaseException as error:
-            self._now_us = until_us  # so that the scenario reaches what went wrong
             self.cut_short = isinstance(error, TimeoutError) or not isinstance(error, Exception)
             raise
-        self._now_us = world.now_us
         self._predicates.raise_error()
 
     def _not_reached(self, what: str, within: Duration) -> NotReached:
@@ -322,7 +312,7 @@ class Cluster(Readings):
             where += "; idle time is being skipped (see skip_idle)"
         elif self._simulation.world.skipper.empty_blocks.is_running:
             where += "; the votes for empty blocks are not simulated (see skip_idle)"
-        facts = verdict.open_work(self._simulation, self._history.records)
+        facts = verdict.open_work(self._simulation, self._stepper.history.records)
         return NotReached("\n".join([f"{what} within {_text(within)}: {where}", *facts]), self)
 
     # -- judging ----------------------------------------------------------------------
@@ -352,9 +342,14 @@ class Cluster(Readings):
         """
         _require_function(predicate)
         self._invariants.append(predicate)
-        if self._now_us >= 0:
+        if self._stepper.now_us >= 0:
             self._predicates.ends_run(self._check_invariants)
             self._predicates.raise_error()
+
+    def _breaks_invariant(self, now_us: int) -> bool:
+        if not self.has_ended:  # the saved scenario must keep its duration
+            self._stepper.now_us = now_us
+        return self._predicates.ends_run(self._check_invariants)
 
     def _check_invariants(self) -> None:
         for predicate in self._invariants:
@@ -406,7 +401,7 @@ class Cluster(Readings):
         """Whether running ``scenario`` gives this run's digest. It does, unless the test patched
         the code or changed the simulation directly."""
         again = Cluster(self.scenario)
-        if self._now_us >= 0:  # else nothing has run here either
+        if self._stepper.now_us >= 0:  # else nothing has run here either
             again._run(self.now_us)
         if self.has_ended:
             again._simulation.world.close()
@@ -415,60 +410,6 @@ class Cluster(Readings):
     def save(self, path: str | os.PathLike[str]) -> None:
         """Writes ``scenario`` to a file for ``chainsim run``."""
         write_file(Path(path), resolved_toml(self.scenario))
-
-    # -- internals--------------------------------------------------------------------
-
-    def _build(self) -> None:
-        recorder = Recorder()
-        self._history = History()
-        kinds: tuple[type[Record], ...] = MILESTONES
-        if self._messages:
-            kinds += (MessageMoved,)
-        for kind in kinds:
-            recorder.subscribe(kind, self._on_record)
-        self._simulation = build(self._recording.whole(), recorder)
-        recorder.after_seal = self._after_seal
-
-    def _after_seal(self, recorder: Recorder) -> None:
-        """Keep following the chains while ``run`` settles requests after the scenario's end."""
-        for kind in MILESTONES:
-            recorder.subscribe(kind, self._history.follow)
-
-    def _rebuild(self) -> None:
-        """Rebuild the simulation after its future faults have changed, and replay it up to now."""
-        before, clients = self.digest, self._simulation.clients
-        # A new fault makes the replay simulate the round that is being held back.
-        holds_round = self._simulation.world.skipper.empty_blocks.is_running
-        self._simulation.release_child()
-        self._build()
-        if self._now_us >= 0:
-            self._simulation.world.run(self._now_us)
-        has_new_client = self._simulation.clients != clients  # whose boot is in the digest
-        assert self.digest == before or has_new_client or holds_round, (
-            "the replay diverged: the test changed a replica, or the protocol is nondeterministic"
-        )
-
-    def _on_record(self, record: Record) -> None:
-        self._history.add(record)
-        if self._watch is not None and self._watch(record):
-            self._watch = None
-            self._stop_after(record.at_us)
-
-    def _after_event(self) -> None:
-        scheduler = self._simulation.world.scheduler
-        if scheduler.heap[0][:2] == (0, FAULT):  # some nodes have yet to boot
-            return
-        if not self.has_ended:  # the saved scenario must keep its duration
-            self._now_us = scheduler.now_us
-        if self._predicates.ends_run(self._check_invariants):
-            self._stop_after(scheduler.now_us)
-
-    def _stop_after(self, at_us: int) -> None:
-        """End the running operation after the last event of the microsecond ``at_us``."""
-        if not self._is_stopping:
-            self._is_stopping = True
-            scheduler = self._simulation.world.scheduler
-            scheduler.push(at_us, END, 1, scheduler.finish)
 
 
 def _require_function(predicate: object) -> None:

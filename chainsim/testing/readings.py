@@ -9,8 +9,8 @@ from chainsim.results.run_result import receipts_of
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import Host
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.history import History
 from chainsim.testing.orders import Labels
+from chainsim.testing.stepper import Stepper
 from chainsim.testing.transcript import transcript
 from chainsim.trace.records import Record
 from nodes.block import Block
@@ -25,11 +25,13 @@ from scenarios.plan.attackers import client_parties
 class Readings:
     """The read-only methods of ``Cluster``; none changes the run."""
 
-    _simulation: Simulation
-    _history: History
+    _stepper: Stepper
     _labels: Labels
-    _now_us: int
-    """The current virtual time; -1 before the first event."""
+
+    @property
+    def _simulation(self) -> Simulation:
+        """The current simulation, which each replay replaces."""
+        return self._stepper.simulation
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -45,7 +47,7 @@ class Readings:
     @property
     def now_us(self) -> int:
         """The current virtual time in microseconds."""
-        return max(self._now_us, 0)
+        return max(self._stepper.now_us, 0)
 
     @property
     def primary(self) -> str:
@@ -75,12 +77,12 @@ class Readings:
     @property
     def final(self) -> tuple[str, ...]:
         """The labels of the requests that became final at their clients, in that order."""
-        return tuple(self._labels.name(*request) for request in self._history.final)
+        return tuple(self._labels.name(*request) for request in self._stepper.history.final)
 
     def chain(self, node: str) -> tuple[Block, ...]:
         """The blocks that a validator executed since its last boot, including replayed ones."""
         self._host(node)
-        return self._history.chain(node)
+        return self._stepper.history.chain(node)
 
     def history(self, node: str) -> tuple[str, ...]:
         """The labels of all requests that a validator's chain executed, in order, even if it has
@@ -88,7 +90,7 @@ class Readings:
         process = self._host(node).node
         live_tip = process.chain.tip_hash if isinstance(process, Validator) else b""
         labels = []
-        for block in self._history.ancestry(node, live_tip=live_tip):
+        for block in self._stepper.history.ancestry(node, live_tip=live_tip):
             for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
                 if receipt.code != E_NONCE:
                     name = (request.operation, request.sender, request.number)
@@ -107,7 +109,7 @@ class Readings:
             raise WrongUse("no validator is honest: choose a ledger with node=")
         ledger = max(map(self._ledger, nodes), key=lambda ledger: ledger.height)
         # A validator that is down may have executed more blocks than those that run.
-        later = max((self._history.ancestry(id_, ledger.height) for id_ in nodes), key=len)
+        later = max((self._stepper.history.ancestry(id_, ledger.height) for id_ in nodes), key=len)
         deltas = []
         for receipt in receipts_of(later):
             for posting in receipt.postings:
@@ -119,7 +121,7 @@ class Readings:
 
     def code(self, what: str) -> str:
         """The receipt code of the request labelled ``what``; empty until it is executed."""
-        for (operation, party, number), code in self._history.codes.items():
+        for (operation, party, number), code in self._stepper.history.codes.items():
             if self._labels.name(operation, party, number) == what:
                 return code
         return ""
@@ -132,11 +134,11 @@ class Readings:
     @property
     def records(self) -> tuple[Record, ...]:
         """The trace records so far; includes each message if ``messages=True``."""
-        return tuple(self._history.records)
+        return tuple(self._stepper.history.records)
 
     def transcript(self) -> str:
         """The trace so far as text; includes each message if ``messages=True``."""
-        return transcript(self._history.records)
+        return transcript(self._stepper.history.records)
 
     def _host(self, node: str) -> Host:
         host = self._simulation.world.network.hosts.get(node)

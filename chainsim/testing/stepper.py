@@ -1,0 +1,101 @@
+"""Runs a cluster's simulation in steps that a saved scenario can reproduce.
+
+A step ends only after the last event of a microsecond, as a scenario does. A change that a running
+simulation can't take, such as an earlier end of a fault, is made by replaying the run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Final
+
+from chainsim.runs.build import build
+from chainsim.simulation.scheduler import END, FAULT
+from chainsim.testing.history import History
+from chainsim.testing.recording import Recording
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import MILESTONES, MessageMoved, Record
+
+
+class Stepper:
+    """The simulation of a ``Recording``, its history, and the time that it has reached."""
+
+    def __init__(self, recording: Recording, *, messages: bool) -> None:
+        self._recording: Final = recording
+        self._messages: Final = messages
+        self.now_us = -1
+        """The current virtual time; -1 before the first event."""
+        self.watch: Callable[[Record], bool] | None = None
+        """Ends the step at the first record that it accepts, and is then reset to None."""
+        self._is_stopping = False
+        self._build()
+
+    def advance(
+        self,
+        until_us: int,
+        stop: Callable[[], bool] | None,
+        ends_step: Callable[[int], bool] | None,
+    ) -> None:
+        """Run to ``until_us``, with ``stop`` as for ``World.run``. ``ends_step`` is called with the
+        time after each event."""
+        world = self.simulation.world
+        world.scheduler.after_event = partial(self._after_event, ends_step) if ends_step else None
+        self._is_stopping = False
+        try:
+            world.run(until_us, stop=stop)
+        except BaseException:
+            self.now_us = until_us  # so that the scenario reaches what went wrong
+            raise
+        self.now_us = world.now_us
+
+    def rebuild(self) -> None:
+        """Rebuild the simulation after its future faults have changed, and replay it up to now."""
+        before = self.simulation.recorder.digest()
+        clients = self.simulation.clients
+        # A new fault makes the replay simulate the round that is being held back.
+        holds_round = self.simulation.world.skipper.empty_blocks.is_running
+        self.simulation.release_child()
+        self._build()
+        if self.now_us >= 0:
+            self.simulation.world.run(self.now_us)
+        has_new_client = self.simulation.clients != clients  # whose boot is in the digest
+        assert self.simulation.recorder.digest() == before or has_new_client or holds_round, (
+            "the replay diverged: the test changed a replica, or the protocol is nondeterministic"
+        )
+
+    def _build(self) -> None:
+        recorder = Recorder()
+        self.history = History()
+        kinds: tuple[type[Record], ...] = MILESTONES
+        if self._messages:
+            kinds += (MessageMoved,)
+        for kind in kinds:
+            recorder.subscribe(kind, self._on_record)
+        self.simulation = build(self._recording.whole(), recorder)
+        recorder.after_seal = self._after_seal
+
+    def _after_seal(self, recorder: Recorder) -> None:
+        """Follow the chains while ``Cluster.run`` settles requests after the scenario's end."""
+        for kind in MILESTONES:
+            recorder.subscribe(kind, self.history.follow)
+
+    def _on_record(self, record: Record) -> None:
+        self.history.add(record)
+        if self.watch is not None and self.watch(record):
+            self.watch = None
+            self._stop_after(record.at_us)
+
+    def _after_event(self, ends_step: Callable[[int], bool]) -> None:
+        scheduler = self.simulation.world.scheduler
+        if scheduler.heap[0][:2] == (0, FAULT):  # some nodes have yet to boot
+            return
+        if ends_step(scheduler.now_us):
+            self._stop_after(scheduler.now_us)
+
+    def _stop_after(self, at_us: int) -> None:
+        """End the step after the last event of the microsecond ``at_us``."""
+        if not self._is_stopping:
+            self._is_stopping = True
+            scheduler = self.simulation.world.scheduler
+            scheduler.push(at_us, END, 1, scheduler.finish)
