@@ -1,15 +1,9 @@
 """A client: signs and sends requests, and accepts a result after enough equal replies (rule 31).
 
 A request first goes to the protocol's contacts (in PBFT the primary). After a request time-out it
-is retransmitted to every validator (rule 21). Numbers count from 1, and outstanding ones stay less
-than ``window`` apart, because validators forget those below a client's window (rule 30). Further
-submissions queue in order.
-
-A late result may mean a backlog, which retransmissions would only lengthen. So a request is not
-retransmitted while results of earlier ones keep arriving. Beyond their first retransmission,
-requests behind the oldest share a budget. The client makes up for what it skipped as soon as a
-result shows that service is back. Neither limit applies to a request that a later one has
-overtaken, because validators serve a client in order: it or its replies were lost.
+is retransmitted to every validator (rule 21, ``client_retries``). Numbers count from 1, and
+outstanding ones stay less than ``window`` apart, because validators forget those below a client's
+window (rule 30). Further submissions queue in order.
 
 After a restart the client resends its pending requests (``client_log``) and continues with the next
 number. If the disk is lost, that number comes from the clock, as in the paper. It is unused,
@@ -26,71 +20,27 @@ import msgspec
 
 from consensus.configurations import Configurations
 from consensus.crypto import Signer
-from consensus.effects import Broadcast, CancelTimer, Compute, Effect, Send, SetTimer, TimerKey
+from consensus.effects import Broadcast, Compute, Effect, Send
 from consensus.elapsed import Elapsed
 from consensus.events import Boot, Event, Receive, Submit, TimerFired
 from consensus.idle import Idle, Skip
 from consensus.messages import CoSignature, FetchProof, Reply, Request, StateProof, signed
 from consensus.parameters import DEFAULT_LIMITS
-from consensus.protocol import Parameters
 from consensus.types import Committee, NodeId, View
 from nodes.chain_spec import ChainSpec, padding
 from nodes.client_log import ClientLog
+from nodes.client_retries import RETRANSMIT, Outstanding, RetrySchedule
 from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
 from nodes.ledger.replies import PASSED
 
-RETRANSMIT: Final[TimerKey] = ("retransmit",)
-"""The client's only timer, due at the earliest retransmission time."""
-MAX_DOUBLINGS: Final = 1
-"""Cap on doublings of the retransmission interval, which is part of the bound on the time to
-finality after a fault heals."""
-REPEATS_PER_TIMEOUT: Final = 8
-"""The budget for repeated retransmissions of requests that wait behind the oldest."""
-SILENCE_SHARE: Final = 32
-"""In a long outage, the retransmission interval grows to the outage's length divided by this."""
 QUEUE_LIMIT: Final = DEFAULT_LIMITS.client_queue
 MAX_UNANSWERED: Final = 4
 """Unanswered transmissions after which a client suspects that its committee was replaced."""
 QUEUE_FULL: Final = "queue-full"
 WINDOW_PASSED: Final = "window-passed"
 """The ``SubmissionRefused`` reason for a request number that fell below the client's window."""
-
-
 LATER_REPLIES: Final = 512
 """Replies of a later epoch kept for one request: as many as the largest committee has members."""
-
-
-def max_retry_us(parameters: Parameters) -> int:
-    """The longest interval between retransmissions of a client's oldest request: the fully
-    backed-off request time-out, or the view-change time-out if that is longer."""
-    doubled_us = parameters.request_timeout_us << MAX_DOUBLINGS
-    return max(doubled_us, parameters.view_change_timeout_us)
-
-
-class _Outstanding:
-    __slots__ = (
-        "answers",
-        "due_us",
-        "later",
-        "made_up",
-        "request",
-        "sent",
-        "since_us",
-        "skipped",
-        "views",
-    )
-
-    def __init__(self, request: Request, due_us: int) -> None:
-        self.request = request
-        self.since_us = self.due_us = due_us
-        self.sent = 1
-        self.skipped = self.made_up = False
-        """Whether the rate limit skipped the last retransmission; whether it was sent later."""
-        self.answers: dict[NodeId, bytes] = {}
-        """Each validator's first answer; a later one never replaces it (rule 32)."""
-        self.views: dict[NodeId, View] = {}
-        self.later: dict[NodeId, Reply] = {}
-        """Unverified replies from a later, not yet proven epoch, by claimed sender."""
 
 
 class Client:
@@ -117,10 +67,7 @@ class Client:
         self._signer: Final = signer
         self._cosigners: Final = cosigners
         self._verifier: Final = spec.verifier
-        self._retransmit_us: Final = spec.parameters.request_timeout_us
-        self._max_retry_us: Final = max_retry_us(spec.parameters)
         self._window: Final = genesis.policies.request_window
-        assert self._retransmit_us > 0, "a client that never waits floods"
         assert self._window > 0, "a client without a window sends nothing"
         self._directory: Final = spec.directory
         self._contacts: Final = spec.declared.contacts
@@ -135,16 +82,8 @@ class Client:
         self._ticket = 0
         """The highest submission ticket received."""
         self._queued: deque[Submit] = deque()
-        self._outstanding: dict[int, _Outstanding] = {}
-        self._timer_due_us: int | None = None
-        self._highest_final = 0
-        self._quiet_until_us = 0
-        """Half a time-out after the last result; until then, the network is assumed to work."""
-        self._next_repeat_us = 0
-        """When the budget allows the next repeated retransmission."""
-        self._has_skipped = self._has_backed_off = False
-        self._late_us = 0
-        """The delay between the due time of the last check of the oldest request and that check."""
+        self._outstanding: dict[int, Outstanding] = {}
+        self._retries: Final = RetrySchedule(spec.parameters, self._outstanding)
 
     @property
     def committee(self) -> Committee:
@@ -180,32 +119,21 @@ class Client:
 
     def idle(self, now_us: int) -> Idle | None:
         """Describe the client's periodic retransmissions, so that idle time can be skipped."""
-        if self._silent_us(now_us) <= (SILENCE_SHARE + 2) * self._max_retry_us:
-            return None
-        state = [(number, len(it.answers)) for number, it in self._outstanding.items()]
-        return Idle(state=state, timers={RETRANSMIT: self._max_retry_us + self._late_us})
+        return self._retries.idle(self._elapsed.peek(now_us))
 
     def skip(self, skip: Skip) -> None:
         """Postpone all retransmissions by the idle time that the simulator has skipped."""
-        moved_us = skip.moved_us[RETRANSMIT]
-        for open_ in self._outstanding.values():
-            open_.due_us += moved_us
-            if not open_.skipped:
-                open_.sent += skip.periods[self.id][RETRANSMIT]
-        self._next_repeat_us += moved_us
-        if self._timer_due_us is not None:
-            self._timer_due_us += moved_us
+        self._retries.postpone(skip.moved_us[RETRANSMIT], skip.periods[self.id][RETRANSMIT])
 
     def steady_requests(self, now_us: int) -> list[Request]:
         """The open requests, if the client does nothing but retransmit them at its longest
         interval; otherwise none."""
-        waiting, interval_us = self._outstanding.values(), self._max_retry_us
+        waiting = self._outstanding.values()
         if any(id_ not in self.committee for id_ in self._directory):
             return []  # it also asks these nodes for a newer committee
-        if not all((open_.sent > 2 or open_.skipped) and not open_.later for open_ in waiting):
-            return []
-        grows = interval_us > self._retransmit_us << MAX_DOUBLINGS
-        is_steady = self._silent_us(now_us) > interval_us * (SILENCE_SHARE if grows else 1)
+        if any(open_.later for open_ in waiting):
+            return []  # it also asks for the proof of a later epoch
+        is_steady = self._retries.is_steady(self._elapsed.peek(now_us))
         return [open_.request for open_ in waiting] if is_steady else []
 
     def skip_retransmissions(self, now_us: int) -> tuple[list[tuple[Request, int]], int]:
@@ -213,23 +141,7 @@ class Client:
 
         Returns each request with the number of its broadcasts, and the time until the timer is due.
         """
-        now_us, interval_us = self._elapsed.peek(now_us), self._max_retry_us
-        repeats = []
-        for open_ in self._outstanding.values():
-            if open_.due_us < now_us:
-                times = -((open_.due_us - now_us) // interval_us)
-                open_.due_us += times * interval_us
-                self._has_backed_off = True
-                if not open_.skipped:
-                    open_.sent += times
-                    repeats.append((open_.request, times))
-        self._timer_due_us = min(open_.due_us for open_ in self._outstanding.values())
-        return repeats, self._timer_due_us - now_us
-
-    def _silent_us(self, now_us: int) -> int:
-        """The time for which the client has had neither a result nor a new overdue request."""
-        since_us = max((open_.since_us for open_ in self._outstanding.values()), default=0)
-        return self._elapsed.peek(now_us) - max(since_us, self._quiet_until_us)
+        return self._retries.repeat_until(self._elapsed.peek(now_us))
 
     def handle(self, event: Event) -> list[Effect]:
         """Handle Boot, Submit, Receive or TimerFired, and return the effects in order."""
@@ -263,7 +175,7 @@ class Client:
             self._configurations.learn(certified)
         effects: list[Effect] = []
         for number, opened in log.open.items():
-            self._outstanding[number] = _Outstanding(opened.request, now_us)
+            self._outstanding[number] = Outstanding(opened.request, now_us)
             effects.append(RequestSigned(opened.request, opened.ticket))
         return [*effects, *self._retransmit(now_us)]
 
@@ -287,17 +199,17 @@ class Client:
         while self._queued and self._has_room():
             submit = self._queued.popleft()
             request, signatures = self._sign(submit)
-            self._outstanding[request.number] = _Outstanding(request, now_us + self._retransmit_us)
+            self._outstanding[request.number] = Outstanding(
+                request, now_us + self._retries.timeout_us
+            )
             effects += (
                 Compute(signatures=signatures),
                 self._log.opened(request, submit.ticket),
                 RequestSigned(request, submit.ticket),
                 *(Send(to, request) for to in self._contacts(self.committee, self._view)),
             )
-        due_us = now_us + self._retransmit_us
-        if effects and (self._timer_due_us is None or due_us < self._timer_due_us):
-            self._timer_due_us = due_us
-            effects.append(SetTimer(RETRANSMIT, self._retransmit_us))
+        if effects:
+            effects += self._retries.on_sent(now_us)
         return effects
 
     def _has_room(self) -> bool:
@@ -351,8 +263,7 @@ class Client:
         # One of these is honest, so the lowest of their views is no higher than a real one.
         view = min(open_.views[who] for who in agreeing)
         del self._outstanding[reply.number]
-        self._highest_final = max(self._highest_final, reply.number)
-        self._quiet_until_us = now_us + self._retransmit_us // 2
+        self._retries.on_result(reply.number, now_us)
         if reply.result == PASSED:
             ticket = self._log.open[reply.number].ticket
             effects.append(SubmissionRefused(ticket, reply.number, WINDOW_PASSED))
@@ -363,14 +274,12 @@ class Client:
         effects.append(self._log.settled(reply.number))
         if view > self._view:
             effects += self._follow_view(view)
-        if self._has_skipped:
-            effects += self._make_up()
-        if self._has_backed_off:
-            effects += self._end_back_off(now_us)
+        for request in self._retries.make_up():
+            effects += (Send(to, request) for to in self._contacts(self.committee, self._view))
+        effects += self._retries.end_back_off(now_us)
         effects += self._send_queued(now_us)
         if not self._outstanding:
-            self._timer_due_us = None
-            effects.append(CancelTimer(RETRANSMIT))
+            effects.append(self._retries.cancel_timer())
         return effects
 
     def _follow_view(self, view: View) -> list[Effect]:
@@ -381,53 +290,7 @@ class Client:
         unsent = (it for it in self._outstanding.values() if it.sent == 1 and not it.answers)
         return [Send(to, open_.request) for open_ in unsent for to in added]
 
-    def _make_up(self) -> list[Effect]:
-        """Resend, once each, the requests whose retransmission the rate limit had skipped."""
-        self._has_skipped = False
-        effects: list[Effect] = []
-        contacts = self._contacts(self.committee, self._view)
-        for open_ in self._outstanding.values():
-            if open_.skipped and not open_.made_up:
-                open_.made_up = True
-                effects += (Send(to, open_.request) for to in contacts)
-        return effects
-
-    def _end_back_off(self, now_us: int) -> list[Effect]:
-        """Return to the usual retransmission interval, because the outage is over."""
-        self._has_backed_off = False
-        interval_us = self._retransmit_us << MAX_DOUBLINGS
-        for open_ in self._outstanding.values():
-            open_.due_us = min(open_.due_us, now_us + interval_us)
-        if self._timer_due_us is None or self._timer_due_us <= now_us + interval_us:
-            return []
-        self._timer_due_us = now_us + interval_us
-        return [SetTimer(RETRANSMIT, interval_us)]
-
-    def _outage_us(self, open_: _Outstanding, now_us: int) -> int:
-        """The retransmission interval during an outage: a capped fraction of the request's wait."""
-        silent_us = now_us - max(open_.since_us, self._quiet_until_us)
-        self._has_backed_off |= silent_us // SILENCE_SHARE > self._retransmit_us << MAX_DOUBLINGS
-        return min(silent_us // SILENCE_SHARE, self._max_retry_us)
-
-    def _holds_back(self, open_: _Outstanding, now_us: int) -> bool:
-        """Whether to skip this retransmission of an overdue request; if so, set a new due time."""
-        number = open_.request.number
-        if number < self._highest_final:
-            return False
-        if now_us < self._quiet_until_us:
-            open_.due_us = self._quiet_until_us
-            return True
-        if open_.sent == 1 or number == next(iter(self._outstanding)):
-            return False
-        interval_us = max(self._retransmit_us << MAX_DOUBLINGS, self._outage_us(open_, now_us))
-        if now_us >= self._next_repeat_us:
-            self._next_repeat_us = now_us + (interval_us >> MAX_DOUBLINGS) // REPEATS_PER_TIMEOUT
-            return False
-        open_.skipped = self._has_skipped = True
-        open_.due_us = now_us + interval_us
-        return True
-
-    def _ask_for_committees(self, open_: _Outstanding, reply: Reply) -> list[Effect]:
+    def _ask_for_committees(self, open_: Outstanding, reply: Reply) -> list[Effect]:
         """Buffer a reply from a later epoch, and ask its sender to prove the new committee."""
         if len(open_.later) >= LATER_REPLIES or reply.sender in open_.later:
             return []
@@ -475,20 +338,12 @@ class Client:
         """Resend overdue requests to all validators and re-arm the timer."""
         effects: list[Effect] = []
         behind = unanswered = False
-        oldest = next(iter(self._outstanding.values()), None)
-        if oldest is not None and oldest.due_us <= now_us:
-            self._late_us = now_us - oldest.due_us
-        for open_ in self._outstanding.values():
-            if open_.due_us <= now_us and not self._holds_back(open_, now_us):
-                interval_us = self._retransmit_us << min(open_.sent, MAX_DOUBLINGS)
-                open_.due_us = now_us + max(interval_us, self._outage_us(open_, now_us))
-                open_.sent += 1
-                open_.skipped = False
-                effects.append(Broadcast(self.committee.ids, open_.request))
-                behind = behind or bool(open_.later)
-                unanswered = unanswered or not (
-                    open_.answers or open_.later or open_.sent < MAX_UNANSWERED
-                )
+        for open_ in self._retries.take_due(now_us):
+            effects.append(Broadcast(self.committee.ids, open_.request))
+            behind = behind or bool(open_.later)
+            unanswered = unanswered or not (
+                open_.answers or open_.later or open_.sent < MAX_UNANSWERED
+            )
         others = tuple(id_ for id_ in self._directory if unanswered and id_ not in self.committee)
         if behind or others:  # a query or its response was lost or incomplete
             effects.append(Compute(signatures=1))
@@ -496,8 +351,4 @@ class Client:
             if new_key := self._cosigners.get(self.party):  # its KEY_ROTATE may have executed
                 effects.append(Compute(signatures=1))
                 effects.append(Broadcast(self.committee.ids + others, self._proof_query(new_key)))
-        self._timer_due_us = min((o.due_us for o in self._outstanding.values()), default=None)
-        if self._timer_due_us is not None:
-            assert self._timer_due_us > now_us, "each overdue request has a new due time"
-            effects.append(SetTimer(RETRANSMIT, self._timer_due_us - now_us))
-        return effects
+        return effects + self._retries.set_timer(now_us)

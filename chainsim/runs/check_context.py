@@ -17,7 +17,7 @@ from consensus.messages import CoSignature, Request
 from consensus.protocol import declaration_of
 from consensus.types import NodeId
 from nodes.chain_spec import padding
-from nodes.client import max_retry_us
+from nodes.client_retries import max_retry_us
 from nodes.ledger.succession import first_state, opening_balances
 from nodes.mempool import block_room
 from scenarios.schema import Scenario, ledger_nodes, light_observers, own_values

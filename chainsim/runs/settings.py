@@ -8,7 +8,7 @@ from chainsim.simulation.settings import WorldSettings
 from consensus.crypto import Verifier
 from consensus.protocol import Parameters, declaration_of
 from nodes.chain_spec import ChainSpec, Clients
-from nodes.client import max_retry_us
+from nodes.client_retries import max_retry_us
 from nodes.ledger.genesis import Genesis
 from scenarios import schema
 from scenarios.schema import Scenario

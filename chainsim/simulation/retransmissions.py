@@ -24,7 +24,8 @@ from chainsim.simulation.repetition import Repetition
 from chainsim.trace.records import Skipped
 from consensus.effects import Effect
 from consensus.events import Event
-from nodes.client import RETRANSMIT, Client
+from nodes.client import Client
+from nodes.client_retries import RETRANSMIT
 from nodes.validator import Validator
 
 

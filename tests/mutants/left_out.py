@@ -15,7 +15,7 @@ from consensus.common.state_transfer import StateTransfer
 from consensus.pbft.timeouts import Timeouts
 from consensus.pbft.view_change import ViewChanger
 from consensus.pbft.view_entrance import Entrance
-from nodes.client import Client
+from nodes.client_retries import RetrySchedule
 from nodes.ledger.governance import validators
 from nodes.mempool import Mempool
 from nodes.responder import Responder
@@ -156,7 +156,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "clients wait ever longer before they send again",
         "liveness",
-        ((Client, "_retransmit", "min(open_.sent, MAX_DOUBLINGS)", "open_.sent"),),
+        ((RetrySchedule, "take_due", "min(open_.sent, MAX_DOUBLINGS)", "open_.sent"),),
     ),
     (
         "a lost licence may leave three validators",

@@ -16,7 +16,7 @@ from chainsim.trace.records import Final as Finality
 from chainsim.trace.records import Reached, Refused, Signed, Skipped
 from consensus.messages import Request
 from consensus.types import NodeId, Sequence
-from nodes.client import MAX_DOUBLINGS, SILENCE_SHARE
+from nodes.client_retries import MAX_DOUBLINGS, SILENCE_SHARE
 
 
 class ClientTimers(Rules):

@@ -180,7 +180,7 @@ def _of_client(node: Client, limits: Limits) -> Iterator[Bound]:
             for it in t.values()
         ),
     )
-    timer_us = node._timer_due_us
+    timer_us = node._retries.timer_due_us
     yield Bound(
         outstanding,
         "no request that is due before the retransmission timer",

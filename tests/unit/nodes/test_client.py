@@ -22,8 +22,9 @@ from consensus.messages import (
 )
 from consensus.protocol import Parameters
 from consensus.types import Member
-from nodes.client import LATER_REPLIES, MAX_DOUBLINGS, RETRANSMIT, Client
+from nodes.client import LATER_REPLIES, Client
 from nodes.client_log import Opened
+from nodes.client_retries import MAX_DOUBLINGS, RETRANSMIT
 from nodes.effects import RequestFinal, RequestSigned
 from tests.unit.nodes.client_bench import RETRY_US, Bench, next_committee, only
 

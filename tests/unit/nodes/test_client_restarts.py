@@ -13,7 +13,8 @@ from consensus.encoding import encode
 from consensus.events import Boot, Submit, TimerFired
 from consensus.messages import FetchProof, Request
 from consensus.parameters import DEFAULT_LIMITS, Limits
-from nodes.client import MAX_UNANSWERED, QUEUE_LIMIT, RETRANSMIT
+from nodes.client import MAX_UNANSWERED, QUEUE_LIMIT
+from nodes.client_retries import RETRANSMIT
 from nodes.durable import CLIENT_FORMATS
 from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
 from nodes.ledger.replies import PASSED
