@@ -16,7 +16,8 @@ from scenarios.files.bank_holidays import whole_days
 from scenarios.files.countries import YEARS_AHEAD
 from scenarios.files.references import is_country_or_market
 from scenarios.files.summary import FileSummary
-from scenarios.genesis import closed_days, first_business_day, merged
+from scenarios.genesis import closed_days, first_business_day
+from scenarios.genesis_merge import merged
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed
 from scenarios.weekdays import show_days

@@ -17,7 +17,7 @@ from typing import Final
 import msgspec
 
 from scenarios.data_files import data_names, data_text
-from scenarios.genesis import investors, merged
+from scenarios.genesis_merge import investors, merged
 from scenarios.genesis_spec import PartySpec
 from scenarios.schema import MatrixLatency, Scenario, ledger_nodes
 from scenarios.syntax.conversion import entries, whole

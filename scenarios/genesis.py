@@ -1,21 +1,17 @@
 """Builds the ledger's ``Genesis`` from the ``[genesis]`` section.
 
-The section overrides an included genesis field by field: parties, accounts and series by id, FX
-fixes by date, and policies by name. The validator set comes from ``[[validators]]``, and keys
-derive from the seed.
+``genesis_merge`` first completes the section from the genesis that it includes. The validator set
+comes from ``[[validators]]``, and keys derive from the seed.
 """
 
 from __future__ import annotations
 
 import datetime
-import tomllib
-from collections.abc import Iterable, Iterator
-from decimal import Decimal
-from functools import cache
-from typing import Any, Final, TypeVar
+from collections.abc import Iterator
+from typing import Any, Final
 
 import msgspec
-from msgspec.structs import asdict, replace
+from msgspec.structs import replace
 
 from nodes.ledger.calendar import ONE_DAY
 from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays
@@ -26,80 +22,41 @@ from nodes.ledger.instruments.registry import EARLIEST_YEAR, LATEST_YEAR
 from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.records import (
     MAX_AMOUNT,
-    NO_RULES,
-    OPEN_ENDED,
     UNKNOWN_COUNTRY,
     Account,
     FederalAsset,
     FxFix,
     Party,
-    Rules,
-    Series,
 )
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.terms import COUPON_TERMS, CountryRate, Fixing, HolderRate, Tax, Terms
+from nodes.ledger.terms import COUPON_TERMS
 from nodes.ledger.versions import RULES_V4, RULES_V5
 from scenarios.cash_accounts import usual_cash_accounts
 from scenarios.cash_scale import with_scaled_cash
-from scenarios.data_files import data_names, data_text, shipped_holidays
+from scenarios.data_files import shipped_holidays
+from scenarios.genesis_merge import NOTHING, investors, merged, stated_fields, unlisted
+from scenarios.genesis_series import make_series
 from scenarios.genesis_spec import (
     PARTY_ROLES,
     AccountSpec,
     AssetSpec,
-    BalanceSpec,
-    CrowdSpec,
     GenesisSpec,
     PartySpec,
     PolicySpec,
-    RulesSpec,
     SeriesSpec,
-    TaxSpec,
     TermsSpec,
     foreign,
     rates_per_usd,
 )
 from scenarios.keys import Keys
 from scenarios.schema import Scenario, declared, ledger_nodes, seats
-from scenarios.syntax.conversion import FAILED, Converter, entries, whole
+from scenarios.syntax.conversion import entries, whole
 from scenarios.units import Amount, Decimals, parse_amount, ten_thousandths
 from scenarios.weekdays import weekend_of
 from scenarios.workload.base import Workload
 
-NOTHING: Final = "none"
-"""``include = "none"``: start from an empty ledger."""
-
 USUAL_START: Final = datetime.date(2026, 1, 5)
 """The default first business date, unless the scenario or its calendar gives another."""
-
-KEYS: Final = {
-    "parties": "id",
-    "accounts": "id",
-    "crowds": "id",
-    "series": "id",
-    "assets": "id",
-    "fx": "date",
-}
-"""The field that identifies the entries of each genesis array when merging."""
-
-S = TypeVar("S", bound=msgspec.Struct)
-
-
-def shipped_geneses() -> tuple[str, ...]:
-    """The names of the shipped genesis files, valid in ``genesis.include``."""
-    return data_names("genesis-", ".toml")
-
-
-@cache
-def shipped_genesis(name: str) -> GenesisSpec:
-    """Parse a shipped genesis file. Raises ``FileNotFoundError``."""
-    if name == NOTHING:
-        return GenesisSpec(include=NOTHING)
-    converter = Converter({})
-    text = data_text(f"genesis-{name}.toml")
-    spec = converter.struct(GenesisSpec, tomllib.loads(text, parse_float=Decimal))
-    assert not converter.errors, f"genesis-{name}: {converter.errors}"
-    assert isinstance(spec, GenesisSpec)
-    return spec
 
 
 def holidays(calendar: str | tuple[datetime.date, ...] | None) -> tuple[datetime.date, ...]:
@@ -114,43 +71,6 @@ def closed_days(spec: GenesisSpec) -> ClosedDays:
     return ClosedDays(frozenset(holidays(spec.calendar)), weekend_of(spec.weekend))
 
 
-def overlay(below: GenesisSpec, above: GenesisSpec) -> GenesisSpec:
-    """Merge two genesis sections; fields set in ``above`` override those in ``below``."""
-    tables = {
-        name: by_key(getattr(below, name), getattr(above, name), key) for name, key in KEYS.items()
-    }
-    policies = _over(below.policies, above.policies)
-    return replace(_over(below, above), include=NOTHING, balances=(), policies=policies, **tables)
-
-
-def by_key(below: Iterable[S], above: Iterable[S], key: str) -> tuple[S, ...]:
-    """Merge two arrays of tables, whose entries the field ``key`` identifies."""
-    items = {getattr(item, key): item for item in below}
-    for item in above:
-        if not whole(getattr(item, key, FAILED)):
-            continue  # reported already
-        name = getattr(item, key)
-        items[name] = _over(items[name], item) if name in items else item
-    return tuple(items.values())
-
-
-def _over(below: S, above: S) -> S:
-    return replace(below, **_written(above))
-
-
-def _written(table: msgspec.Struct) -> dict[str, Any]:
-    """The fields of a struct that are not None."""
-    return {name: value for name, value in asdict(table).items() if value is not None}
-
-
-def merged(scenario: Scenario) -> GenesisSpec:
-    """The scenario's genesis section merged over the one that it includes."""
-    include = scenario.genesis.include
-    below = shipped_genesis(include if include in shipped_geneses() else NOTHING)
-    spec = overlay(below, scenario.genesis)
-    return _with_balances(spec, scenario.genesis.balances) if scenario.genesis.balances else spec
-
-
 def has_assets(scenario: Scenario) -> bool:
     """Whether the ledger has accounts, or a party that could open one. Otherwise no money or
     security can ever exist, and checks, faults and outputs about them are left out."""
@@ -162,40 +82,6 @@ def has_assets(scenario: Scenario) -> bool:
 def plain_clients(scenario: Scenario) -> list[str]:
     """The ids of the parties with the role ``client``."""
     return [party.id for party in merged(scenario).parties if party.role == "client"]
-
-
-def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> GenesisSpec:
-    """Replace the opening balances of the listed accounts, creating any that are missing.
-    Frozen amounts stay in ``balances``."""
-    parties = {party.id for party in spec.parties}
-    accounts = {account.id: account for account in spec.accounts}
-    held: dict[str, tuple[str, ...]] = {}
-    for row in balances:
-        if not whole(row):
-            continue  # reported already
-        if row.account not in accounts and (member := _member_named(row.account, spec)):
-            accounts[row.account] = member
-        prefix = row.account.partition("/")[0]
-        owner = row.owner or (prefix if row.account not in accounts and prefix in parties else None)
-        written = AccountSpec(id=row.account, owner=owner, custodian=row.custodian)
-        accounts[row.account] = _over(accounts.get(row.account, written), written)
-        held[row.account] = held.get(row.account, ()) + (() if row.frozen_by else (row.amount,))
-    found = tuple(
-        replace(account, balance=held.get(id_, account.balance))
-        for id_, account in accounts.items()
-    )
-    frozen = tuple(row for row in balances if whole(row) and row.frozen_by)
-    return replace(spec, accounts=found, balances=frozen)
-
-
-def _member_named(account: str, spec: GenesisSpec) -> AccountSpec | None:
-    """The account with this id from a batch of identical accounts (a crowd), if there is one."""
-    name, _, number = account.rpartition("/")
-    for crowd in spec.crowds:
-        if crowd.id == name and number.isdecimal() and 0 < int(number) <= (crowd.count or 0):
-            member = _member(crowd, int(number))
-            return member if member.id == account else None
-    return None
 
 
 def first_business_day(scenario: Scenario, spec: GenesisSpec) -> datetime.date:
@@ -246,7 +132,7 @@ def stated_genesis(scenario: Scenario, keys: Keys) -> Genesis:
             )
             for item in accounts
         ),
-        series=tuple(_series(_with_zero_coupon(scenario, item), home) for item in spec.series),
+        series=tuple(make_series(_with_zero_coupon(scenario, item), home) for item in spec.series),
         assets=tuple(_asset(item, home) for item in spec.assets),
         balances=tuple(
             OpeningBalance(
@@ -340,36 +226,6 @@ def decimals_of(scenario: Scenario) -> Decimals:
     return scenario.genesis.decimals or {}
 
 
-def members(crowd: CrowdSpec) -> Iterator[AccountSpec]:
-    """Expand a batch of identical accounts (a crowd) into its numbered accounts."""
-    return (_member(crowd, number) for number in range(1, (crowd.count or 0) + 1))
-
-
-def unlisted(crowd: CrowdSpec, spec: GenesisSpec) -> Iterator[AccountSpec]:
-    """The accounts of a batch (a crowd) that the genesis doesn't also list individually."""
-    listed = {account.id for account in spec.accounts}
-    return (member for member in members(crowd) if member.id not in listed)
-
-
-def _member(crowd: CrowdSpec, number: int) -> AccountSpec:
-    return AccountSpec(
-        id=f"{crowd.id}/{number:05d}",
-        owner=_investor(crowd, number) if crowd.investors else crowd.owner,
-        custodian=crowd.custodian,
-        balance=crowd.balance,
-    )
-
-
-def _investor(crowd: CrowdSpec, number: int) -> str:
-    return f"{crowd.id}-{number:05d}"
-
-
-def investors(crowd: CrowdSpec) -> Iterator[str]:
-    """The ids of the investors that own the accounts of a batch (a crowd), one each."""
-    count = (crowd.count or 0) if crowd.investors else 0
-    return (_investor(crowd, number) for number in range(1, count + 1))
-
-
 def _parties(scenario: Scenario, spec: GenesisSpec, keys: Keys) -> Iterator[Party]:
     """The declared parties, plus one with the role ``validator`` for each undeclared node."""
     parties = {party.id: party for party in spec.parties}
@@ -377,7 +233,9 @@ def _parties(scenario: Scenario, spec: GenesisSpec, keys: Keys) -> Iterator[Part
         parties.setdefault(node.id, PartySpec(id=node.id, role="validator"))
     defaults: dict[str, Any] = {"country": UNKNOWN_COUNTRY} if is_neutral(scenario) else {}
     for party in parties.values():
-        fields = defaults | _written(replace(party, role=PARTY_ROLES[party.role or ""], city=None))
+        fields = defaults | stated_fields(
+            replace(party, role=PARTY_ROLES[party.role or ""], city=None)
+        )
         yield Party(public_key=keys.party(party.id).public_key, **fields)
     for crowd in spec.crowds:
         fields = {"role": "investor", "custodian": crowd.custodian or ""}
@@ -391,62 +249,6 @@ def _asset(spec: AssetSpec, home: str) -> FederalAsset:
     currency = foreign(value.asset, home)
     return FederalAsset(
         id=spec.id, title=spec.title or spec.id, value=value.minor, currency=currency
-    )
-
-
-def series_currency(spec: SeriesSpec, home: str) -> str:
-    """The stated currency of a series, or else that of its denomination, or else ``home``."""
-    unit = parse_amount(spec.denomination).asset if spec.denomination else ""
-    return spec.currency or (unit if unit not in ("", spec.id) and not spec.metal else home)
-
-
-def _series(spec: SeriesSpec, home: str) -> Series:
-    assert spec.instrument is not None, "checked by merged_problems"
-    assert spec.denomination is not None
-    assert spec.issue_date is not None
-    return Series(
-        id=spec.id,
-        instrument=spec.instrument,
-        issue_date=spec.issue_date,
-        maturity_date=spec.maturity_date or OPEN_ENDED,
-        denomination=parse_amount(spec.denomination).minor,
-        issuer_account=spec.issuer_account or "",
-        currency=series_currency(spec, home),
-        coupon_e4=ten_thousandths(spec.coupon or Decimal(0)),
-        isin=spec.isin or "",
-        name=spec.name or "",
-        rules=_rules(spec.rules) if spec.rules is not None else NO_RULES,
-        underlying=spec.underlying or "",
-        sealed=bool(spec.sealed),
-        metal=spec.metal or "",
-        terms=_terms(terms) if (terms := spec.all_terms()) else msgspec.UNSET,
-    )
-
-
-def _terms(spec: TermsSpec) -> Terms:
-    fields = _written(spec)
-    if spec.equal_coupons is False:
-        del fields["equal_coupons"]  # confirms the default, and so keeps the rules and the chain id
-    if "spread" in fields:
-        fields["spread_e4"] = ten_thousandths(fields.pop("spread"))
-    if spec.fixings is not None:
-        fields["fixings"] = tuple(Fixing(f.number, ten_thousandths(f.rate)) for f in spec.fixings)
-    if spec.tax is not None:
-        fields["tax"] = _tax(spec.tax)
-    return Terms(**fields)
-
-
-def _tax(spec: TaxSpec) -> Tax:
-    listed = spec.countries or ()
-    rates = listed.items() if isinstance(listed, dict) else ((it.country, it.rate) for it in listed)
-    own = spec.holders or ()
-    holders = own.items() if isinstance(own, dict) else ((it.party, it.rate) for it in own)
-    return Tax(
-        account=spec.account,
-        rate_e4=ten_thousandths(spec.rate or 0),
-        countries=tuple(CountryRate(country, ten_thousandths(rate)) for country, rate in rates),
-        issue_price_e4=None if spec.issue_price is None else ten_thousandths(spec.issue_price),
-        holders=tuple(HolderRate(id_, ten_thousandths(it)) for id_, it in holders) or msgspec.UNSET,
     )
 
 
@@ -469,17 +271,6 @@ def _with_zero_coupon(scenario: Scenario, spec: SeriesSpec) -> SeriesSpec:
     return replace(spec, terms=replace(terms, coupon_type="zero"))
 
 
-RULE_AMOUNTS: Final = ("max_balance", "supply_limit", "window_limit")
-
-
-def _rules(spec: RulesSpec) -> Rules:
-    fields = _written(spec)
-    for name in RULE_AMOUNTS:
-        if name in fields:
-            fields[name] = parse_amount(fields[name]).minor
-    return Rules(**fields)
-
-
 _POLICY_NAMES: Final = {"programme_cap": "programme_cap_cents", "ncb_share": "ncb_share_e4"}
 POLICY_AMOUNTS: Final = {
     "programme_cap": USD,
@@ -496,7 +287,7 @@ _NO_LIMITS: Final = {"programme_cap": None, "ncb_share": PER_100_E4}
 
 
 def _policies(spec: PolicySpec, home: str, *, is_neutral: bool) -> Policies:
-    fields = _written(spec)
+    fields = stated_fields(spec)
     for name, value in fields.items():
         if name in POLICY_AMOUNTS:
             fields[name] = parse_amount(value).minor

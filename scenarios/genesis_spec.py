@@ -1,6 +1,6 @@
 """The schema of the ``[genesis]`` section.
 
-Fields that an included genesis can supply are optional; ``scenarios.genesis`` merges the two.
+Fields that an included genesis can supply are optional; ``genesis_merge`` merges the two.
 """
 
 from __future__ import annotations

@@ -18,7 +18,8 @@ from nodes.ledger.records import Series
 from nodes.ledger.transactions import FxFixing
 from scenarios.cash_accounts import paying_accounts, usual_cash_accounts
 from scenarios.errors import ScenarioError
-from scenarios.genesis import by_key, has_new_defaults, make_genesis, merged
+from scenarios.genesis import has_new_defaults, make_genesis
+from scenarios.genesis_merge import by_key, merged
 from scenarios.genesis_spec import AccountSpec, SeriesSpec
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario

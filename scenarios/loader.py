@@ -32,9 +32,9 @@ from scenarios.genesis import (
     first_business_day,
     has_assets,
     make_genesis,
-    merged,
     rules_version,
 )
+from scenarios.genesis_merge import merged
 from scenarios.implied import with_implied
 from scenarios.market_warnings import market_warnings
 from scenarios.notation import Notation, written

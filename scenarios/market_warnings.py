@@ -17,14 +17,8 @@ from nodes.ledger.instruments.pricing import UNIT_E4, locked_value_cents
 from nodes.ledger.issuance.allotment import non_competitive_ceiling
 from nodes.ledger.versions import RULES_V5
 from scenarios.cash_accounts import paying_accounts, usual_cash_accounts
-from scenarios.genesis import (
-    NOTHING,
-    has_new_defaults,
-    make_genesis,
-    merged,
-    new_defaults_setting,
-    under_rules,
-)
+from scenarios.genesis import has_new_defaults, make_genesis, new_defaults_setting, under_rules
+from scenarios.genesis_merge import NOTHING, merged
 from scenarios.implied import uncounted_series
 from scenarios.plan.submissions import context_of, workload_name
 from scenarios.schema import Scenario

@@ -25,11 +25,8 @@ from scenarios import default_times
 from scenarios.business_days import LAST_DAY
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, quoted, unknown
-from scenarios.genesis import (
-    decimals_of,
-    first_business_day,
-    merged,
-)
+from scenarios.genesis import decimals_of, first_business_day
+from scenarios.genesis_merge import merged
 from scenarios.meanings import Meanings
 from scenarios.raw_genesis import Raw, RawGenesis
 from scenarios.real_weeks import RealWeeks

@@ -13,7 +13,7 @@ import msgspec
 from nodes.ledger.instruments.periods import periods
 from nodes.ledger.instruments.presets import PRESETS, conventions
 from nodes.ledger.records import Series
-from scenarios.genesis import merged
+from scenarios.genesis_merge import merged
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed
 from scenarios.workload.base import Context

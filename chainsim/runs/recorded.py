@@ -53,7 +53,8 @@ from chainsim.timeline.collector import Collector
 from chainsim.timeline.steps import claimed_value
 from chainsim.trace.recorder import Level, Recorder
 from consensus.external import command_of
-from scenarios.genesis import merged, rules_version
+from scenarios.genesis import rules_version
+from scenarios.genesis_merge import merged
 from scenarios.loader import resolved_toml
 from scenarios.party_names import obscured_names
 from scenarios.schema import Scenario

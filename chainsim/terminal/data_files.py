@@ -22,7 +22,8 @@ from chainsim.text.quantities import seconds
 from nodes.ledger import transactions as tx
 from scenarios.cities import own_matrix
 from scenarios.errors import printable
-from scenarios.genesis import make_genesis, merged
+from scenarios.genesis import make_genesis
+from scenarios.genesis_merge import merged
 from scenarios.party_names import obscured_names
 from scenarios.plan.submissions import context_of
 from scenarios.schema import MatrixLatency, Scenario

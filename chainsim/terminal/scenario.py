@@ -20,7 +20,8 @@ from chainsim.text.amounts import scenario_units
 from chainsim.text.foreign import harmless
 from chainsim.text.parties import labelled
 from consensus.external import command_of
-from scenarios.genesis import has_assets, merged
+from scenarios.genesis import has_assets
+from scenarios.genesis_merge import merged
 from scenarios.party_names import obscured_names
 from scenarios.schema import Scenario, Validator, declared
 from scenarios.short_lists import listed

@@ -8,7 +8,9 @@ from nodes.ledger.currencies import CURRENCIES, OUNCES, Units, amount
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Series
 from nodes.ledger.transactions import SeriesDefine
-from scenarios.genesis import decimals_of, home_currency, merged, series_currency
+from scenarios.genesis import decimals_of, home_currency
+from scenarios.genesis_merge import merged
+from scenarios.genesis_series import series_currency
 from scenarios.keys import Keys
 from scenarios.schema import Scenario
 from scenarios.units import Decimals

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from scenarios.errors import ScenarioError
-from scenarios.genesis import merged, overlay
+from scenarios.genesis_merge import merged, overlay
 from scenarios.genesis_spec import GenesisSpec, SeriesSpec
 from scenarios.programmes.schedule import TIMES, Schedule, copy_of, numbered
 from scenarios.raw_genesis import Raw, RawGenesis, tables

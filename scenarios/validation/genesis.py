@@ -13,18 +13,9 @@ from nodes.ledger.genesis import Genesis
 from scenarios.cash_scale import with_scaled_cash
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, join, unknown
-from scenarios.genesis import (
-    KEYS,
-    NOTHING,
-    POLICY_AMOUNTS,
-    RULE_AMOUNTS,
-    home_currency,
-    merged,
-    series_currency,
-    shipped_geneses,
-    stated_genesis,
-    unlisted,
-)
+from scenarios.genesis import POLICY_AMOUNTS, home_currency, stated_genesis
+from scenarios.genesis_merge import KEYS, NOTHING, merged, shipped_geneses, unlisted
+from scenarios.genesis_series import RULE_AMOUNTS, series_currency
 from scenarios.genesis_spec import (
     PARTY_ROLES,
     AccountSpec,

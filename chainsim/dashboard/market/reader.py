@@ -24,7 +24,7 @@ from chainsim.results.request_log import RequestRow
 from chainsim.results.story.names import unique_roles
 from chainsim.results.tables import Tables
 from consensus.types import NodeId
-from scenarios.genesis import merged
+from scenarios.genesis_merge import merged
 
 ROWS_PER_FRAME: Final = 100
 """While a run advances, the market is read so rarely that a frame averages this many rows."""

@@ -22,7 +22,8 @@ from nodes.ledger.currencies import MAX_DECIMALS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import RULES_V1, RULES_V4
 from scenarios.expect_spec import Expect
-from scenarios.genesis import by_key, make_genesis, merged
+from scenarios.genesis import make_genesis
+from scenarios.genesis_merge import by_key, merged
 from scenarios.genesis_spec import (
     PARTY_ROLES,
     BalanceSpec,

@@ -15,7 +15,7 @@ from consensus.parameters import DEFAULT_LIMITS, Parameters
 from nodes.ledger.genesis import Policies
 from nodes.snapshots import STABLE_KEPT
 from scenarios.cities import investor_cities
-from scenarios.genesis import merged
+from scenarios.genesis_merge import merged
 from scenarios.genesis_spec import GenesisSpec
 from scenarios.rng import PPM, Stream
 from scenarios.schema import ConsensusLimits, Scenario, declared

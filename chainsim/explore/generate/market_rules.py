@@ -7,7 +7,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger.versions import LATEST_RULES
-from scenarios.genesis import NOTHING, first_business_day, merged
+from scenarios.genesis import first_business_day
+from scenarios.genesis_merge import NOTHING, merged
 from scenarios.genesis_spec import AccountSpec
 from scenarios.rng import Stream
 from scenarios.schema import Scenario

@@ -16,7 +16,8 @@ from consensus.types import FaultBound, max_faulty
 from nodes.byzantine import BEHAVIOURS, IN_COMPANY
 from scenarios.explore_spec import Explore
 from scenarios.faults.byzantine import ALTER, ON_OPAQUE, STALL
-from scenarios.genesis import has_assets, merged
+from scenarios.genesis import has_assets
+from scenarios.genesis_merge import merged
 from scenarios.genesis_spec import PARTY_ROLES
 from scenarios.schema import Scenario, UniformLatency, Validator, declared
 

@@ -18,7 +18,8 @@ from nodes.hostile_clients import ATTACKS
 from nodes.ledger.compliance.parties import SUPERVISORS
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.client import FASTEST_US, ClientFault
-from scenarios.genesis import home_currency, merged
+from scenarios.genesis import home_currency
+from scenarios.genesis_merge import merged
 from scenarios.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario

@@ -14,7 +14,7 @@ import msgspec
 from chainsim.explore.generate.draw import Draw
 from consensus.types import max_faulty
 from scenarios.faults.membership import AddValidator, RevokeLicence
-from scenarios.genesis import merged
+from scenarios.genesis_merge import merged
 from scenarios.genesis_spec import PARTY_ROLES, PartySpec
 from scenarios.plan.submissions import LICENSOR
 from scenarios.schema import Observer, Scenario

@@ -13,7 +13,8 @@ from nodes.ledger.calendar import add_months
 from nodes.ledger.records import Rules
 from nodes.ledger.transactions import SeriesDefine
 from nodes.ledger.versions import RULES_V1, RULES_V3, RULES_V5
-from scenarios.genesis import first_business_day, merged, rules_version, under_rules
+from scenarios.genesis import first_business_day, rules_version, under_rules
+from scenarios.genesis_merge import merged
 from scenarios.genesis_spec import (
     PARTY_ROLES,
     GenesisSpec,

@@ -15,7 +15,7 @@ from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.text.parties import labelled
 from chainsim.text.prose import first_few, listed
 from scenarios.faults import traits_of
-from scenarios.genesis import merged
+from scenarios.genesis_merge import merged
 from scenarios.schema import Scenario
 
 ROLES: Final = {

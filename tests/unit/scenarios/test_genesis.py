@@ -9,7 +9,8 @@ import pytest
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Rules
 from scenarios.cities import client_cities
-from scenarios.genesis import make_genesis, shipped_geneses
+from scenarios.genesis import make_genesis
+from scenarios.genesis_merge import shipped_geneses
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text
 from scenarios.schema import client_id

@@ -14,7 +14,7 @@ from chainsim.terminal.data_files import Preview
 from scenarios.files.directory import Directory
 from scenarios.files.log_parties import resolve_parties
 from scenarios.files.options import Reading
-from scenarios.genesis import merged
+from scenarios.genesis_merge import merged
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.party_names import name_key
 from scenarios.schema import Scenario
