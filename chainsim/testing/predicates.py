@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import signal
+import traceback
 from collections.abc import Callable
 from pathlib import Path
 
@@ -29,8 +31,8 @@ class Predicates:
         except (KeyboardInterrupt, TimeoutError):
             raise
         except BaseException as error:  # ``pytest.fail`` raises no ``Exception``
-            # pytest-timeout calls pytest.fail too, and only its message tells the two apart.
-            if "Timeout" in str(getattr(error, "msg", "")):
+            # A time-out may mean that the run hangs, so the run must not go on or be repeated.
+            if _is_from_signal_handler(error):
                 raise
             self._error = error
             return True
@@ -48,6 +50,13 @@ class Predicates:
         """Raise ``WrongUse`` if the caller is a predicate."""
         if self._is_evaluating:
             raise WrongUse("a predicate may only read the cluster: move this call into the test")
+
+
+def _is_from_signal_handler(error: BaseException) -> bool:
+    """Whether a signal handler raised ``error``, as pytest-timeout's does with ``pytest.fail``."""
+    handlers = map(signal.getsignal, signal.valid_signals())
+    codes = [getattr(handler, "__code__", None) for handler in handlers]
+    return any(frame.f_code in codes for frame, _ in traceback.walk_tb(error.__traceback__))
 
 
 def name_of(predicate: object) -> str:

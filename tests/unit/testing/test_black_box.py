@@ -42,7 +42,7 @@ def test_it(cluster):
 """
 SELF = "os.kill(os.getpid(), signal.{})"
 THREAD = "threading.Thread(target=os._exit, args=(1,)).start() or time.sleep(9)"
-ALARM = """signal.signal(signal.SIGALRM, lambda *_: pytest.fail("Timeout >0.1s"))
+ALARM = """signal.signal(signal.SIGALRM, lambda *_: pytest.fail("too slow"))
     signal.setitimer(signal.ITIMER_REAL, 0.1)
     while True: pass"""
 

@@ -47,7 +47,7 @@ def asserts_no_block(c: Cluster) -> None:
 
 def fails_at_a_block(c: Cluster) -> None:
     if c.heights["r1"]:
-        pytest.fail("a block")
+        pytest.fail("Timeout certificate missing")
 
 
 @pytest.mark.parametrize("predicate", [asserts_no_block, lambda c: c.heights["r1"] < 1])
