@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+# The wrappers in ``signal`` look up enums, which makes a change of handler five times as slow.
+import _signal  # type: ignore[import-not-found]
 import signal
 import sys
 import threading
@@ -23,27 +25,31 @@ class CpuLimit:
 
     def __init__(self) -> None:
         self._limit_s: Final = min(timeout_s(), 1e6)  # the timer refuses infinity
-        # A sampling profiler may own the signal. Sweeps use the other CPU timer, SIGVTALRM.
-        is_free = signal.getsignal(signal.SIGPROF) in (signal.SIG_DFL, _expire)
-        self._is_on: Final = is_free and _in_main_thread()
-        if self._is_on:
-            signal.signal(signal.SIGPROF, _expire)
+        self._is_on = False
 
     def __enter__(self) -> None:
-        if self._is_on and _in_main_thread():
+        # A profiler or an outer limit may own the signal or its timer. Sweeps use SIGVTALRM.
+        self._is_on = (
+            _in_main_thread()
+            and _signal.getsignal(signal.SIGPROF) == _signal.SIG_DFL
+            and not any(signal.getitimer(signal.ITIMER_PROF))
+        )
+        if self._is_on:
+            _signal.signal(signal.SIGPROF, self._expire)
             signal.setitimer(signal.ITIMER_PROF, self._limit_s)
 
     def __exit__(self, *_: object) -> None:
-        if self._is_on and _in_main_thread():
+        if self._is_on:
             signal.setitimer(signal.ITIMER_PROF, 0)
+            _signal.signal(signal.SIGPROF, _signal.SIG_DFL)
+
+    def _expire(self, *_: object) -> None:
+        self.__exit__()  # the signal may have interrupted the call at the end of the block
+        raise EndlessHandler(f"used {timeout_s():g} s of CPU time ({TIMEOUT_VARIABLE})")
 
 
 def _in_main_thread() -> bool:
     return threading.current_thread() is threading.main_thread()
-
-
-def _expire(*_: object) -> None:
-    raise EndlessHandler(f"used {timeout_s():g} s of CPU time ({TIMEOUT_VARIABLE})")
 
 
 class Prints:

@@ -78,7 +78,6 @@ def isolated(work: Callable[[], Result]) -> Result:
     receiver, sender = context.Pipe(duplex=False)
 
     def child() -> None:
-        signal.signal(signal.SIGPROF, signal.SIG_DFL)  # a Node may have left its handler
         resource.setrlimit(resource.RLIMIT_AS, (MEMORY_LIMIT, MEMORY_LIMIT))
         try:
             sender.send(work())

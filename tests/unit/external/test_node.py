@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import signal
 import sys
 from threading import Event
 from typing import Any
@@ -91,6 +92,16 @@ def test_a_faulty_handler_is_reported(
         after_one_request(getattr(node_classes, name)).check()
     assert failure.value.kind == kind
     assert "host.py" not in str(failure.value)
+    assert signal.getsignal(signal.SIGPROF) == signal.SIG_DFL
+
+
+def test_a_run_leaves_the_callers_cpu_timer_running() -> None:
+    signal.setitimer(signal.ITIMER_PROF, 1000)
+    try:
+        after_one_request(Voting)
+    finally:
+        left_s, _ = signal.setitimer(signal.ITIMER_PROF, 0)
+    assert left_s > 900
 
 
 def test_a_long_stop_in_the_debugger_is_no_endless_handler_and_happens_once(
