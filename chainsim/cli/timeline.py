@@ -58,7 +58,8 @@ def show_timeline(
     else:
         shown, what = selection.select(steps, ends, first, wanted)
         length = view.COMPLETE if everything else view.FILTERED
-        body = [*view.View(steps, ends, width, length).lines(shown)]
+        height = first.height if first else 0
+        body = [*view.View(steps, ends, width, length, index=height).lines(shown)]
     notes = []
     if first is not None:
         where = f"{seconds(first.at_us)}, {first.node}".removesuffix(", ")
@@ -81,7 +82,7 @@ def _brief(
     """Shortens a timeline to one screen; returns (selected steps, their description, lines)."""
     first = summary.first_violation if summary else None
     key = first.claims[0].key if first and first.claims else ""
-    lines = view.View(steps, ends, width, view.BRIEF, key).lines
+    lines = view.View(steps, ends, width, view.BRIEF, key, first.height if first else 0).lines
     footer = []
     if summary and first and not ends:
         honest = selection.honest_steps(steps, summary.faults) or steps

@@ -74,6 +74,7 @@ class Host:
         port = self._ports[event.instance]
         port.now_us = event.now_us
         port.is_handling = True
+        port.deferred = 0
         try:
             with self._prints.diverted(), self._limit:
                 self._dispatch(event, port)
@@ -145,6 +146,10 @@ class Host:
     def decode(self, decoder: msgspec.json.Decoder[T], answer: bytes) -> T:
         """Decode an answer, which its port has already validated."""
         return decoder.decode(answer)
+
+    def deferred(self, instance: int) -> int:
+        """The number of effects that a node's last handler left to later ``synced`` events."""
+        return self._ports[instance].deferred if instance in self._ports else 0
 
     def take_stderr(self) -> str:
         """The exception of the last event, if any, for the timeline."""

@@ -43,6 +43,8 @@ class Port:
         self.decided = boot.decided
         self.is_handling = False
         """Whether one of the node's handlers is running."""
+        self.deferred = 0
+        """The number of the last handler's effects that wait for a sync."""
         self._codec: Final = codec
         self._is_byzantine: Final = greeting.fault_model == "byzantine"
         self._fields: Final = Fields(codec, Layout(greeting.signers, boot.peers), boot.id)
@@ -69,8 +71,11 @@ class Port:
             raise ValueError(f"invalid argument: {error}") from None
         if wait:
             self._sync()
-        queue = self._held[-1] if wait and self._held else self._ready
-        queue.append(line)
+        if wait and self._held:
+            self._held[-1].append(line)
+            self.deferred += 1
+        else:
+            self._ready.append(line)
 
     def on_synced(self) -> None:
         """Release the effects that waited for the oldest sync."""

@@ -29,8 +29,9 @@ NOTES_DIFFER: Final = (
     "the protocol's notes are not deterministic, though all its other answers were repeated"
 )
 
-Exchange = tuple[wire.Event, list[wire.Effect], str]
-"""An event, the child's answer, and what it wrote to standard error meanwhile."""
+Exchange = tuple[wire.Event, list[wire.Effect], str, int | None]
+"""An event, the child's answer, what it wrote to standard error meanwhile, and ``Host.deferred``,
+which is None unless the protocol is a ``Node`` class."""
 
 _runs: Final[Counter[str]] = Counter()
 """The number of finished runs of each protocol in this process."""
@@ -144,7 +145,8 @@ class Session:
                 effects = child.decode(wire.EFFECTS, answer)
         finally:
             if self.exchanges is not None:
-                self.exchanges.append((event, effects, child.take_stderr()))
+                deferred = self.host.deferred(event.instance) if self.host else None
+                self.exchanges.append((event, effects, child.take_stderr(), deferred))
         if self._transcript_bytes < TRANSCRIPT_BYTES:
             self._transcript_bytes += len(line) + len(answer)
             self._transcript.append((line, answer))

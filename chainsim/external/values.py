@@ -135,6 +135,41 @@ class Codec:
         return kind[text] if issubclass(kind, Enum) else kind(text)
 
 
+def source_of(document: Any) -> str:
+    """Write the result of ``Codec.encode`` as Python, but bytes in hexadecimal.
+
+    Unlike ``repr`` of the decoded value, this runs none of the author's code, and sorts sets.
+    """
+    if type(document) is list:
+        items = ", ".join(map(source_of, document))
+        return f"({items},)" if len(document) == 1 else f"({items})"
+    if type(document) is str and document.startswith(MARK):
+        name, _, text = document[1:].partition(":")
+        return {"": repr(text), "bytes": f"0x{text}", "float": text}.get(name, f"{name}.{text}")
+    if type(document) is not dict:
+        return repr(document)
+    if mark := mark_of(document):
+        return _source_of_collection(mark, document[mark])
+    members = {}
+    for key, part in document.items():
+        name, is_marked, collection = key.partition(MARK)
+        if key != MARK:
+            members[name] = {MARK + collection: part} if is_marked else part
+    if MARK not in document:
+        return _source_of_collection("@dict", members.items())
+    fields = ", ".join(f"{name}={source_of(part)}" for name, part in members.items())
+    return f"{document[MARK]}({fields})"
+
+
+def _source_of_collection(mark: str, items: Collection[Any]) -> str:
+    if mark == "@dict":
+        return "{" + ", ".join(": ".join(map(source_of, pair)) for pair in items) + "}"
+    text = ", ".join(map(source_of, items))
+    if mark == "@list":
+        return f"[{text}]"
+    return f"{{{text}}}" if items else "set()"
+
+
 def _built(kind: Any, fields: dict[str, Any]) -> Any:
     if issubclass(kind, tuple) or not dataclasses.is_dataclass(kind):
         return kind(**fields)

@@ -32,6 +32,8 @@ def behind(steps: list[Step], ends: list[Step], index: int) -> Iterator[list[Ste
     suspects = set.intersection(*voters) if ends[1:] else set()
     queue = [(0, -end.number) for end in ends]
     queue += [(NEAR, -_proposal(steps, end, index)) for end in ends]
+    # A node may only have been told the outcome, so the sender's reasons matter too.
+    queue += [(RELATED, -end.cause) for end in ends]
     heapq.heapify(queue)
     while queue and queue[0][0] <= FAR + NEAR:
         distance, key = heapq.heappop(queue)
@@ -78,6 +80,7 @@ def _votes(steps: list[Step], step: Step) -> list[Step]:
 
     Votes match by term and index and, unless the step decides, by kind. If a decision then lacks a
     majority, each other peer's last vote in that term is added, as Raft's replies are cumulative.
+    A message that names a value is not.
     """
     event, decides = step.event, step.has("decide")
     if event.what != "receive":
@@ -86,10 +89,12 @@ def _votes(steps: list[Step], step: Step) -> list[Step]:
     for it in _earlier(steps, step):
         other = it.event
         is_alike = other.shape == event.shape
-        is_counted = is_alike or (decides and other.what == "receive" and other.peer != it.lane)
+        # A message with neither a term nor a value, such as a poll for an index, is no vote.
+        may_vote = other.what == "receive" and (other.term is not None or other.tokens)
+        is_counted = is_alike or (decides and may_vote and other.peer != it.lane)
         if is_counted and other.subject == event.subject:
             exact[other.peer, other.kind].append(it)
-        elif is_alike and other.term == event.term:
+        elif is_alike and other.term == event.term and not event.tokens:
             covering[other.peer] = it
     votes = [vote for copies in exact.values() for vote in copies[-MAX_COPIES:]]
     voters = {step.lane, event.peer, *(peer for peer, _ in exact)}

@@ -59,6 +59,10 @@ class Collector:
         self._arrived: Final[dict[str, Waiting]] = defaultdict(_waiting)
         self._awaited: Final[dict[tuple[str, str], deque[Sending]]] = defaultdict(deque)
         """By lane and type: the syncs, and the messages to itself, that await their events."""
+        self._is_node = False
+        """Whether the protocol is a ``Node`` class."""
+        self._deferring: Final[dict[str, deque[Step]]] = defaultdict(deque)
+        """By lane: for each effect of a ``Node`` that waits for a sync, the step of its handler."""
 
     def listen(self, recorder: Recorder) -> None:
         """Subscribe to the trace, also after the measured run. Call this before ``build``."""
@@ -143,34 +147,59 @@ class Collector:
     ) -> None:
         """Add a step for each event that an external protocol answered."""
         node, lane = record.node, record.lane
-        for event, answer, stderr in record.exchanges or ():
+        for event, answer, stderr, deferred in record.exchanges or ():
             if isinstance(event, wire.Stop) and not stderr:
                 continue
-            items = [steps.of_line(effect, node) for effect in answer]
+            self._is_node = deferred is not None
+            lines = map(steps.in_python, (event, *answer)) if self._is_node else (event, *answer)
+            heading, *items = (steps.of_line(line, node) for line in lines)
             logged = [Item("stderr", line) for line in stderr.splitlines()]
-            step = self._add(record.at_us, lane, steps.of_line(event, node), logged + items)
+            step = self._add(record.at_us, lane, heading, logged + items)
             self._last[node] = step
-            awaited = self._awaited[lane, step.event.what]
-            if isinstance(event, wire.Boot):
-                self._awaited[lane, "synced"].clear()
-                self._awaited[lane, "receive"].clear()
-            elif isinstance(event, wire.Synced) and awaited:
-                step.cause = awaited.popleft()[0].number
-            elif isinstance(event, wire.Receive):
-                is_local = arrival is None and event.sender == node and awaited
-                origin = awaited.popleft() if is_local else arrival
-                if origin is not None:
-                    step.cause, sender = origin[0].number, origin[0].lane
-                    step.event = replace(origin[1], what="receive", peer=sender)
-                    step.event.fate = _fate_on_arrival(origin)
-            for effect, item in zip(answer, items, strict=True):
+            self._find_cause(step, node, arrival)
+            self._deferring[lane].extend([step] * (deferred or 0))
+            for effect, sending in zip(answer, self._attribute(step, items), strict=True):
+                _, item = sending
                 packet = _take(sends, effect) if isinstance(effect, wire.Send) else None
                 if isinstance(effect, wire.Sync) or (item.peer == node and packet is None):
-                    self._awaited[lane, "receive" if item.peer else "synced"].append((step, item))
+                    self._awaited[lane, "receive" if item.peer else "synced"].append(sending)
                 elif isinstance(effect, wire.Send):
                     item.fate = UNSENT
                     if packet is not None:
-                        self._leaving[node, effect.to].append((packet, (step, item)))
+                        self._leaving[node, effect.to].append((packet, sending))
+
+    def _find_cause(self, step: Step, node: str, arrival: Sending | None) -> None:
+        """Link an external protocol's step to the one that sent its message or began its sync."""
+        event = step.event
+        awaited = self._awaited[step.lane, event.what]
+        if event.what == "boot":
+            self._awaited[step.lane, "synced"].clear()
+            self._awaited[step.lane, "receive"].clear()
+            self._deferring[step.lane].clear()
+        elif event.what == "synced" and awaited:
+            step.cause = awaited.popleft()[0].number
+        elif event.what == "receive":
+            is_local = arrival is None and event.peer == node and awaited
+            origin = awaited.popleft() if is_local else arrival
+            if origin is not None:
+                step.cause = origin[0].number
+                step.event = replace(origin[1], what="receive", peer=origin[0].lane)
+                step.event.fate = _fate_on_arrival(origin)
+
+    def _attribute(self, step: Step, items: list[Item]) -> list[Sending]:
+        """Pair the effects of a step with the steps that chose them.
+
+        A ``Node`` has no handler for a sync, which only releases the effects of earlier handlers.
+        They move to those steps, so that a decision stands under the message that led to it.
+        """
+        if not self._is_node or step.event.what != "synced":
+            return [(step, item) for item in items]
+        step.effects = []
+        pairs = [(self._deferring[step.lane].popleft(), item) for item in items]
+        for handler, item in pairs:
+            item.synced_us = step.at_us
+            handler.effects.append(item)
+        return pairs
 
     def _on_moved(self, record: MessageMoved) -> None:
         message, node = record.message, record.node
@@ -185,7 +214,7 @@ class Collector:
         elif (sending := _find(self._leaving[node, record.peer], message, UNSENT)) is not None:
             sending[1].fate, self._flights[record.flight] = "", sending
         elif node in self._last:
-            item = steps.of_message("send", record.peer, message)
+            item = steps.of_message("send", record.peer, message, is_node=self._is_node)
             item.fate, self._flights[record.flight] = ALTERED, (self._last[node], item)
             self._last[node].effects.append(item)
 

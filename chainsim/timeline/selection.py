@@ -125,7 +125,8 @@ def select(
     if wanted.index is not None:
         shown, what = concerning(steps, wanted.index), f"index {wanted.index} and elections"
     elif is_default and ends:
-        shown, what = [it for it in steps if it.number <= ends[-1].number], "all events up to ✗"
+        last = max(end.number for end in ends)
+        shown, what = [step for step in steps if step.number <= last], "all events up to ✗"
     elif is_default and violation is not None:
         start = _stall(steps, violation)[0][0].number
         shown = [it for it in steps if it.number >= start or it.has(*OUTAGES, *LEADERSHIP)]
@@ -173,6 +174,7 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[Step]:
         for step in before
         for item in step.effects
         if item.what == what and (what == "elected" or item.index == violation.height)
+        if item.synced_us <= violation.at_us
     ]
     for step, item in reversed(outcomes):
         if step.lane != violation.node:
@@ -193,7 +195,7 @@ def _claiming(steps: list[Step], claim: ClaimLine, is_quorum: bool) -> list[Step
         for step in steps
         if step.lane == claim.node and step.at_us <= claim.at_us
         for item in step.effects
-        if item.what == "claim" and item.name == claim.key
+        if item.what == "claim" and item.name == claim.key and item.synced_us <= claim.at_us
         if (item.kind in QUORUM_RULES) == is_quorum
     ]
     return [max(found, key=lambda it: it[:2])[2]] if found else []

@@ -9,8 +9,10 @@ from typing import Any, Final, Literal
 
 import msgspec
 from msgspec import Raw, Struct
+from msgspec.structs import replace
 
 from chainsim.external import wire
+from chainsim.external.values import source_of
 from consensus import effects as do
 from consensus import events
 from consensus.declaration import LEADER_ELECTED
@@ -66,6 +68,8 @@ class Item(Struct, omit_defaults=True):
     after_us: int = 0
     by: tuple[str, ...] = ()
     """The signers that a claim about a quorum lists."""
+    synced_us: int = 0
+    """The end of the sync for which a ``Node``'s effect waited; 0 if it didn't wait."""
 
     @property
     def shape(self) -> tuple[str, str]:
@@ -119,6 +123,25 @@ class Timeline(Struct):
     format: Literal[1, 2] = 1
 
 
+def in_python(line: wire.Line) -> wire.Line:
+    """Replace the encoded messages and records in a ``Node``'s line by their Python text."""
+    match line:
+        case wire.Send() | wire.Receive() | wire.Write():
+            return replace(line, data=_source(line.data))
+        case wire.Replace(records):
+            return replace(line, records=tuple(map(_source, records)))
+        case wire.Boot(disk=disk):
+            return replace(line, disk=tuple(map(_source, disk)))
+    return line
+
+
+def _source(data: Raw | bytes) -> Raw:
+    try:
+        return Raw(source_of(msgspec.json.decode(data)).encode())
+    except (ValueError, TypeError, RecursionError):  # an attacker may send anything
+        return Raw(bytes(data))
+
+
 def of_line(line: wire.Line, node: str) -> Item:
     """Convert a line exchanged with an external protocol to a timeline item."""
     match line:
@@ -152,9 +175,12 @@ def of_line(line: wire.Line, node: str) -> Item:
     return Item(str(line.__struct_config__.tag), _fields(line))
 
 
-def of_message(what: str, peer: str, message: Message) -> Item:
+def of_message(what: str, peer: str, message: Message, *, is_node: bool = False) -> Item:
     """Convert the sending or receipt of a message to a timeline item."""
-    text = _text(Raw(message.data)) if isinstance(message, Packet) else _fields(message, "sender")
+    if isinstance(message, Packet):
+        text = _text(_source(message.data) if is_node else Raw(message.data))
+    else:
+        text = _fields(message, "sender")
     kind = message.KIND if isinstance(message, Packet) else message.TYPE
     view, index = (0, 0) if isinstance(message, Request) else message.slot()
     text = shortened(text)

@@ -17,6 +17,8 @@ BRIEF: Final = 110
 FILTERED: Final = 400
 COMPLETE: Final = 2 * MAX_TEXT
 """The characters of a message or record that are shown by default, with a filter, and with all."""
+DECISIVE: Final = 300
+"""The characters of a violating event that are shown by default."""
 MARGIN: Final = 12
 """A text is not cut to save this many characters, or this soon after a token."""
 MAX_EFFECTS: Final = 4
@@ -27,25 +29,31 @@ OLD_US: Final = 50_000
 """A message that is older than this at its receipt is shown with the time of its sending."""
 
 _KEY: Final = re.compile(r'(?<=[{,]) ?"(\w+)": ?')
+_HASH: Final = re.compile(r"(?<=['\"x])([0-9a-f]{8})[0-9a-f]{24,}\b")
 _OWN_KIND: Final = re.compile(r'(?:kind|type):"([^"]*)", ')
 
 
 class View:
     """Formats a timeline's steps, cutting each message or record to ``length`` characters.
 
-    The shortest form shows only the claims about ``key``.
+    The shortest form shows only the claims about ``key``, and always the decision of ``index``.
     """
 
     def __init__(
-        self, every: list[Step], marked: list[Step], width: int, length: int, key: str = ""
+        self,
+        every: list[Step],
+        marked: list[Step],
+        width: int,
+        length: int,
+        key: str = "",
+        index: int = 0,
     ) -> None:
         self._lanes = sorted({step.lane for step in every} - {""})
         self._times_us = {step.number: step.at_us for step in every}
         self._time_width = len(_time(every[-1].at_us))
-        decisions = [
-            next((it for it in step.effects if it.what == "decide"), None) for step in marked
-        ]
-        self._tokens = {token for it in decisions if it for token in it.tokens}
+        self._index = index
+        decisions = [item for step in marked for item in step.effects if _decides(item, index)]
+        self._tokens = {token for decision in decisions for token in decision.tokens}
         self._marked, self._width, self._length, self._key = marked, width, length, key
 
     def lines(self, shown: list[Step]) -> Iterator[str]:
@@ -56,8 +64,10 @@ class View:
             gap = "⋮" if step.number > before + 1 else " "
             head = f"{_time(step.at_us):>{self._time_width}}{gap}{self._gutter(step)} "
             head += f"{step.lane:<{name_width}} "
-            before, sent_us = step.number, self._times_us.get(step.cause, step.at_us)
-            event = _words([step.event], self._length, self._tokens)
+            before = step.number
+            sent_us = step.event.synced_us or self._times_us.get(step.cause, step.at_us)
+            length = max(self._length, DECISIVE) if step in self._marked else self._length
+            event = _words([step.event], length, self._tokens)
             if step.event.what == "receive" and step.at_us - sent_us > OLD_US:
                 event += f" (sent at {_time(sent_us)})"
             yield from _wrapped(event, head, self._width)
@@ -76,31 +86,48 @@ class View:
         return self._length == COMPLETE or effect.what not in ("timer", "cancel")
 
     def _effects(self, step: Step, indexes: set[int]) -> list[str]:
-        """Describe a step's effects. If there are too many, prefer its last decision and those
-        about the log ``indexes``."""
+        """Describe a step's effects."""
         effects = filter(self._is_shown, step.effects)
         groups = groupby(
-            effects, lambda it: (it.what, it.kind, it.index, it.term, it.name, it.text)
+            effects,
+            lambda it: (it.what, it.kind, it.index, it.term, it.name, it.text, it.synced_us),
         )
         every = [[*same] for _, same in groups]
-        kept = every
-        if self._length == BRIEF and len(every) > MAX_EFFECTS + 1:
-            last = max((it.index for it in step.effects if it.what == "decide"), default=0)
-            wanted = {0, last, *indexes}
-            best = sorted(every, key=lambda same: _rank(same[0], wanted))[:MAX_EFFECTS]
-            kept = [same for same in every if any(same is it for it in best)]
+        kept = self._most_telling(every, indexes) if self._length == BRIEF else every
         words: list[str] = []
+        synced_us = 0
         for same in kept:
             is_joined = self._length == BRIEF and same[0].what == "sync" and words
             start = f"{words.pop()}; " if is_joined else ""
-            words.append(start + _words(same, self._length, self._tokens))
+            if same[0].synced_us > max(synced_us, step.at_us):
+                synced_us = same[0].synced_us
+                start = f"at {_time(synced_us)}: "
+            words.append(start + _words(same, self._length, self._tokens).rstrip())
         return words + [f"and {len(every) - len(kept)} more effects"] * (kept is not every)
 
+    def _most_telling(self, every: list[list[Item]], indexes: set[int]) -> list[list[Item]]:
+        """Limit a step's effects, preferring its last decision and those about ``indexes``."""
+        items = [same[0] for same in every]
+        places = [place for place, item in enumerate(items) if item.what != "sync"]
+        if len(places) <= MAX_EFFECTS + 1:
+            return every
+        last = max((item.index for item in items if item.what == "decide"), default=0)
+        places.sort(key=lambda place: _rank(items[place], self._index, {0, last, *indexes}))
+        best = places[:MAX_EFFECTS]
+        # A sync shares the line of the effect before it.
+        best += [place for place in range(len(items)) if place - 1 in best and place not in places]
+        return [every[place] for place in sorted(best)]
 
-def _rank(item: Item, indexes: set[int]) -> tuple[bool, ...]:
-    """Sorts claims first, then effects about ``indexes``; writes and unsent messages come late."""
+
+def _decides(item: Item, index: int) -> bool:
+    return item.what == "decide" and item.index == index
+
+
+def _rank(item: Item, violated: int, indexes: set[int]) -> tuple[bool, ...]:
+    """Sorts claims and the decision of the ``violated`` index first, then effects about
+    ``indexes``; writes and unsent messages come late."""
     return (
-        item.what != "claim",
+        item.what != "claim" and not _decides(item, violated),
         item.index not in indexes,
         item.fate == UNSENT,
         item.what == "write",
@@ -151,7 +178,10 @@ def _words(same: list[Item], length: int, tokens: set[str]) -> str:
     """Describe an item, or a message to several peers."""
     item = same[0]
     text = _KEY.sub(r" \1:", item.text).replace("{ ", "{")
-    if length == BRIEF:
+    if item.kind and text.startswith(f"{item.kind}("):  # a Node's class needs naming only once
+        text = text.removeprefix(f"{item.kind}(").removesuffix(")") or "()"
+    if length < FILTERED:
+        text = _HASH.sub(r"\1…", text)
         text = _OWN_KIND.sub(lambda found: "" if found[1] == item.kind else found[0], text)
     text = _cut(text, length // 2 if length == BRIEF and item.what == "write" else length, tokens)
     if item.what in ("send", "receive"):
@@ -159,8 +189,8 @@ def _words(same: list[Item], length: int, tokens: set[str]) -> str:
         for name, value in labels.items():
             if value is not None and (length == COMPLETE or not re.search(rf"[:=]{value}\b", text)):
                 text += f" {name}={value}"
-        peers = ", ".join(f"{it.peer} ({it.fate})" if it.fate else it.peer for it in same)
-        return f"{item.what} {item.kind} {'to' if item.what == 'send' else 'from'} {peers}: {text}"
+        direction = "to" if item.what == "send" else "from"
+        return f"{item.what} {item.kind} {direction} {_peers(same)}: {text}"
     times = f" ({len(same)} times)" if same[1:] else ""
     if item.what in ("stderr", "note", "panic"):
         return f"{item.what}: {text if length == BRIEF else item.text}{times}"
@@ -171,6 +201,22 @@ def _words(same: list[Item], length: int, tokens: set[str]) -> str:
         return f"fault {item.what}: {text}"
     index = f"index={item.index}" if item.index else ""
     return f"{item.what} {item.kind} {index} {text}{times}"
+
+
+def _peers(copies: list[Item]) -> str:
+    """List the peers of a message, and then those of its copies that didn't arrive as sent."""
+    peers_by_fate = defaultdict(list)
+    for copy in copies:
+        if copy.fate:
+            peers_by_fate[copy.fate].append(copy.peer)
+    notes = []
+    for fate, peers in peers_by_fate.items():
+        if len(peers) == len(copies):
+            notes.append(f"all {fate}" if peers[1:] else fate)
+        else:
+            notes.append(f"{'copies' if peers[1:] else 'copy'} to {', '.join(peers)} {fate}")
+    names = ", ".join(copy.peer for copy in copies)
+    return f"{names} ({'; '.join(notes)})" if notes else names
 
 
 def _wrapped(text: str, head: str, width: int) -> list[str]:

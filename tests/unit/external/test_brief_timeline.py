@@ -10,7 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from chainsim.examples.paxos import Ask
 from chainsim.external import commands, setting
+from chainsim.external.values import Codec, source_of
 from chainsim.runs.recorded import run_recorded
 from chainsim.timeline import causes, stored, view
 from chainsim.timeline.steps import Item, Step
@@ -69,6 +71,46 @@ def test_timeline_of_a_paxos_fork_shows_both_quorums_and_the_ignored_promises(
     assert "send accept to n1, n2, n3, n4: {ballot:9, slot:1, token:null}" in text
 
 
+@pytest.mark.slow
+def test_timeline_of_the_readmes_fork_shows_the_message_behind_each_decision(
+    shown: Shown,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    """``n2`` completes its quorum while it waits for the sync of an unrelated write."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "80")
+    sweep = "explore explore-protocol --sizes 3 --kinds isolate --stop-on-failure --no-shrink"
+    cli(*sweep.split(), "--jobs=1", "--set=consensus.protocol=chainsim.examples.paxos:Paxos")
+    capsys.readouterr()
+    text = shown("@last")
+    votes = re.findall(r"(n\d) receive Vote from (n\d): slot=16", text)
+    assert sorted(votes) == [("n2", "n1"), ("n2", "n2"), ("n3", "n2"), ("n3", "n3")]
+    assert re.search(r"n2 receive Vote from n1: [^→]*→ at \S+ send Chosen", text)
+    assert len(re.findall(r"✗·* n\d receive Chosen[^●✗]*decide index=16", text)) == 2
+    assert "n3 receive Promise from n2: slot=16, ballot=8, voted=4," in text
+    assert "receive Ask" not in text
+    assert "@" not in text
+
+
+@pytest.mark.parametrize(
+    "value", [Ask(1), ("@a",), [None, True, ()], {1: {2}}, {"@": set()}, {"by": [Ask(2)], "": 0.5}]
+)
+def test_a_nodes_value_is_shown_as_python_writes_it(value: object) -> None:
+    assert source_of(Codec(["by"]).encode(value, "message")) == repr(value)
+
+
+@pytest.mark.parametrize(
+    ("lost", "note"), [("c", "copy to c"), ("ac", "copies to a, c"), ("abc", "all")]
+)
+def test_a_broadcast_names_the_receivers_of_its_lost_copies(lost: str, note: str) -> None:
+    sends = [Item("send", "x", peer=to, fate="lost: down" if to in lost else "") for to in "abc"]
+    step = receipt(1, "b", 1, *sends)
+    _, line = view.View([step], [], 80, view.BRIEF).lines([step])
+    assert line.endswith(f"send to a, b, c ({note} lost: down): x")
+
+
 def test_timeline_file_of_format_1_is_loaded_with_typed_fields() -> None:
     steps = stored.load(PAXOS / "timeline.json.gz").steps
     assert (steps[0].effects[0].name, steps[0].effects[0].after_us) == ("election", 287_800)
@@ -110,9 +152,10 @@ def test_contradicting_claims_are_both_marked_with_the_crash_between_them(
     )
 
 
-def test_a_step_with_many_decisions_shows_its_last_one() -> None:
+def test_a_step_with_many_decisions_shows_the_violating_and_the_last_one() -> None:
     step = receipt(1, "v1", 1, *(Item("decide", index=index) for index in range(1, 20)))
-    text = "\n".join(view.View([step], [], 80, view.BRIEF).lines([step]))
+    text = "\n".join(view.View([step], [], 80, view.BRIEF, index=9).lines([step]))
+    assert "decide index=9" in text
     assert "decide index=19" in text
     assert "more effects" in text
 

@@ -146,7 +146,7 @@ def test_twins_have_a_lane_each_in_timeline_and_report(capsys: pytest.CaptureFix
     text = timeline(capsys, folder, "--all")
     assert set(re.findall(r"(\w) +receive from (a'?):", text)) >= {("b", "a"), ("c", "a'")}
     assert not re.search(r"b +receive from a':|c +receive from a:", text)
-    assert "b (not sent)" in text
+    assert re.search(r"\(cop\w+ to b(, \w)* not sent\)", text)
     observed = observe(loaded, Path(folder))
     links = {
         (it.sender, it.receiver) for it in observed.messages.flights.values() if it.type == "packet"
