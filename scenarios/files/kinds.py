@@ -11,6 +11,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 import msgspec
+from msgspec.structs import replace
 
 from scenarios.files import matrix, names, table
 from scenarios.files.amounts import money
@@ -24,10 +25,12 @@ from scenarios.files.opening_metal import refusing_metal
 from scenarios.files.options import OF_TABLES, Reading
 from scenarios.files.participant_columns import is_list
 from scenarios.files.participants import participants
-from scenarios.files.records import Entry, Record, Table
+from scenarios.files.records import NIL, Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import Sheet
 from scenarios.files.unused import account_for
+from scenarios.files.weight_units import WEIGHT
+from scenarios.files.weights import Weights
 from scenarios.workload.bodies import from_cells
 
 
@@ -81,8 +84,14 @@ _STEP_COLUMNS: Final = (
 
 
 def _steps(sheets: list[Sheet], options: Reading) -> Content:
-    header = find(sheets, _STEP_COLUMNS, options, rest=True)
-    found = table.read(header, _STEP_COLUMNS, options)
+    columns = _STEP_COLUMNS
+    if options.metals:
+        columns = tuple(
+            replace(column, units=MONEY | WEIGHT) if column.key == "amount" else column
+            for column in columns
+        )
+    header = find(sheets, columns, options, rest=True)
+    found = table.read(header, columns, options)
     unused: dict[str, None] = {}
     steps, kept = converted(found, lambda it: _step(found, it, options, unused), options)
     found.unread.update({n: found.headers[k] for n, (k, _) in header.places.items() if k in unused})
@@ -119,10 +128,13 @@ def _step(
     plain = {key: cell.value for key, cell in cells.items() if key not in _OF_STEP}
     plain |= {it: names.renamed(cells[it], options) for it in plain if _ID.match(cells[it].text)}
     if "amount" in cells:
-        currency = cells.get("currency")
-        plain["amount"] = money(
-            found, record, options, "amount", str(currency.value) if currency else ""
-        )
+        asset = str(cells["currency"].value) if "currency" in cells else ""
+        is_metal = asset in options.metals and cells["amount"].value not in NIL
+        if is_metal and (weighed := Weights(found, options, "amount").weighed(record, asset)):
+            plain["amount"], _ = weighed
+            plain.pop("unit", None)  # it belongs to the weight, and is no field of the body
+        else:
+            plain["amount"] = money(found, record, options, "amount", asset)
     step["body"], left = from_cells(step["tx"], plain)
     unused.update(dict.fromkeys(left))
     return step

@@ -1,4 +1,4 @@
-"""Reads the weights and prices of metal in a log.
+"""Reads the weights and prices of metal in a log, and the weights in a script.
 
 The ledger counts 0.001 fine ounce. A unit comes from the row (its cell or a unit column), or else
 from the column (the option ``units`` or the header). Two units at the same level must agree.
@@ -36,7 +36,7 @@ from scenarios.files.weight_units import (
 )
 from scenarios.units import Amount, parse_amount, places_of, show_amount
 
-_EXAMPLES: Final = {"quantity": "oz", "price": "per oz"}
+_EXAMPLES: Final = {"quantity": "oz", "amount": "oz", "price": "per oz"}
 _MIXED: Final = {"quantity": "ones, g", "price": "clean per 100, per g"}
 
 
@@ -46,7 +46,7 @@ def without_weights(found: Table, options: Reading) -> tuple[Table, Reading]:
         return found, options
     given = dict(options.units)
     units = dict(found.units)
-    for key in _EXAMPLES:
+    for key in _MIXED:
         if rest := split_option(given.pop(key, ""))[0]:
             given[key] = rest
             units[key] = words(rest)
@@ -76,23 +76,31 @@ def _without_unit(record: Record) -> Record:
 
 
 class Weights:
-    """Converts the rows of one log that deliver metal. Its methods raise ``FileError``."""
+    """Converts the rows of one table that deliver metal. Its methods raise ``FileError``."""
 
-    def __init__(self, found: Table, options: Reading) -> None:
+    def __init__(self, found: Table, options: Reading, key: str = "quantity") -> None:
+        """``key`` is the field whose column has the weights."""
+        self._key: Final = key
         self._found: Final = found
         self._options: Final = options
         self.has_read_prices = False
 
     def quantity(self, record: Record, series: str) -> tuple[str, Fraction]:
         """A row's quantity as a scenario amount, and in ounces before any rounding."""
-        cell = record.cells["quantity"]
+        if weighed := self.weighed(record, series):
+            return weighed
+        self._doubt_ounces(record.cells[self._key])
+        text = money(self._found, record, self._options, self._key, series)
+        return text, Fraction(parse_amount(text).minor, UNITS_PER_OUNCE)
+
+    def weighed(self, record: Record, series: str) -> tuple[str, Fraction] | None:
+        """A row's ``quantity`` if the file or an option names a unit of weight; otherwise None."""
+        cell = record.cells[self._key]
         options = self._options
         number, beside = self._found.figure(cell)
         unit = self._row_unit(record, beside) or self._quantity_unit(record, beside)
         if unit is None:
-            self._doubt_ounces(cell)
-            text = money(self._found, record, options, "quantity", series)
-            return text, Fraction(parse_amount(text).minor, UNITS_PER_OUNCE)
+            return None
         assert unit.ounces
         if options.negative:
             number = abs(number)
@@ -113,7 +121,7 @@ class Weights:
         given, header = self._column_units("price", cell)
         unit = next((place for place in (own, given, header) if place.ounces), None)
         if unit is None and self._found.units.get("price", "").endswith("per unit"):
-            unit = self._row_unit(record, self._found.figure(record.cells["quantity"])[1])
+            unit = self._row_unit(record, self._found.figure(record.cells[self._key])[1])
         if unit is None or not unit.is_clear:
             raise self._question("price", f"the price of {series} needs a unit of weight", cell)
         assert unit.ounces
@@ -134,10 +142,10 @@ class Weights:
 
     def check_security(self, record: Record) -> None:
         """Refuse a unit like "million g" in a row of securities, whose scale it may mean."""
-        rest, of_metal = split_option(self._options.units.get("quantity", ""))
+        rest, of_metal = split_option(self._options.units.get(self._key, ""))
         if not rest and weight_unit(of_metal).multiple != 1:
             cause = "the log has securities too, but units.quantity is only that of metal"
-            raise self._question("quantity", cause, record.cells["quantity"])
+            raise self._question(self._key, cause, record.cells[self._key])
 
     def _currency(self, places: tuple[WeightUnit, ...], cell: Entry, code: str, usual: str) -> str:
         """The currency of a price: the row's ``code``, or the first that is stated elsewhere."""
@@ -152,7 +160,7 @@ class Weights:
 
     def _row_unit(self, record: Record, beside: str) -> WeightUnit | None:
         """The unit of weight that a row states for its own quantity."""
-        cell = record.cells["quantity"]
+        cell = record.cells[self._key]
         text = beside or _format_text(cell)
         is_stated = False
         if "unit" in record.cells:
@@ -166,7 +174,7 @@ class Weights:
         if not is_weight(text):
             message = f"{quoted(text)} is not one unit of weight, such as {CHOICES}"
             raise FileError(message, cell.line, cell.column)
-        if any(place.multiple != 1 for place in self._column_units("quantity", cell)):
+        if any(place.multiple != 1 for place in self._column_units(self._key, cell)):
             self._options.summary.warn("weights with their own unit don't take the column's scale")
         return unit
 
@@ -190,16 +198,16 @@ class Weights:
 
     def _quantity_unit(self, record: Record, beside: str) -> WeightUnit | None:
         """The unit of a quantity whose row names no weight; None if the column doesn't either."""
-        cell = record.cells["quantity"]
-        given, header = self._column_units("quantity", cell)
+        cell = record.cells[self._key]
+        given, header = self._column_units(self._key, cell)
         if not given.ounces:
             if not header.ounces:
                 return None
             if not (header.is_clear and given.is_clear) or MINOR in (header.scale, given.scale):
                 if header.ounces == 1:
                     return None  # the default, whose scale is read as for money
-                name = quoted(self._found.headers["quantity"])
-                raise self._question("quantity", f"the unit of {name} is unclear", cell)
+                name = quoted(self._found.headers[self._key])
+                raise self._question(self._key, f"the unit of {name} is unclear", cell)
         own = weight_unit(beside)
         if beside and not (own.is_clear and own.scale):
             message = f"{quoted(beside)} is not a unit of weight, such as {CHOICES}"
@@ -223,24 +231,24 @@ class Weights:
             return None
         if told.scales:
             self._doubt("the scale in the title is also applied to the weights", cell)
-        return title_scale(self._found, "quantity", self._options)
+        return title_scale(self._found, self._key, self._options)
 
     def _doubt_ounces(self, cell: Entry) -> None:
         """Question the default unit, under every schema if a title mentions another."""
         for row in self._found.remarks:
             if weight_unit(row.text).ounces not in (None, 1):
-                raise self._question("quantity", f"{quoted(row.text)} may give the unit", cell)
+                raise self._question(self._key, f"{quoted(row.text)} may give the unit", cell)
         self._doubt("weights without a clear unit are taken for fine ounces", cell)
 
     def _doubt(self, cause: str, cell: Entry) -> None:
         if self._options.has_strict_weights:
-            raise self._question("quantity", cause, cell)
-        self._options.summary.warn(f"{cause}; set units.quantity to {CHOICES}")
+            raise self._question(self._key, cause, cell)
+        self._options.summary.warn(f"{cause}; set units.{self._key} to {CHOICES}")
 
     def _question(self, key: str, cause: str, cell: Entry) -> OptionNeeded:
         text = f"{cause}; name it: {CHOICES}; for ounces"
         question = OptionNeeded(text, cell.line, cell.column, units={key: _EXAMPLES[key]})
-        if self._options.directory.series.keys() - self._options.metals:
+        if key in _MIXED and self._options.directory.series.keys() - self._options.metals:
             question.details.append(f'for both securities and metal, write like "{_MIXED[key]}"')
         return question
 

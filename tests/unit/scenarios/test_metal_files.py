@@ -1,4 +1,4 @@
-"""Weights and prices of metal in logs, and metal in registers."""
+"""Weights and prices of metal in logs and scripts, and metal in registers."""
 
 from __future__ import annotations
 
@@ -153,3 +153,25 @@ def test_register_without_its_metal_is_read_as_usual(options: str) -> None:
     register(content, options)
     with pytest.raises(ScenarioErrors, match="unknown party"):
         register(f"{content}\nMeier KG,EUR,7\nGOLD FUND LTD,EUR,9", options)
+
+
+@pytest.mark.parametrize(
+    ("header", "cells", "options", "minor"),
+    [
+        ("grams", "100", "columns.amount = 'grams'", 3215),
+        ("amount (kg)", "1", "", 32151),
+        ("amount", "100 g", "", 3215),
+        ("amount", "100", "units.amount = 'g'", 3215),
+        ("amount,unit", "10,tola", "", 3750),
+        ("amount", "1.5", "", 1500),
+    ],
+)
+def test_script_converts_weights_to_ounces(
+    header: str, cells: str, options: str, minor: int
+) -> None:
+    content = f"at,from,tx,source,target,asset,{header}\n"
+    content += f"1s,north,TRANSFER,north/bonds,south/bonds,GOLD,{cells}"
+    text = SCENARIO.replace('kind = "log"', 'kind = "script"')
+    text += f"[workload.steps]\nfile = 'steps.csv'\ntext = '''{content}'''\n{options}\n{METALS}"
+    script: Any = load_text(text).workload[0]
+    assert script.steps[0].body["amount"] == f"{minor} GOLD"
