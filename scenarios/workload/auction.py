@@ -374,7 +374,6 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
 
     def _dealer_problems(self, context: Context) -> Iterator[ScenarioError]:
         known = {p.id: p.role for p in context.genesis.parties}
-        accounts = {account.id for account in context.genesis.accounts}
         for path, bid in entries("bids", self.bids, BidSpec):
             yield from unknown(f"{path}.dealer", "party", bid.dealer, known)
         if not self._dealers(context):
@@ -387,15 +386,9 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             elif known[dealer] != "dealer":
                 yield ScenarioError(path, f'"{dealer}" has the role {known[dealer]}, not dealer')
             elif self.dealers or dealer in bidders:
-                for field, suffix in (("cash", self.cash), ("securities", self.securities)):
-                    name = f"{dealer}/{suffix}"
-                    if name not in accounts:
-                        text = (
-                            f'"{dealer}" has no account "{name}" for the {field} of its bids; add '
-                            f'{{ id = "{name}", owner = "{dealer}" }} to genesis.accounts, or set '
-                            f'the auction\'s field {field} to another suffix than "{suffix}"'
-                        )
-                        yield ScenarioError(path, text)
+                yield from context.account_problems(
+                    path, dealer, cash=self.cash, securities=self.securities
+                )
 
     def _own_bidders(self, dealers: tuple[str, ...]) -> set[str]:
         """The dealers that bid for their own accounts; invalid bids are left out."""

@@ -17,7 +17,7 @@ from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import TYPES, AnyBody, Transaction
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.business_days import Timetable
-from scenarios.errors import ScenarioError, unknown
+from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.keys import Keys
 from scenarios.meanings import Meanings
 from scenarios.opening_hours import OpeningHours
@@ -115,6 +115,25 @@ class Context(msgspec.Struct, frozen=True):
         if series.currency not in self.genesis.currencies:
             return f"currency: {series.currency} is not in genesis.currencies"
         return next(map(str, explained_problems(series, LATEST_RULES)), "")
+
+    def account_problems(self, path: str, party: str, **suffixes: str) -> Iterator[ScenarioError]:
+        """Report the missing accounts ``PARTY/SUFFIX``; each keyword is the field of a suffix."""
+        for field, suffix in suffixes.items():
+            name = f"{party}/{suffix}"
+            if any(account.id == name for account in self.genesis.accounts):
+                continue
+            missing = f'"{party}" has no account "{name}"'
+            parties = [known.id for known in self.genesis.parties]
+            if party not in parties:
+                yield ScenarioError(
+                    path, f"{missing}, and is no party{did_you_mean(party, parties)}"
+                )
+                return
+            yield ScenarioError(
+                path,
+                f'{missing}; add {{ id = "{name}", owner = "{party}" }} to genesis.accounts, or '
+                f'set the workload\'s field {field} to another suffix than "{suffix}"',
+            )
 
     def version_problems(self, rule: Rule, **used: object) -> Iterator[ScenarioError]:
         """Report each given field that is set, if the chain's rules version predates ``rule``."""

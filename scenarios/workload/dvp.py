@@ -6,15 +6,14 @@ from collections.abc import Iterator
 from decimal import Decimal
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.records import Series
-from scenarios.errors import ScenarioError, did_you_mean
+from scenarios.errors import ScenarioError
 from scenarios.genesis_spec import PartyId
 from scenarios.rng import Stream
 from scenarios.units import Duration, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
-
-_PER_100_E4 = 1_000_000
 
 
 class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
@@ -85,7 +84,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     ) -> tx.DvpPropose:
         face = series.denomination * (1 + stream.below(self.units))
         low, high = ten_thousandths(self.lowest), ten_thousandths(self.highest)
-        paid = face * (low + stream.below(high - low + 1)) // _PER_100_E4
+        paid = face * (low + stream.below(high - low + 1)) // PER_100_E4
         return tx.DvpPropose(
             id=name,
             counterparty=buyer,
@@ -110,16 +109,12 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
         yield from self.period_problems(context)
         if len(self.between) < 2:
             yield ScenarioError("between", "expected at least two parties")
-        accounts = [account.id for account in context.genesis.accounts]
         for index, party in enumerate(self.between):
             if party in self.between[:index]:
                 yield ScenarioError(f"between[{index}]", f'"{party}" appears twice')
-            for name in (f"{party}/{self.cash}", f"{party}/{self.securities}"):
-                if name not in accounts:
-                    hint = did_you_mean(name, accounts)
-                    yield ScenarioError(
-                        f"between[{index}]", f'"{party}" has no account "{name}"{hint}'
-                    )
+            yield from context.account_problems(
+                f"between[{index}]", party, cash=self.cash, securities=self.securities
+            )
         if self.units < 1:
             yield ScenarioError("units", "expected a number of at least 1")
         if self.cancel_one_in < 0:
