@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from scenarios.errors import quoted
+from scenarios.errors import nearest, quoted
 from scenarios.files import names
 from scenarios.files.log_columns import DELIVERS, OWN, SIDES
 from scenarios.files.meanings import commonest
@@ -42,7 +42,9 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
         elif not directory.is_complete:
             continue  # the refused file may declare this party
         elif not before.alike(name) and (options.is_trial or before.nearest(name)):
-            text = f"unknown party {quoted(name)}; to add all such parties, without funds"
+            hint = nearest(name, directory.parties)
+            text = f"unknown party {quoted(name)}" + (f"{hint} Otherwise, " if hint else "; ")
+            text += "to add all such parties, without funds"
             raise OptionNeeded(text, defaults={"role": "dealer"})
     what = "new parties, without funds (genesis.balances gives some)"
     names.note_created(what, created, options)

@@ -144,9 +144,7 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
         planner = _Planner(self, context)
         found: dict[str, list[tuple[int, BadRow]]] = {}
         for index in range(len(self.rows)):
-            try:
-                planner.transaction(index)
-            except BadRow as error:
+            for error in planner.errors(index):
                 found.setdefault(error.cause, []).append((index, error.with_traceback(None)))
         causes = [cause for cause, alike in found.items() if isinstance(alike[0][1], UnknownName)]
         unknown = planner.unknown_names() if causes else []
@@ -194,6 +192,22 @@ class _Planner:
         self._directory: Final = Directory(context, log.cash, log.securities)
         logs = (it for it in context.workloads if isinstance(it, Log) and whole(it.rows))
         self._uses: Final = Counter(row.reference for it in logs for row in it.rows)
+
+    def errors(self, index: int) -> list[BadRow]:
+        """A row's first error, and any in its names, which a wrong date or amount would hide."""
+        try:
+            self.transaction(index)
+        except BadRow as error:
+            errors = {error.cause: error}
+        else:
+            return []
+        row = self._log.rows[index]
+        for field, name in (("from", row.from_), ("to", row.to)):
+            try:
+                self._directory.id_of(name, field)
+            except BadRow as error:
+                errors.setdefault(error.cause, error)
+        return list(errors.values())
 
     def unknown_names(self) -> list[str]:
         """The names in the rows that are no party or account."""

@@ -144,7 +144,7 @@ class Directory:
         through that owner's cash account (``is_other_leg``). Raises ``BadRow``."""
         key = (name, asset, is_other_leg)
         if key not in self._found:
-            id_ = self._id(name, field)
+            id_ = self.id_of(name, field)
             named = None if id_ in self._owned else self._accounts[id_]
             if named is None or is_other_leg:
                 named = self._account_of(named.owner if named else id_, asset, field)
@@ -160,7 +160,8 @@ class Directory:
         found = {it: self._named.nearest(it) for it in names if not self._named.equal(it)}
         return {name: ids[0] for name, ids in found.items() if len(ids) == 1}
 
-    def _id(self, name: str, field: str) -> str:
+    def id_of(self, name: str, field: str) -> str:
+        """The party or account that a row's ``field`` names. Raises ``BadRow``."""
         if name in self._accounts or name in self._owned:
             return name
         ids = self._named.nearest(name)  # the rows of stored runs rely on the widest match

@@ -373,3 +373,16 @@ def test_settlement_delay_is_measured_from_the_time_in_the_log_row(tmp_path: Pat
     assert head.startswith("3 of 4 rows settled")
     assert unsettled.startswith("never at 13:00:00")
     assert longest.startswith("waits at 09:00:00, north/cash to south/cash: delayed 3 h")
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        "2030-01-07 10:00,north,soutth,5",
+        "10:00,nrth,soutth,5",
+        "10:00,north,soutth,5\n11:00,north,south,five",
+    ],
+)
+def test_another_error_does_not_hide_a_misspelt_party(tmp_path: Path, rows: str) -> None:
+    with pytest.raises(ScenarioErrors, match='did you mean "south"'):
+        loaded(tmp_path, f"Time,From,To,Amount\n{rows}\n")
