@@ -15,10 +15,12 @@ from chainsim.results.coalitions import cities_needed, smallest, to_fork, to_hal
 from chainsim.results.downtime.wording import cause
 from chainsim.runs.failover import yearly_downtime
 from consensus.types import max_byzantine, max_faulty, quorum_size
+from scenarios.cities import city_matrix, matrix_names
 from scenarios.errors import did_you_mean, join
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliability
 from scenarios.schema import Scenario, Validator, declared, seats
+from scenarios.syntax.shorthands import city_key
 from scenarios.table import ROLES
 
 
@@ -30,7 +32,7 @@ class Seats:
     ) -> None:
         """``add``, ``remove`` and ``move`` use the command line's syntax. Raises ``Refused``."""
         current, times = seats(scenario), scenario.reliability
-        changed = _changed(current, add, remove, move)
+        changed = _changed(scenario, add, remove, move)
         self.fault_model: Final = declared(scenario).fault_model
         self.fault_bound: Final = declared(scenario).fault_bound
         self.sets: Final = {"current": current} | (
@@ -130,17 +132,32 @@ class Seats:
 
 
 def _changed(
-    current: list[Validator], add: Iterable[str], remove: Iterable[str], move: Iterable[str]
+    scenario: Scenario, add: Iterable[str], remove: Iterable[str], move: Iterable[str]
 ) -> list[Validator]:
     """The validators after ``--add``, ``--remove`` and ``--move``. Raises ``Refused``."""
+    members = {validator.id: validator for validator in seats(scenario)}
+    cities = [validator.city for validator in members.values()]
+    if scenario.reliability is not None:
+        cities += scenario.reliability.overrides("city")
+    if (latency := scenario.network.latency) in matrix_names():
+        cities += city_matrix(latency).cities
 
-    members = {validator.id: validator for validator in current}
+    def spelled(city: str) -> str:
+        """The city's first spelling. A second one would count as an independent site."""
+        if city in cities:  # older schemas may keep two spellings apart
+            return city
+        for known in cities:
+            if city_key(known) == city_key(city):
+                return known
+        cities.append(city)
+        return city
+
     for text in move:
         id_, _, city = text.partition(":")
         if not city:
             raise Refused(f'--move requires ID:CITY, like "sbp:lahore", got "{text}"')
         moved = members[_known(id_, members)]
-        members[id_] = replace(moved, city=city)
+        members[id_] = replace(moved, city=spelled(city))
     for id_ in remove:
         del members[_known(id_, members)]
     for number, text in enumerate(add, 1):
@@ -152,6 +169,7 @@ def _changed(
         id_ = ADDED_PREFIX + (role if number == 1 else f"{role}-{number}")
         while id_ in members:
             id_ += f"-{number}"
+        city = spelled(city)
         members[id_] = Validator(id=id_, role=role, city=city)  # type: ignore[arg-type]
     if not members:
         raise Refused("these changes would remove every validator")

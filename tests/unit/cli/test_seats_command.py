@@ -24,6 +24,13 @@ def test_adding_a_validator_changes_the_halting_coalitions(chainsim: Chainsim) -
     assert "by role  exchange; " in then  # three exchanges are enough now
 
 
+def test_another_spelling_of_a_city_is_no_further_site(chainsim: Chainsim) -> None:
+    changes = ("--move", "sbp:DUBAI", "--add", "bank:Port Louis", "--add", "bank:port-louis")
+    done = chainsim("seats", "sovereign-day", *changes, "--json")
+    cities = {validator["city"] for validator in json.loads(done.stdout)["changed"]["validators"]}
+    assert cities == {"dubai", "islamabad", "karachi", "london", "Port Louis"}
+
+
 def test_seats_lists_coalitions_by_owner_if_owners_are_given(chainsim: Chainsim) -> None:
     owned = ("--set", 'validators[4].owner="Group"', "--set", 'validators[6].owner="Group"')
     done = chainsim("seats", "sovereign-day", *owned, COLUMNS="200")
