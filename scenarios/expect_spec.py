@@ -68,7 +68,7 @@ class ExpectBalance(Table, frozen=True, kw_only=True):
     amount: Money
     """The expected amount, with its currency or series."""
     partition: Literal["free", "reserved", "frozen", "pledged"] = "free"
-    """Which part of the balance: free, reserved for a settlement, or frozen by an order."""
+    """The balance's part: free, reserved for a settlement, frozen by an order, or pledged."""
 
 
 class ExpectMetric(Table, frozen=True, kw_only=True):

@@ -70,7 +70,8 @@ class QueueRules(PaymentLines):
             if not self.is_overdue(payment, clock_us):
                 break
             payments.append(payment)
-        return payments and sorted(payments, key=attrgetter("arrival"))
+        payments.sort(key=attrgetter("arrival"))
+        return payments
 
     def settleable(
         self,

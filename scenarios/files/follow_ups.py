@@ -45,22 +45,31 @@ def add_follow_ups(
         }
 
 
+def _payers_and_payees(samples: Samples) -> set[str]:
+    """The names in the first two columns that share at least three names; empty if none do."""
+    texts = [{cell for cell in cells if kind_of(cell) == "text"} for cells in samples.values()]
+    for one, other in combinations(texts[:_MAX_COMPARED], 2):
+        if len(one & other) > 2:
+            return one | other
+    return set()
+
+
 def _entries(
     samples: Samples, fields: Collection[str], options: Reading
 ) -> Iterator[tuple[str, str]]:
     """Yield each option that may matter, with an explanation unless it has the usual choices."""
-    # Two columns with the same names are the payers and the payees, so neither needs a default.
-    texts = [{cell for cell in cells if kind_of(cell) == "text"} for cells in samples.values()]
-    pairs = combinations(texts[:_MAX_COMPARED] if {"from", "to"} & {*fields} else (), 2)
-    parties = next((one | other for one, other in pairs if len(one & other) > 2), set())
-    for key in (it for field, it in DEFAULTS.items() if field in fields and not parties):
-        yield f"defaults.{key}", f"defaults.{key} is the party for rows where no column names it"
+    lacks_party = "from" in fields or "to" in fields
+    parties = _payers_and_payees(samples) if lacks_party else set()
+    for field, key in DEFAULTS.items():
+        if field in fields and not parties:  # a field that has a column needs no default
+            option = f"defaults.{key}"
+            yield option, f"{option} is the party for rows where no column names it"
     if options.directory.series and "asset" in fields:
         yield "defaults.asset", ""
     if options.parent.get("kind") != "log":
         return
     are_known = parties and all(map(options.directory.ledger_names().alike, parties))
-    if {"from", "to"} & {*fields} and options.directory.is_complete and not are_known:
+    if lacks_party and options.directory.is_complete and not are_known:
         yield "defaults.role", 'defaults.role adds unknown parties, without funds, like "dealer"'
     if options.directory.series and "quantity" in fields:
         yield "units.quantity", 'units.quantity is "ones", or the face value of each bond counted'

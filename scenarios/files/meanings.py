@@ -20,6 +20,8 @@ _MAX_EXAMPLES: Final = 6
 """The maximum number of assignments of columns to fields that are tried."""
 _FEW: Final = 12
 """A column with at most this many different values is shown with all of them."""
+_MAX_SAMPLED: Final = 1_000
+"""The number of a column's cells that decide which fields it may hold."""
 _OF_TRADES: Final = frozenset(("seller", "buyer", "quantity", "price", "isin", "asset"))
 _WITH_DIGITS: Final = ("time", "date", "settlement_date", "amount", "paid", "received")
 
@@ -30,7 +32,7 @@ def possible_fields(
     """The ``fields`` that a log's unknown columns may hold, beside those that are ``read``."""
     if options.parent.get("kind") != "log":
         return fields
-    columns = [list(islice(filter(None, cells), 1000)) for cells in samples.values()]
+    columns = [list(islice(filter(None, cells), _MAX_SAMPLED)) for cells in samples.values()]
     values = {cell for cells in columns for cell in cells}
     impossible = {"role"}  # only a default
 

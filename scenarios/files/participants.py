@@ -115,9 +115,11 @@ def _holdings(header: Header, index: int, options: Reading) -> Table:
 def _question_scales(tables: dict[str, Table], titles: dict[str, str]) -> None:
     """Ask for the scale of a column without any unit, if another is in thousands or more."""
     units = {titles[asset]: holdings.units.get("amount", "") for asset, holdings in tables.items()}
-    scaled = [title for title, unit in units.items() if is_unit(unit) and unit_of(unit).scale]
+    scaled = [
+        title for title, unit in units.items() if is_unit(unit) and (unit_of(unit).scale or 1) != 1
+    ]
     bare = [title for title, unit in units.items() if not unit]
-    if bare and any(unit_of(units[title]).scale != 1 for title in scaled):
+    if bare and scaled:
         text = f"{quoted(scaled[0])} has a scale, which may also apply to "
         text += f'{listed(map(quoted, bare))}; name it, like "million", or, for no scale'
         raise OptionNeeded(text, units=dict.fromkeys(bare, "ones"))

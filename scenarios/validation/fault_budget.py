@@ -104,8 +104,10 @@ def hostile_count(scenario: Scenario, members: Collection[str] | None = None) ->
 
 def _unnamed(selector: str, f: int) -> int:
     """The number of validators that a ``primary`` or ``random:`` selector picks."""
+    if selector == "primary":
+        return 1
     count = selector.partition(":")[2]
-    return 1 if selector == "primary" else f if count == "f" else int(count)
+    return f if count == "f" else int(count)
 
 
 def _windows(fault: Fault, scenario: Scenario) -> int:

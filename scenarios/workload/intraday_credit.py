@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.instruments.schedule import redemption_day
+from nodes.ledger.payment_lines import Holding
 from nodes.ledger.records import MAX_AMOUNT, Series
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.credit import MAX_RELEASES
@@ -28,7 +29,7 @@ from scenarios.syntax.conversion import whole
 from scenarios.units import Percent, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
-from scenarios.workload.outlook import Holding, Outlook
+from scenarios.workload.outlook import Outlook
 from scenarios.workload.script import Script
 
 PAR: Final = Decimal(100)

@@ -12,10 +12,8 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK
 from nodes.ledger.instruments.schedule import payment_day
+from nodes.ledger.payment_lines import Holding
 from scenarios.workload.base import Context
-
-Holding = tuple[str, str]
-"""(account, asset)."""
 
 
 class Outlook:
