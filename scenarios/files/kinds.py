@@ -84,7 +84,7 @@ _STEP_COLUMNS: Final = (
 
 
 def _steps(sheets: list[Sheet], options: Reading) -> Content:
-    columns = _STEP_COLUMNS
+    columns: tuple[Column, ...] = _STEP_COLUMNS
     if options.metals:
         columns = tuple(
             replace(column, units=MONEY | WEIGHT) if column.key == "amount" else column
