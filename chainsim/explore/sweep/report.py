@@ -402,14 +402,14 @@ def _speed(one: SweepReport) -> str:
         text += f"; median {one.median_deliveries:,} deliveries a run"
         text += f", {one.deliveries_per_s:,} a second"
     if one.ledger_runs:
-        text += f"; {one.ledger_transactions:,} transactions in {one.ledger_runs:,} runs"
+        text += f"; {one.ledger_transactions:,} transactions in {plural(one.ledger_runs, 'run')}"
         text += " on a ledger alone"
     if one.aimed_runs:
-        text += f"; {one.aimed_runs:,} runs with aimed faults"
+        text += f"; {plural(one.aimed_runs, 'run')} with aimed faults"
     if one.stage_runs:
-        text += f"; {one.stage_runs:,} runs in stages"
+        text += f"; {plural(one.stage_runs, 'run')} in stages"
     if one.states:
         text += f"; {one.states:,} protocol states"
     if one.resumed:
-        text += f"; {one.resumed:,} runs taken from the journal"
+        text += f"; {plural(one.resumed, 'run')} taken from the journal"
     return f"{text}; digest {one.digest[:16]}"
