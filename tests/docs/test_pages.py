@@ -53,13 +53,7 @@ SLOW = {
     "docs/reference/protocols.md",
 }
 """Pages whose transcripts or tables need long simulations."""
-LONG_COMMANDS = sized(
-    (
-        "--vary consensus.",
-        "--chart poland.html",
-    ),
-    (),
-)
+LONG_COMMANDS = sized(("--vary consensus.",), ())
 LONG_TABLES = sized(("protocols",), ())
 """Measurements that only ``make golden-update`` and acceptance repeat. A change of the simulation
 also changes the digests on other pages, so it calls for that update."""
