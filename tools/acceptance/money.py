@@ -27,8 +27,6 @@ START: Final = datetime.fromisoformat("2027-03-01")
 TIMING: Final = {"block_interval": "300ms", "request_timeout": "2s"}
 THRESHOLD_US: Final = 2_300_000
 """A settlement is delayed after the sum of ``TIMING``."""
-EXPLAINED: Final = ("market/9031", "bank-2 from 2027-03-01T01:11:00 for 42m and 66m")
-"""The longer outage of this pair saves an allotment; see the README."""
 
 Document = dict[str, Any]
 
@@ -96,9 +94,10 @@ def recounts(seed: int) -> Iterator[tuple[str, int | None, int | None]]:
             yield f"{name}:{unit}", figure.value if figure else None, value
 
 
-def _pairs(seed: int) -> Iterator[tuple[str, int, int]]:
-    """Yield four pairs: an outage, the value that it holds up, and that of a longer one."""
-    scenario, _, outages = _market(seed)
+def _pairs(seed: int) -> Iterator[tuple[str, int, int, int]]:
+    """Yield four pairs: an outage, the value that it holds up, that of a longer one and, if that
+    is less, the value that the longer one saves."""
+    scenario, units, outages = _market(seed)
     rng = Stream(seed, "lengths")
     for outage in outages:
         lengths = [f"{minutes}m" for minutes in sorted(rng.sample(range(2, 90), 3))]
@@ -106,7 +105,14 @@ def _pairs(seed: int) -> Iterator[tuple[str, int, int]]:
         rows = chainsim.vary(scenario, {"faults[0].for": lengths}, fixed).rows
         values = [row.money.hold_ups[0].value_held_up for row in rows]
         for (short, long), pair in zip(pairwise(lengths), pairwise(values), strict=True):
-            yield f"{outage['node']} from {outage['at']} for {short} and {long}", *pair
+            saved = 0
+            if pair[1] < pair[0]:
+                shorter, longer, baseline = (
+                    chainsim.run(scenario, {"faults": faults}).settlements.rows()
+                    for faults in ([outage | {"for": short}], [outage | {"for": long}], [])
+                )
+                saved = money_recount.value_saved(shorter, longer, baseline, units["PKR"])
+            yield f"{outage['node']} from {outage['at']} for {short} and {long}", *pair, saved
 
 
 def measure(seed: int) -> dict[str, Any]:
@@ -126,13 +132,13 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     for step in steps(scale):
         market = journal[step.name]
         differs += (reported != recounted for _, reported, recounted in market["recounts"])
-        for outage, shorter, longer in market["pairs"]:
-            lowers.append(longer < shorter and (step.name, outage) != EXPLAINED)
+        for _, shorter, longer, saved in market["pairs"]:
+            lowers.append(longer + saved < shorter)
     return [
         Verdict(figure, "0", f"{sum(cases)} of {len(cases)}", not any(cases))
         for figure, cases in (
             ("figures that differ from their recount", differs),
-            ("longer outages that hold up less, unexplained", lowers),
+            ("longer outages that hold up less, beyond what they save", lowers),
         )
     ]
 

@@ -61,6 +61,19 @@ def value_held_up(
     return max(map(held_up, times_us), default=0)
 
 
+def value_saved(
+    shorter: Sequence[Row], longer: Sequence[Row], baseline: Sequence[Row], rates: Rates
+) -> int:
+    """The value that settles in ``baseline`` and with the longer outage, but never with the
+    shorter one. A bank that returns earlier can spend the cash that a later settlement needs."""
+    runs = [_businesses(rows, rates) for rows in (baseline, shorter, longer)]
+    saved = 0
+    for business in runs[0]:
+        expected, short, long = (sum(value for _, value in run[business]) for run in runs)
+        saved += max(0, min(expected, long) - short)
+    return saved
+
+
 def _businesses(rows: Sequence[Row], rates: Rates) -> dict[object, list[tuple[int, int]]]:
     """(time, value) of the settled rows of each sale, coupon and other settlement."""
     businesses = defaultdict[object, list[tuple[int, int]]](list)
