@@ -93,8 +93,6 @@ class Settings:
 
     def name(self, path: str) -> str:
         """A setting's name without an article: ``close of auction march``."""
-        if _field(path) == "haircut" and path.count(".") == 1:
-            return "haircut"  # A scenario has only one workload of credit.
         here: Any = self._document
         fields, owners = list[str](), list[str]()
         steps = parse_path(path) or (path,)
@@ -107,7 +105,7 @@ class Settings:
                 fields.append(step)
             elif fields and position < len(steps):
                 is_named = isinstance(here, dict) and steps[position] not in ("id", "kind", "name")
-                owners.insert(0, self._entry(fields[-1], step, here if is_named else {}))
+                owners.insert(0, self._owner(fields[-1], step, here if is_named else {}))
                 fields = []
         return " of ".join(filter(None, (" ".join(map(noun, fields)), *owners)))
 
@@ -144,6 +142,14 @@ class Settings:
     def is_clock_time(self, path: str) -> bool:
         """Whether a setting is shown as a date and a time of day."""
         return _field(path) in TIMES and self._clock.is_real
+
+    def _owner(self, array: str, index: int, entry: Raw) -> str:
+        """An entry as the owner of a setting. The only workload of its kind needs no number."""
+        if array == "workload" and entry.get("kind") and not entry.get("id"):
+            kinds = [other.get("kind") for other in self._document[array] if other]
+            if kinds.count(entry["kind"]) == 1:
+                return f"the {entry['kind'].replace('-', ' ')}"
+        return self._entry(array, index, entry)
 
     def _entry(self, array: str, index: int, entry: Raw) -> str:
         kind, id_ = _SINGULARS.get(array, array), entry.get("id")

@@ -12,7 +12,12 @@ DOCUMENT = {
         "parties": [{"id": "a", "name": "Alder"}],
         "accounts": [{"id": "a/cash", "owner": "a"}],
     },
-    "workload": [{"kind": "auction", "id": "march"}],
+    "workload": [
+        {"kind": "auction", "id": "march"},
+        {"kind": "intraday-credit"},
+        {"kind": "log"},
+        {"kind": "log"},
+    ],
     "faults": [{"kind": "crash"}],
 }
 
@@ -29,6 +34,8 @@ DOCUMENT = {
             "balance of Alder's account a/cash",
             "7.00 million EUR",
         ),
+        ("workload[1].haircut", "10", "haircut of the intraday credit", "10 %"),
+        ("workload[3].queue", "true", "queue of workload 4 (log)", "true"),
         ("network.jitter", "0.1", "network jitter", "0.1"),
     ],
 )
