@@ -172,3 +172,12 @@ def test_screened_rows_know_the_overnight_credit_of_each_night():
     assert debts == [720, 720, 0]
     assert ["owed overnight" in money.harms for money in estimates] == [True, True, False]
     assert "owed overnight" in rows[0].money.harms
+
+
+def test_the_story_says_when_a_lost_purchase_spares_a_bank_its_debt():
+    no_bid = ("faults[0].node=bank-b", "faults[0].at=9h")
+    summary = run("workload[2].rows[3].amount=500000000.00 EUR", *no_bid).summary
+    assert summary.figures["overnight_credit"] == 0
+    assert story_of(summary).credit[-1] == (
+        "without the faults, 312.00 million EUR would have stayed overnight"
+    )

@@ -175,6 +175,9 @@ async def upgrade_and_draw_credit(network: Network) -> None:
     await network.stop(*VALIDATORS)
     await network.start()
     assert (await network.submit("bank-a", operation_of("CREDIT_REPAY", repayment))).code == "OK"
+    unfunded = 'source = "bank-a/cash", target = "bank-b/cash", amount = "999000000000.00 PKR"'
+    urgent = operation_of("PAYMENT_QUEUE", f"{unfunded}, urgent = true")
+    assert (await network.submit("bank-a", urgent)).code == "OK"
     assert len(set(await network.heights())) == 1
     for service in network.services.values():
         ledger = service.validator.ledger
@@ -188,4 +191,8 @@ def test_a_deployment_under_rules_6_upgrades_draws_credit_and_passes_collect(
 ) -> None:
     restored("54a7b17", "snapshot", tmp_path)
     operate(tmp_path, upgrade_and_draw_credit)
-    assert collected(chainsim)["rules_version"] == 6
+    summary = collected(chainsim)
+    assert summary["rules_version"] == 6
+    [day] = summary["settlements"]["credit"][0]["banks"]
+    assert (day["line"], day["overnight"]) == (931_000_00, None)
+    assert {"overnight_credit", "urgent_unsettled", "value_unsettled"} <= set(summary["at_least"])

@@ -13,12 +13,15 @@ from typing import Final, NamedTuple
 
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import DebtChange
+from chainsim.checks.results import body_in
 from chainsim.results.money.summary.credit import CreditDay
 from chainsim.results.spans import NEVER_US
 from chainsim.text.moments import Clock
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.ledger.receipts import Receipt
+from nodes.ledger.transactions import CreditDraw, decode
+from scenarios.workload.base import Submission
 
 _Borrower = tuple[str, str]
 """(bank, currency)."""
@@ -48,7 +51,7 @@ def debt_changes(books: Books, receipt: Receipt) -> Iterator[DebtChange]:
 class CreditMeter:
     """Follows the banks' debts, and the free cash in the accounts that received the credit."""
 
-    def __init__(self, books: Books, clock: Clock | None) -> None:
+    def __init__(self, books: Books, clock: Clock | None, plan: Sequence[Submission]) -> None:
         """A deployment has no ``clock``: its days end when the ledger opens the next."""
         self._books: Final = books
         self._clock: Final = clock
@@ -56,12 +59,21 @@ class CreditMeter:
         """The draws less the repayments, by (account, currency)."""
         self._accounts: Final = defaultdict[_Borrower, set[str]](set)
         self._positions: Final = defaultdict[_Period, dict[_Borrower, _Position]](dict)
+        self._awaited: Final[set[tuple[_Period, str, str]]] = set()
+        """(day, cash account, series) of each daily draw that no block of its day has had."""
+        for step in plan:
+            transaction = decode(step.operation) if step.ordering == "day-start" else None
+            if transaction and isinstance(draw := transaction.body, CreditDraw):
+                self._awaited.add((self._period_at(step.at_us), draw.cash_account, draw.series))
         for borrower in +books.debts:  # A recovered chain inherits debts, but not their accounts.
             self._accounts[borrower].update(books.accounts_of[borrower[0]])
             self._note(borrower, self._positions[self._period_at(0)])
 
-    def on_receipt(self, record: Executed, receipt: Receipt, _request: Request | None) -> None:
+    def on_receipt(self, record: Executed, receipt: Receipt, request: Request | None) -> None:
         books = self._books
+        draw = body_in(request) if request and receipt.type == "CREDIT_DRAW" else None
+        if isinstance(draw, CreditDraw):
+            self._awaited.discard((self._period_at(record.at_us), draw.cash_account, draw.series))
         if not (self._accounts or books.debt_changes):
             return
         touched = set()
@@ -96,14 +108,16 @@ class CreditMeter:
 
     def days(self, now_us: int, *, is_over: bool) -> tuple[CreditDay, ...]:
         """The credit up to now, in order of day. Once a run ``is_over``, any debt is overnight."""
-        if not self._accounts:
+        undrawn = set(self._undrawn())
+        borrowers = self._accounts.keys() | {borrower for _, borrower in undrawn}
+        if not borrowers:
             return ()
         dates = {period.day for period in self._positions}
         if self._clock and self._clock.first:
             timetable = self._clock.timetable
             dates.update(map(timetable.date_of, range(timetable.number_at(now_us) + 1)))
         unfinished = None if is_over else self._period_at(now_us)
-        carried = dict.fromkeys(sorted(self._accounts), _Position())
+        carried = dict.fromkeys(sorted(borrowers), _Position())
         rows = []
         for day in sorted(dates, key=lambda day: day or date.min):
             for borrower, before in carried.items():
@@ -120,10 +134,20 @@ class CreditMeter:
                     peak_use=last.max_use,
                     overnight=None if is_open else night.debt,
                     shortfall=0 if is_open else night.use,
+                    missed_draw=not is_open and (day, borrower) in undrawn,
                 )
-                if row.line:
+                if row.line or row.missed_draw:
                     rows.append(row)
         return tuple(rows)
+
+    def _undrawn(self) -> Iterator[tuple[date | None, _Borrower]]:
+        """Yield the day and the borrower of each awaited draw."""
+        books = self._books
+        for period, account, series in self._awaited:
+            # An outage may also have kept the series from being defined.
+            security = books.securities.get(series)
+            currency = security.terms.currency if security else books.genesis.currencies[0]
+            yield period.day, (books.accounts[account].owner, currency)
 
     def _after(self, period: _Period, borrower: _Borrower, before: _Position) -> _Position:
         """The position at the end of a period, with maxima that include those ``before`` it."""

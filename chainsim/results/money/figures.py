@@ -69,8 +69,7 @@ def _mean_delay(money: Settlements, asset: str, only_urgent: bool = False) -> _V
 
 def _overnight(money: Settlements, asset: str) -> _Value:
     harm = money.harm(asset)
-    is_open = any(credit.is_open for credit in money.credit or ())
-    return None if harm is None else (harm.overnight_credit, is_open)
+    return None if harm is None else (harm.overnight_credit, bool(harm.credit_at_least))
 
 
 MONEY_FORMULAS: Final[dict[str, Callable[[Settlements, str], _Value]]] = {

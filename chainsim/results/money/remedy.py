@@ -101,6 +101,7 @@ def _mean_harm(harms: Sequence[TotalHarm]) -> TotalHarm:
         value_settled_late=_mean([harm.value_settled_late for harm in harms]),
         overnight_credit=_mean([harm.overnight_credit for harm in harms]),
         has_credit=True if has_credit(harms) else msgspec.UNSET,
+        credit_at_least=any(harm.credit_at_least for harm in harms) or msgspec.UNSET,
         mean_delay_us=_mean(delays_us) if delays_us else None,
         at_least=any(harm.at_least for harm in harms),
         delay_at_least=any(harm.delay_at_least for harm in harms),
@@ -136,7 +137,7 @@ def judge(before: Harm, after: Harm) -> Judgement:
     offset: list[Shift] = []
     for old, new, is_urgent in _pairs(before, after):
         for shift in _shifts(old, new, is_urgent=is_urgent):
-            if not _is_notable(shift, shift.after - shift.before):
+            if not _is_notable(shift, shift.after - shift.before) or _is_unproven(shift):
                 continue
             if shift.figure == "value_settled_late" and _is_offset(shift, old, new):
                 offset.append(shift)
@@ -153,6 +154,7 @@ def judge(before: Harm, after: Harm) -> Judgement:
     has_loss = any(shift.asset not in open_before for shift in worsened)
     is_final = not (open_before or open_after)
     has_delay = _has_delay(before) and _has_delay(after)
+    may_owe = any(harm.overnight_credit or harm.credit_at_least for harm in after)
     verdict: Verdict = "unknown"
     if has_gain and has_loss:
         verdict = "trade-off"
@@ -171,7 +173,7 @@ def judge(before: Harm, after: Harm) -> Judgement:
         is_final=is_final,
         has_delay=has_delay,
         overnight={harm.asset: harm.overnight_credit for harm in after if harm.overnight_credit},
-        repays_credit=has_credit(after) and not any(harm.overnight_credit for harm in after),
+        repays_credit=has_credit(after) and not may_owe,
     )
 
 
@@ -197,7 +199,7 @@ def figures(harm: TotalHarm) -> dict[Figure, tuple[int, bool]]:
     known: dict[Figure, tuple[int, bool]] = {
         "value_unsettled": (harm.value_unsettled, harm.at_least),
         "value_settled_late": (harm.value_settled_late, harm.at_least),
-        "overnight_credit": (harm.overnight_credit, False),
+        "overnight_credit": (harm.overnight_credit, bool(harm.credit_at_least)),
     }
     if harm.mean_delay_us is not None:
         known["mean_delay"] = (harm.mean_delay_us, harm.delay_at_least)
@@ -225,6 +227,13 @@ def _is_notable(shift: Shift, difference: int) -> bool:
         return False
     # The smaller value is the base, so that swapping the settings mirrors the verdict.
     return abs(difference) > TOLERANCE * min(shift.before, shift.after)
+
+
+def _is_unproven(shift: Shift) -> bool:
+    """Whether the smaller of two overnight debts is a lower bound, while the larger is exact."""
+    if shift.figure != "overnight_credit" or shift.before_at_least == shift.after_at_least:
+        return False
+    return shift.after_at_least if shift.after < shift.before else shift.before_at_least
 
 
 def _is_offset(late: Shift, old: TotalHarm, new: TotalHarm) -> bool:
@@ -316,7 +325,8 @@ def losses(harm: Harm, show: ShowAmount) -> str:
             if value:
                 words.append(f"{_bounded(show(value, part.asset), part.at_least)} {state}")
         if part.overnight_credit:
-            words.append(f"{show(part.overnight_credit, part.asset)} of overnight credit")
+            debt = _bounded(show(part.overnight_credit, part.asset), bool(part.credit_at_least))
+            words.append(f"{debt} of overnight credit")
         if part.mean_delay_us and part.mean_delay_us > DELAY_TOLERANCE_US:
             delay = _bounded(_delay(part.mean_delay_us), part.delay_at_least)
             asset = f" in {part.asset}" if len(harm) > 1 else ""

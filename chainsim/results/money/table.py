@@ -139,10 +139,11 @@ class SettlementLog:
         self._tolerance_us: Final = tolerance_us
         self.register: Final = Register(suite, planned_us)
         self._requested: Final = Requested(books)
-        day_at = (lambda _at_us: books.today) if plan is None else clock_of(scenario).business_date
+        clock = None if plan is None else clock_of(scenario)
+        day_at = (lambda _at_us: books.today) if clock is None else clock.business_date
         self.liquidity: Final = LiquidityMeter(books, day_at)
         suite.audit.followers.extend((self._requested.on_receipt, self.liquidity.on_receipt))
-        self.credit: Final = CreditMeter(books, None if plan is None else clock_of(scenario))
+        self.credit: Final = CreditMeter(books, clock, plan or ())
         suite.audit.followers.append(self.credit.on_receipt)
         self.calendar: RealCalendar | None = None
         """Set for a deployment, whose payment days also end in real time."""

@@ -33,10 +33,16 @@ class _Tally:
         """The credit that stayed overnight after each day."""
         self.at_least = False
         self.delay_at_least = False
+        self.credit_at_least = False
         self.urgent: _Tally | None = None
         """The sums of the urgent payments alone, once there is one."""
 
-    def add(self, column: Column, asset: str, minor: int | None, delay_us: int | None) -> None:
+    def add(
+        self, column: Column, asset: str, minor: int | None, delay_us: int | None, waits: bool
+    ) -> None:
+        if waits:
+            # It may yet fail or be late.
+            self.at_least = True
         if minor is None:
             # An amount is unknown if it depends on a rate that the ledger never got.
             self.at_least = True
@@ -49,9 +55,6 @@ class _Tally:
         self.waited[asset] += minor * delay_us
         if column in ("failed", "open"):
             self.delay_at_least = True
-        if column == "open":
-            # It should have settled by now, and may yet fail or be late.
-            self.at_least = True
 
     def harm(self, unit: str, valuation: Valuation) -> TotalHarm:
         timed = valuation.total(self.timed)
@@ -63,6 +66,7 @@ class _Tally:
             mean_delay_us=round(valuation.total(self.waited) / timed) if timed else None,
             overnight_credit=round(max(map(valuation.total, self.debts.values()), default=0)),
             has_credit=True if self.debts else UNSET,
+            credit_at_least=self.credit_at_least or UNSET,
             at_least=self.at_least,
             delay_at_least=self.delay_at_least,
             urgent=self.urgent.harm(unit, valuation) if self.urgent else UNSET,
@@ -73,19 +77,26 @@ def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm,
     """The total harm in the home currency, and in each other asset that has no rate to it."""
     tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
     for day in table.credit:
-        tallies[valuation.unit_of(day.currency)].debts[day.date][day.currency] += day.overnight or 0
+        tally = tallies[valuation.unit_of(day.currency)]
+        tally.debts[day.date][day.currency] += day.overnight or 0
+        # An outage that begins before the draw leaves no debt, and one that begins a minute later
+        # leaves the whole line. The longer one must not meet a bound that the shorter one breaks.
+        if day.missed_draw or day.overnight is None:
+            tally.credit_at_least = True
     for row in table.rows:
         column = COLUMN_OF.get(row.outcome)
         if column is None:
             continue
         delay_us = _delay_us(table, row)
+        # Only a plan can show that an open row was not to settle yet, and a deployment has none.
+        waits = column == "open" and (delay_us is not None or not table.clock.timed)
         for account in row.amounts:
             for asset, minor in valuation.amounts(row, account, row.value(account)):
                 tally = tallies[valuation.unit_of(asset)]
-                tally.add(column, asset, minor, delay_us)
+                tally.add(column, asset, minor, delay_us, waits)
                 if row.is_urgent:
                     tally.urgent = tally.urgent or _Tally()
-                    tally.urgent.add(column, asset, minor, delay_us)
+                    tally.urgent.add(column, asset, minor, delay_us, waits)
     return tuple(tallies[unit].harm(unit, valuation) for unit in valuation.ordered(tallies))
 
 

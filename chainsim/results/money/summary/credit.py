@@ -27,6 +27,8 @@ class CreditDay(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The debt at midnight, or at the end of the run; None until then."""
     shortfall: int = 0
     """The part of ``overnight`` for which the bank had no cash."""
+    missed_draw: bool = False
+    """Whether a draw that was planned for this day didn't reach the ledger on it."""
 
 
 class Credit(msgspec.Struct, frozen=True, kw_only=True):
@@ -37,7 +39,7 @@ class Credit(msgspec.Struct, frozen=True, kw_only=True):
     peak_use: int
     overnight: int
     days: int
-    """The number of days with credit."""
+    """The number of days with credit or a missed draw."""
     nights: int
     """The number of those that ended with a debt."""
     is_open: bool
@@ -48,6 +50,8 @@ class Credit(msgspec.Struct, frozen=True, kw_only=True):
     """Whether any debt stayed overnight because its bank had no cash for it."""
     had_cash: bool = False
     """Whether any debt stayed overnight although its bank had the cash."""
+    missed_draws: tuple[str, ...] = ()
+    """The banks that missed a draw on any day."""
 
 
 def credit_totals(rows: Iterable[CreditDay]) -> tuple[Credit, ...]:
@@ -75,4 +79,5 @@ def _total(currency: str, rows: Sequence[CreditDay]) -> Credit:
         banks=tuple(ranked[:MAX_ROWS]),
         lacked_cash=any(row.shortfall for row in rows),
         had_cash=any((row.overnight or 0) > row.shortfall for row in rows),
+        missed_draws=tuple(sorted({row.party for row in rows if row.missed_draw})),
     )

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.money.summary.wording import MAX_ASSETS, rounded
 from chainsim.text.prose import first_few, listed
+from chainsim.text.quantities import plural
 
 
 def overnight(money: Settlements) -> str:
@@ -33,12 +34,14 @@ def overnight_explained(money: Settlements) -> str:
         text += " for lack of cash"
     elif had_cash:
         text += f": the cash was there, but {unbooked}"
-    anyway = [
-        rounded(money, harm.overnight_credit, harm.asset)
-        for harm in money.baseline_harm
-        if harm.overnight_credit
-    ]
-    return f"{text} ({listed(anyway)} stays even without faults)" if anyway else text
+    anyway = _without_faults(money)
+    return f"{text} ({anyway} stays even without faults)" if anyway else text
+
+
+def _without_faults(money: Settlements) -> str:
+    """The overnight credit of the run without faults; empty if it has none, or is unknown."""
+    owed = [harm for harm in money.baseline_harm if harm.overnight_credit]
+    return listed([rounded(money, harm.overnight_credit, harm.asset) for harm in owed])
 
 
 def totals(money: Settlements) -> Iterator[str]:
@@ -50,14 +53,18 @@ def totals(money: Settlements) -> Iterator[str]:
         )
         text = f"peak use {use} of {line}"
         if credit.overnight:
-            yield f"{text}, {owed} overnight"
-        else:
-            yield text if credit.is_open else f"{text}, none overnight"
+            text += f", {owed} overnight"
+        elif not (credit.is_open or credit.missed_draws):
+            text += ", none overnight"
+        if credit.missed_draws:
+            text += f", {plural(len(credit.missed_draws), 'bank')} could not draw"
+        yield text
 
 
 def story(money: Settlements, name: Callable[[str], str]) -> Iterator[str]:
     """Yield the clauses of a run's story. ``name`` gives a party's display name."""
-    ranked = sorted(money.credit or (), key=lambda credit: not credit.overnight)
+    lent = [credit for credit in money.credit or () if credit.line]
+    ranked = sorted(lent, key=lambda credit: not credit.overnight)
     for credit in ranked[:MAX_ASSETS]:
         line = rounded(money, credit.line, credit.currency)
         if credit.days > 1:
@@ -65,6 +72,10 @@ def story(money: Settlements, name: Callable[[str], str]) -> Iterator[str]:
         use = rounded(money, credit.peak_use, credit.currency)
         used = f"at most {use}" if credit.peak_use else "none"
         yield f"the central bank lent {line} against securities, and banks used {used} of it"
+    missed = sorted({bank for credit in money.credit or () for bank in credit.missed_draws})
+    if missed:
+        banks = listed(first_few(map(name, missed)))
+        yield f"{banks} could not draw a day's credit, so the need for credit may be understated"
     if money.short_borrowers:
         # The unused total is no reserve, because a bank can't use another's line.
         banks = listed(first_few(map(name, money.short_borrowers)))
@@ -79,5 +90,10 @@ def story(money: Settlements, name: Callable[[str], str]) -> Iterator[str]:
             yield f"{name(first.party)} had the largest debt: {amount}{night}"
         else:
             yield f"{name(first.party)} owed it{night}"
-    elif ranked and not any(credit.is_open for credit in ranked):
+    if any(credit.is_open for credit in ranked):
+        yield "the last day has not ended, so its overnight credit is unknown"
+    elif ranked and not owed:
         yield "all credit was repaid on its day"
+        if anyway := _without_faults(money):
+            # The faults can spare a bank its debt by costing it the purchase.
+            yield f"without the faults, {anyway} would have stayed overnight"

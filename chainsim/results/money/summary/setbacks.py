@@ -72,7 +72,7 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
 
 def short_borrowers(table: SettlementTable) -> tuple[str, ...]:
     """The banks whose payments waited or failed for lack of cash on a day when they had credit."""
-    lines = {(day.party, day.currency, day.date) for day in table.credit}
+    lines = {(day.party, day.currency, day.date) for day in table.credit if day.line}
     if not lines:
         return ()
     banks = set[str]()

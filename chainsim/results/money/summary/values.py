@@ -196,7 +196,9 @@ class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
     overnight_credit: int = 0
     """The credit that banks had not repaid, in the night when it is highest."""
     has_credit: Literal[True] | msgspec.UnsetType = msgspec.UNSET
-    """Set if a bank had intraday credit."""
+    """Set if a bank had intraday credit, or missed a draw."""
+    credit_at_least: Literal[True] | msgspec.UnsetType = msgspec.UNSET
+    """Set if the overnight credit is a lower bound: a day has not ended, or a draw was missed."""
 
 
 class Settlements(msgspec.Struct, frozen=True, kw_only=True):
