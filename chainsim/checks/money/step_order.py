@@ -1,8 +1,8 @@
 """No planned step executes before the steps that it depends on.
 
 For example, a step waits for its day's opening, and for earlier steps on its trade or accounts. It
-need not wait for an absent party's step, or for one that a client lost. Background cash transfers,
-and the steps of a script with `wait = false`, have no order.
+need not wait for an absent party's step, or for one that a client lost. Unordered cash transfers,
+and the steps of a script with `wait = false`, are exempt.
 """
 
 from __future__ import annotations
