@@ -1,4 +1,4 @@
-"""Every page cited in code, scenarios or other pages must exist."""
+"""Every cited page must exist, and so must every module that a README names."""
 
 from __future__ import annotations
 
@@ -56,3 +56,14 @@ def test_citation_check_reports_a_missing_page() -> None:
     assert absent(here, f"as {page} says") == [page]
     assert absent(here, f"see docs/{page}, tests/README.md") == [f"docs/{page}"]
     assert absent(here, "see `CONTRIBUTING.md`, and https://example.org/README.md") == []
+
+
+def test_every_module_and_test_in_a_readme_exists() -> None:
+    """A README may leave out the folders before a name. Names with capitals are placeholders."""
+    paths = [path.relative_to(ROOT) for path in files()]
+    endings = {"/".join(path.parts[first:]) for path in paths for first in range(len(path.parts))}
+    missing = []
+    for readme in (path for path in paths if path.name == "README.md"):
+        names = re.findall(r"`([a-z0-9_/]+\.py)`", (ROOT / readme).read_text("utf-8"))
+        missing += [f"{readme}: {name}" for name in names if name not in endings]
+    assert not missing
