@@ -14,7 +14,7 @@ import msgspec
 from chainsim.api.results import Variation
 from chainsim.api.variation_export import as_csv
 from chainsim.api.varying import rank_cells
-from chainsim.exit_codes import Refused, writing
+from chainsim.exit_codes import Refused
 from chainsim.output_files import write_or_refuse
 from chainsim.planning.variation import Point, Row
 from chainsim.stress_testing.confirmation import CONFIRMING, ScreenedRuns
@@ -33,10 +33,11 @@ from chainsim.text.quantities import long_duration, plural
 
 PAGE: Final = "stress.html"
 ROWS: Final = "rows.csv"
+RESUME: Final = "To continue, repeat the command with --resume."
 
 
 class Options(msgspec.Struct, frozen=True, kw_only=True):
-    """The options that decide a test's rows. Tests with equal options share a folder."""
+    """The options that decide a test's rows. They name its folder."""
 
     scenario: str
     """The scenario's name or path; empty if it exists only in memory."""
@@ -96,9 +97,7 @@ class StressJob:
             progress=progress,
         )
         name = self.variants.scenarios[grid.points[0]].name
-        self.folder: Final = (
-            out / f"{name}-stress-{sha256(msgspec.json.encode(options)).hexdigest()[:8]}"
-        )
+        self.folder = out / f"{name}-stress-{sha256(msgspec.json.encode(options)).hexdigest()[:8]}"
         self.runs = Runs(self.variants, options.seeds, say)
         if not options.full:
             self.runs = ScreenedRuns(
@@ -117,11 +116,9 @@ class StressJob:
     def run(self, jobs: int, where: str, progress: Progress | None, *, resume: bool) -> None:
         """Run the outages, as ``Runs.run`` does, and keep each row in the folder's journal."""
         with closing(Journal(self.folder, self.variants, resume=resume)) as journal:
+            self.folder = journal.folder
             if journal.note:
                 self._say(journal.note)
-            with writing(self.folder):
-                for name in (PAGE, ROWS):  # those of an earlier test must not pass for this one's
-                    (self.folder / name).unlink(missing_ok=True)
             self.runs.run(jobs, progress, where, journal)
 
     def save(self) -> Analysis:
@@ -129,7 +126,8 @@ class StressJob:
         analysis = Analysis(self.runs.ranking(asks_screening=True), self.variants.scenarios)
         rows, further = rank_cells(analysis.ranking, self.command)
         write_or_refuse(self.folder / ROWS, as_csv(rows, None, further))
-        write_or_refuse(self.folder / PAGE, stress_page(analysis, self.command, self.gaps))
+        gaps = self.gaps if self.runs.is_complete else [RESUME, *self.gaps]
+        write_or_refuse(self.folder / PAGE, stress_page(analysis, self.command, gaps))
         return analysis
 
     def command(self, row: Row) -> str | None:

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from chainsim.api.capacity import Capacity
 from chainsim.api.varying import csv_lines
 from chainsim.planning.capacity import Capacity as OneSeed
+from chainsim.planning.money import Money
 from chainsim.planning.variation import Row
 from chainsim.text.foreign import as_cell
 
@@ -50,7 +51,10 @@ def as_json(
     rows: Sequence[Row], answer: Capacity | None, further: Further = ()
 ) -> dict[str, object]:
     """The results of ``run --vary`` for JSON: every run, and any capacity that was found."""
-    rows = [replace(row, money=replace(row.money, story=msgspec.UNSET)) for row in rows]
+    rows = [
+        replace(row, money=_exported(row.money), estimate=row.estimate and _exported(row.estimate))
+        for row in rows
+    ]
     runs = [{**msgspec.structs.asdict(row), "rising": sorted(row.rising)} for row in rows]
     for run, cells in zip(runs, further, strict=False):
         run.update(cells)
@@ -80,3 +84,7 @@ def _capacity(found: OneSeed) -> dict[str, object]:
         "interrupted": not found.is_finished,
         "passed_so_far": passed and passed.value,
     }
+
+
+def _exported(money: Money) -> Money:
+    return replace(money, story=msgspec.UNSET, backlogs=msgspec.UNSET)

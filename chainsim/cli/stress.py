@@ -95,7 +95,7 @@ def command(
     the scenario's own faults. The scenario needs assets and days of 24 hours.
     """
     from chainsim.api import variation_export
-    from chainsim.api.stress import PAGE, Options, StressJob
+    from chainsim.api.stress import PAGE, RESUME, Options, StressJob
     from chainsim.api.varying import rank_cells
     from chainsim.cli import vary as varying
     from chainsim.cli.junit_file import collecting
@@ -159,5 +159,5 @@ def command(
             say(f"The page is {job.folder / PAGE}")
         code = varying.conclude(job.runs, scenario, suites, stop_code, strict=strict)
         if not job.runs.is_complete:
-            output.note("To continue, repeat the command with --resume.")
+            output.note(RESUME)
         return code

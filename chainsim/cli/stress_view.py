@@ -93,7 +93,7 @@ def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> No
 
 
 def _show_targets(console: Console, wording: Wording) -> None:
-    headings, lines = wording.targets()
-    names, *columns = zip(headings, *lines[:TARGETS], strict=True)
+    headings, lines = wording.targets(TARGETS)
+    names, *columns = zip(headings, *lines, strict=True)
     room = console.width - sum(width_of(column) + 1 for column in columns)
     console.print(table_of([*shortened([names], max(room, 12)), *columns], left=(0, 1)))

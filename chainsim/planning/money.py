@@ -10,6 +10,7 @@ import msgspec
 from chainsim.results import verdict
 from chainsim.results.measured import Measured
 from chainsim.results.money.figures import money_figure, valued_assets
+from chainsim.results.money.held_up import Backlogs, backlogs, waits_of
 from chainsim.results.money.overrun import Overrun, overruns
 from chainsim.results.money.rows.attempts import QUEUEING
 from chainsim.results.money.summary import wording
@@ -87,6 +88,8 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """The same for the run without faults; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
     """The hold-up in each asset, the home currency first; empty if that is unknown."""
+    backlogs: Backlogs | msgspec.UnsetType = msgspec.UNSET
+    """The hold-ups by minute, from which a stress test chooses starts; JSON leaves them out."""
     has_queue: bool = False
     """Whether the plan has payments or trades that wait in the queue if cash is short."""
     overruns: tuple[Overrun, ...] = ()
@@ -172,6 +175,7 @@ def money_of(result: RunResult, valuation: Valuation) -> Money:
     story: Story | msgspec.UnsetType = msgspec.UNSET
     if (scenario := result.scenario) and scenario.faults:
         story = story_of(summarise(scenario, result, 0), scenario)
+    table = result.measures.tables.settlements
     return Money(
         harms=tuple(dict.fromkeys(_HARMS[it] for it in concerns if it in _HARMS)),
         text="; ".join(verdict.money(result)),
@@ -182,8 +186,9 @@ def money_of(result: RunResult, valuation: Valuation) -> Money:
         total_harm=found.total_harm,
         baseline_harm=found.baseline_harm,
         hold_ups=found.hold_ups,
+        backlogs=backlogs(waits_of(table, valuation), found.hold_ups, valuation),
         queue_overflow=found.queue_overflow,
         story=story,
-        overruns=overruns(result.measures.tables.settlements, valuation),
+        overruns=overruns(table, valuation),
         has_queue=has_queue(result.measures.tables.requests),
     )

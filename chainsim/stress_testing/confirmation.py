@@ -23,12 +23,13 @@ from chainsim.stress_testing.screening.refusals import (
     NotScreenable,
     require_screenable,
 )
-from chainsim.stress_testing.screening.rows import screen, screened
+from chainsim.stress_testing.screening.rows import Tasks, screen, screened
 from chainsim.stress_testing.selection import leading_rows, longest_halts
 from chainsim.stress_testing.shared_run import SharedRun, can_branch, start_us
 
 Selection = Callable[[Ranking], Iterable[Row]]
 _Stage = Callable[[Sequence[int]], None]
+_Rounds = Iterable[Sequence[int]]
 
 MAX_BATCH: Final = 64
 """The most rows that a cluster's worker screens at once. Each batch repeats the undisturbed day."""
@@ -59,7 +60,6 @@ class ScreenedRuns(Runs):
         self._selections: Final = (*confirms, longest_halts)
         self._tolerated: Final = NotScreenable if falls_back else NewValidators
         self._preview: Final = preview
-        self._markets: Final = self._by_baseline()
         self._shared: Final[dict[int, SharedRun]] = {}
         """The shared runs in memory, by the number of their market."""
 
@@ -80,18 +80,18 @@ class ScreenedRuns(Runs):
                 screen_rows = partial(self._screen_on, executor, count)
                 self._test(screen_rows, partial(self._run_on, executor))
 
-    def _test(self, screen_rows: _Stage, run_in_full: _Stage) -> None:
+    def _test(self, screen_rows: Callable[[_Rounds], None], run_in_full: _Stage) -> None:
         obstacles = set()
         for market in self._markets:
             try:
                 require_screenable(self._variants.figure, (self._tasks[n][0] for n in market))
-                if missing := self._restore(market, is_screened=True):
-                    screen_rows(missing)
+                screen_rows(self._rounds([market], is_screened=True))
             except self._tolerated as error:
                 if error.obstacle not in obstacles:
                     obstacles.add(error.obstacle)
                     self._say(f"Outages run in full, without screening, because {error.obstacle}.")
-                run_in_full(self._restore(market, is_screened=False))
+                for indexes in self._rounds([market], is_screened=False):
+                    run_in_full(indexes)
         if self._unconfirmed():
             self._preview(self.ranking(asks_screening=True))
             self._say(CONFIRMING)
@@ -106,12 +106,14 @@ class ScreenedRuns(Runs):
         wanted = [row for row in selected if row.is_screened]
         return [index for index in chain(*self._markets) if self._finished[index] in wanted]
 
-    def _screen_here(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
-        # Among several markets, it is still unknown which will need full runs.
-        if forks.jobs > 1 and len(self._markets) == 1 and self._can_share(0):
-            self._share(forks, [0])
-        screen({index: self._tasks[index] for index in indexes}, forks, self._save)
-        forks.wait()
+    def _screen_here(self, forks: Forks[Row], rounds: _Rounds) -> None:
+        def begin(indexes: Sequence[int]) -> Tasks:
+            # Among several markets, it is still unknown which will need full runs.
+            if forks.jobs > 1 and len(self._markets) == 1 and self._can_share(0):
+                self._share(forks, [0])
+            return {index: self._tasks[index] for index in indexes}
+
+        screen(map(begin, rounds), forks, self._save)
 
     def _run_here(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
         wanted = set(indexes)
@@ -131,7 +133,7 @@ class ScreenedRuns(Runs):
             runs = {index: self._shared[market] for market in batch for index in branches[market]}
             # The longest branches begin first, so that the jobs end at about the same time.
             for index in sorted(runs, key=lambda index: start_us(self._tasks[index][0])):
-                runs[index].start(index, partial(self._save, index))
+                runs[index].start(index, partial(self._save, index), self._tasks[index])
             forks.wait()
         forks.wait()
 
@@ -157,21 +159,22 @@ class ScreenedRuns(Runs):
             run = partial(measure, scenario, point, progress=exit_if_orphaned)
             forks.start(run, partial(self._save, index))
 
-    def _screen_on(self, executor: Executor, count: int, indexes: Sequence[int]) -> None:
+    def _screen_on(self, executor: Executor, count: int, rounds: _Rounds) -> None:
         def save(rows: Mapping[int, Row]) -> None:
             for index, row in rows.items():
                 self._save(index, row)
 
-        size = min(MAX_BATCH, ceil(len(indexes) / count))
-        futures = []
-        for first in range(0, len(indexes), size):
-            batch = {index: self._tasks[index] for index in indexes[first : first + size]}
-            futures.append(executor.submit(screened, batch))
-        try:
-            self._collect(dict.fromkeys(futures, save))
-        finally:
-            for future in futures:
-                future.cancel()
+        for indexes in rounds:
+            size = min(MAX_BATCH, ceil(len(indexes) / count))
+            futures = []
+            for first in range(0, len(indexes), size):
+                batch = {index: self._tasks[index] for index in indexes[first : first + size]}
+                futures.append(executor.submit(screened, batch))
+            try:
+                self._collect(dict.fromkeys(futures, save))
+            finally:
+                for future in futures:
+                    future.cancel()
 
 
 def _room_for_shared_runs(forks: Forks[Row]) -> int:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from glob import escape
 from hashlib import sha256
+from itertools import chain, count
 from pathlib import Path
 from typing import Final
 
@@ -11,7 +13,7 @@ import msgspec
 from chainsim import __version__
 from chainsim.exit_codes import writing
 from chainsim.explore.sweep.journal import program_digest
-from chainsim.explore.sweep.journal_file import JournalFile
+from chainsim.explore.sweep.journal_file import NAME, JournalFile
 from chainsim.planning.variation import Point, Row
 from chainsim.stress_testing.outages.points import roles_of
 from chainsim.stress_testing.outages.variants import Variants
@@ -37,28 +39,32 @@ class Journal:
     """
 
     def __init__(self, folder: Path, variants: Variants, *, resume: bool) -> None:
+        """If ``folder`` has a test of other inputs, the journal takes a numbered one beside it."""
         header = _Header(FORMAT, __version__, _digest(variants))
         self._rows: Final[dict[tuple[Point, int, bool], Row]] = {}
         with writing(folder):
-            self._file: Final = JournalFile(folder)
-            saved = self._file.header(_Header)
-            if resume and saved == header:
+            self.folder: Final = _own_folder(folder, header)
+            self._file: Final = JournalFile(self.folder)
+            is_begun = self._file.header(_Header) == header
+            if resume and is_begun:
                 for row in self._file.entries(Row):
                     self._rows[row.point, row.seed, row.is_screened] = row
                 self._file.resume()
             else:
                 self._file.restart(header)
-        self.note: Final = self._on_resuming(saved, header) if resume else ""
-        """A sentence on what the test resumes from, if it was asked to."""
-
-    def _on_resuming(self, saved: _Header | None, header: _Header) -> str:
-        if saved is None:
-            return "No test with these options was begun here, so it starts from the beginning."
-        if saved.version != header.version:
-            return f"chainsim {saved.version} began this test, so it starts again."
-        if saved != header:
-            return "The scenario or one of its files has changed, so the test starts again."
-        return f"The test resumes after {plural(len(self._rows), 'finished run')}."
+        self.note = ""
+        """A sentence on any earlier test with the same options."""
+        if self.folder != folder and not is_begun:
+            self.note = (
+                "The scenario, one of its files or chainsim's version has changed, so the test "
+                f"starts again in a new folder. The earlier one stays in {folder}."
+            )
+        elif resume and is_begun:
+            self.note = f"The test resumes after {plural(len(self._rows), 'finished run')}."
+        elif resume:
+            self.note = (
+                "No test with these options was begun here, so it starts from the beginning."
+            )
 
     def row(self, point: Point, seed: int, *, is_screened: bool) -> Row | None:
         """The row of an earlier attempt, if there is one."""
@@ -69,6 +75,15 @@ class Journal:
 
     def close(self) -> None:
         self._file.close()
+
+
+def _own_folder(first: Path, header: _Header) -> Path:
+    """The folder in which this test was begun, or else one that doesn't exist yet."""
+    for journal in sorted(first.parent.glob(f"{escape(first.name)}*/{NAME}")):
+        if JournalFile(journal.parent).header(_Header) == header:
+            return journal.parent
+    numbered = (first.with_name(f"{first.name}-{number}") for number in count(2))
+    return next(folder for folder in chain([first], numbered) if not folder.exists())
 
 
 def _digest(variants: Variants) -> str:

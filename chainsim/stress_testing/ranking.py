@@ -55,6 +55,7 @@ class Ranking:
         asks_screening: bool = False,
         settings: Settings | None = None,
         untried: Mapping[Gap, datetime] | None = None,
+        peaks: Collection[Point] = (),
     ) -> None:
         self.figure: Final = figure
         self.rows: Final = rows
@@ -65,6 +66,8 @@ class Ranking:
         """The wording of the varied settings."""
         self.untried: Final = untried or {}
         """The costly starts that none of the runs has."""
+        self.peaks: Final = peaks
+        """The outages that were added to the grid for single targets and settings."""
         self.node_label: Callable[[str], str] = shown_node
         self.is_screened: Final = any(it.is_screened or it.estimate is not None for it in rows)
         self.asks_screening: Final = asks_screening or self.is_screened

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor, Future
 from contextlib import suppress
 from functools import partial
@@ -20,6 +20,7 @@ from chainsim.results.story.settings import Settings
 from chainsim.runs.baseline import SHARED
 from chainsim.stopping import POLL_S, checkpoint
 from chainsim.stress_testing.journal import Journal
+from chainsim.stress_testing.outages.peaks import peak_outages
 from chainsim.stress_testing.outages.variants import Variants, market_settings
 from chainsim.stress_testing.ranking import Ranking
 from scenarios.notation import written
@@ -59,10 +60,18 @@ class Runs:
         ]
         self._finished: Final[dict[int, Row]] = {}
         self._progress: Progress = lambda _done, _total: None
-        self.total: Final = len(self._tasks)
+        self._markets: Final = self._by_baseline()
+        self._peaks: Final = set[Point]()
+        self._lacking_peaks = len(self._markets) if variants.is_grid else 0
+        """The number of markets whose peaks are not among the tasks yet."""
         self._done = 0
         self._planned = self.total
         """The number of runs that are known to be needed; a confirmed row takes two."""
+
+    @property
+    def total(self) -> int:
+        """The number of rows, as far as it is known."""
+        return len(self._tasks)
 
     @property
     def rows(self) -> list[Row]:
@@ -72,7 +81,7 @@ class Runs:
     @property
     def is_complete(self) -> bool:
         """Whether no run is missing."""
-        return len(self._finished) == self.total
+        return len(self._finished) == self.total and not self._lacking_peaks
 
     def ranking(self, *, asks_screening: bool) -> Ranking:
         """The finished runs, of which there must be one, in the order of the test's figure."""
@@ -85,6 +94,7 @@ class Runs:
             is_complete=self.is_complete,
             asks_screening=asks_screening,
             untried=variants.untried,
+            peaks=self._peaks,
             settings=Settings(written(self._tasks[0][0])),
         )
 
@@ -105,13 +115,36 @@ class Runs:
             SHARED.forget()
 
     def _work(self, jobs: int, where: str) -> None:
-        indexes = self._restore(chain(*self._by_baseline()), is_screened=False)
         if jobs == 1 and where == LOCAL:  # this process can't be polled, so each run reports
-            for index in indexes:
-                self._save(index, measure(*self._tasks[index], progress=self._report))
+            for market in self._markets:
+                for index in chain.from_iterable(self._rounds([market], is_screened=False)):
+                    self._save(index, measure(*self._tasks[index], progress=self._report))
         else:
             with workers(jobs, where, say=self._say) as (executor, _):
-                self._run_on(executor, indexes)
+                for indexes in self._rounds(self._markets, is_screened=False):
+                    self._run_on(executor, indexes)
+
+    def _rounds(self, markets: Sequence[list[int]], *, is_screened: bool) -> Iterator[list[int]]:
+        """Yield the missing tasks of these markets and, once those have run, of their peaks."""
+        if missing := self._restore(chain(*markets), is_screened=is_screened):
+            yield missing
+        if self._variants.is_grid:
+            peaks = chain(*map(self._add_peaks, markets))
+            if missing := self._restore(peaks, is_screened=is_screened):
+                yield missing
+
+    def _add_peaks(self, market: list[int]) -> range:
+        rows = [self._finished[index] for index in market]
+        outages = peak_outages(rows, self._variants.scenarios)
+        added = range(self.total, self.total + len(outages))
+        for point, scenario in outages.items():
+            self._tasks.append((replace(scenario, seed=rows[0].seed), point))
+        market.extend(added)
+        self._variants.scenarios.update(outages)
+        self._peaks.update(outages)
+        self._planned += len(added)
+        self._lacking_peaks -= 1
+        return added
 
     def _run_on(self, executor: Executor, indexes: Iterable[int]) -> None:
         self._collect(

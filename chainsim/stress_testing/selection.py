@@ -9,6 +9,8 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.planning.variation import Point, Row
+from chainsim.results.money.summary.obligations import business_minutes
+from chainsim.results.money.summary.row_wording import FULL_DAY_US
 from chainsim.stress_testing.outages.points import is_city, roles_of
 from chainsim.stress_testing.outages.variants import MINUTE_US, market_settings
 from chainsim.stress_testing.ranking import HELD_UP, MAX_ASSETS, Ranking
@@ -81,8 +83,8 @@ def _latest_finish(rows: Sequence[Row], asset: str) -> Row | None:
 
 
 def whole_minutes(us: int) -> int:
-    """A time after the close, rounded up as the needed extension is."""
-    return -(-us // MINUTE_US)
+    """A lateness, rounded as the story of its run rounds it."""
+    return business_minutes(us, FULL_DAY_US)
 
 
 def _largest(rows: Sequence[Row], harm: Callable[[Row], tuple[int, ...]]) -> Row | None:

@@ -81,11 +81,16 @@ class SharedRun:
         self._close_run_ends()
         forks.expect(self._outcome, None)
 
-    def start(self, index: int, on_row: Callable[[Row], None]) -> None:
-        """Run one of the tasks, as ``Forks.start`` would."""
-        own_us = start_us(self._tasks[index][0])
+    def start(
+        self, index: int, on_row: Callable[[Row], None], task: tuple[Scenario, Point] | None = None
+    ) -> None:
+        """Run one of the tasks, as ``Forks.start`` would. A ``task`` that has been added since may
+        differ from the first only in its faults, which must not begin sooner."""
+        scenario, point = task or self._tasks[index]
+        own_us = start_us(scenario)
         snapshot = self._requests[max(at_us for at_us in self._requests if at_us <= own_us)]
-        reader, writer = Pipe(duplex=False)
+        reader, writer = Pipe()
+        reader.send((scenario.faults, point))
         with writer, suppress(ConnectionError):  # the reader then reports a lost worker
             socket.send_fds(snapshot, [index.to_bytes(_INDEX_BYTES)], [writer.fileno()])
         self._forks.expect(reader, on_row)
@@ -135,8 +140,10 @@ class SharedRun:
             _await(inbox)
             self._children.reap()
             index, (descriptor,), _, _ = socket.recv_fds(inbox, _INDEX_BYTES, 1)
-            with Connection(descriptor, readable=False) as writer:
-                branch = partial(self._branch, run, *self._tasks[int.from_bytes(index)])
+            with Connection(descriptor) as writer:
+                faults, point = writer.recv()
+                like, _ = self._tasks.get(int.from_bytes(index)) or self._tasks[min(self._tasks)]
+                branch = partial(self._branch, run, replace(like, faults=faults), point)
                 self._children.fork(partial(send_result, branch, writer))
 
     def _branch(self, run: MeteredRun, scenario: Scenario, point: Point) -> Row:

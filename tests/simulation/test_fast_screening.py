@@ -14,7 +14,7 @@ from chainsim.stress_testing.screening.market import Market
 from chainsim.stress_testing.screening.net_debits import NetDebits
 from chainsim.stress_testing.screening.probe import Probe
 from chainsim.stress_testing.screening.punctual import Punctual
-from chainsim.stress_testing.screening.rows import choose_path
+from chainsim.stress_testing.screening.rows import routes
 from nodes.ledger import queue_rules
 from nodes.ledger.plain_payments import PlainPayments
 from tests.simulation.screened_day import DAY
@@ -45,7 +45,7 @@ def path_of(text):
     setup = build(undisturbed(load(text)))
     pace, _ = network()
     baseline = Undisturbed(setup, pace)
-    return choose_path(setup, pace, baseline), baseline, Market(setup, pace)
+    return next(routes(setup, pace, baseline)), baseline, Market(setup, pace)
 
 
 @pytest.mark.slow

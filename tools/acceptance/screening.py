@@ -26,7 +26,7 @@ from chainsim.stress_testing.screening.forks import Forks
 from chainsim.stress_testing.screening.market import Market
 from chainsim.stress_testing.screening.probe import Probe
 from chainsim.stress_testing.screening.refusals import light_pace
-from chainsim.stress_testing.screening.rows import choose_path
+from chainsim.stress_testing.screening.rows import routes
 from scenarios.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
@@ -185,7 +185,7 @@ def both_paths(seed: int, *, has_credit: bool) -> tuple[str, list[tuple[Money, M
     probe = Probe(setup)
     pace = light_pace(setup, probe.health())
     baseline = Undisturbed(setup, pace)
-    path = choose_path(setup, pace, baseline)
+    path = next(routes(setup, pace, baseline))
     market = Market(setup, pace)
     chosen: list[Money] = []
     ordinary: list[Money] = []

@@ -23,6 +23,7 @@ from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import NEVER_US
 
+_MINUTE_US: Final = 60_000_000
 _Flow = list[tuple[int, int]]
 """(time, amount) of each settlement of one business in one asset."""
 
@@ -34,6 +35,12 @@ class Wait(NamedTuple):
     until_us: int
     asset: str
     minor: int
+
+
+Waits = dict[str, list[Wait]]
+"""The waits in each unit of valuation."""
+Backlogs = dict[str, dict[int, int]]
+"""The held-up value in each unit of valuation, by the minute of the run from which it waited."""
 
 
 class DayValues:
@@ -64,11 +71,31 @@ class DayValues:
 
 
 def hold_ups(
-    table: SettlementTable, days: DayValues, valuation: Valuation, more: Iterable[Wait] = ()
+    table: SettlementTable, days: DayValues, valuation: Valuation, waits: Waits | None = None
 ) -> tuple[HoldUp, ...]:
     """The hold-up in the home currency, and in each other affected asset that has no rate to it.
-    ``table`` is joined with that of the run without faults, which has these ``days``.
-    ``more`` has the waits above the threshold of payments that the table lacks."""
+    ``table`` is joined with that of the run without faults, which has these ``days``."""
+    waits = waits or waits_of(table, valuation)
+    return tuple(
+        _hold_up(unit, waits[unit], days, valuation, table.tolerance_us)
+        for unit in valuation.ordered(waits)
+    )
+
+
+def backlogs(waits: Waits, peaks: Iterable[HoldUp], valuation: Valuation) -> Backlogs:
+    """Split the value that waits at each peak by the minute in which it was to settle."""
+    values: Backlogs = {}
+    for peak in peaks:
+        minutes = defaultdict[int, list[Wait]](list)
+        for wait in waits.get(peak.asset, ()):
+            if wait.from_us <= (peak.peak_us or 0) < wait.until_us:
+                minutes[wait.from_us // _MINUTE_US].append(wait)
+        values[peak.asset] = {minute: _value(own, valuation) for minute, own in minutes.items()}
+    return values
+
+
+def waits_of(table: SettlementTable, valuation: Valuation, more: Iterable[Wait] = ()) -> Waits:
+    """The waits above the threshold. ``more`` has those of payments that the table lacks."""
     waits = defaultdict[str, list[Wait]](list, {valuation.home: []})
     for wait in more:
         waits[valuation.unit_of(wait.asset)].append(wait)
@@ -77,10 +104,7 @@ def hold_ups(
         for wait in _waits(asset, flow, actual.get((business, asset), [])):
             if wait.until_us - wait.from_us > table.tolerance_us:
                 waits[valuation.unit_of(asset)].append(wait)
-    return tuple(
-        _hold_up(unit, waits[unit], days, valuation, table.tolerance_us)
-        for unit in valuation.ordered(waits)
-    )
+    return waits
 
 
 def _flows(

@@ -132,7 +132,8 @@ class Analysis:
         return ", ".join(filter(None, (self._cases[row.point].day, seed)))
 
     def _scope_of(self, rows: Sequence[Row]) -> Scope:
-        samples = by_sample(rows)
+        grid = [row for row in rows if row.point not in self.ranking.peaks]
+        samples = by_sample(grid)
         targets = {roles_of(row.point).target for row in rows}
         cities = sum(map(is_city, targets))
         faults = [self._fault(row) for row in rows]
@@ -141,6 +142,7 @@ class Analysis:
         hours = self.scenario.calendar.hours
         return Scope(
             outages=len(rows),
+            peaks=len(rows) - len(grid),
             cities=cities,
             institutions=len(targets) - cities,
             starts=len(set(map(self.start_us, samples[0]))),

@@ -30,9 +30,10 @@ def tested(findings: Findings) -> str:
     if scope.samples > 1:
         when += f", in {scope.samples:,} samples"
     length = long_duration(scope.length_us)
-    return sentences(
-        [f"{who} was taken down for {length}{when}: {plural(scope.outages, 'outage')}"]
-    )
+    outages = plural(scope.outages, "outage")
+    if scope.peaks:
+        outages += f", including {scope.peaks:,} added at peak times"
+    return sentences([f"{who} was taken down for {length}{when}: {outages}"])
 
 
 def without_outage(findings: Findings, money: Money) -> str:
@@ -83,6 +84,8 @@ def best_remedy(settings: Sequence[Setting], money: Money) -> str:
     if len(settings) < 2:
         return ""
     first, *others = settings
+    if first.is_interrupted:
+        return "It is unknown whether any of the changes helped."
     ranks = {
         own.overrides: rank_of_gain(own.judgement)
         for own in others

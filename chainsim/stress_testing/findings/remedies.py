@@ -56,6 +56,7 @@ class Setting(msgspec.Struct, frozen=True, kw_only=True):
     """The difference from the first setting: ``moving Alder's server from North to West``."""
     outages: int
     """The number of outages over which ``mean`` is taken; it is the same for all settings."""
+    is_interrupted: bool
     mean: Harm
     without_outage: Harm
     halted_by: tuple[str, ...]
@@ -81,6 +82,8 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
     """The settings in the user's order; none if there is only one, or no money."""
     runs: dict[Point, _Runs] = {}
     for row in ranking.rows:
+        if row.point in ranking.peaks:  # the other settings and targets lack its start
+            continue
         roles = roles_of(row.point)
         occasion = _Occasion(roles.day, row.seed, roles.start)
         runs.setdefault(roles.remedy, {}).setdefault(occasion, {})[roles.target] = row
@@ -105,6 +108,7 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
             change=change,
             largest_rise=_largest_rise(outages, place, labels),
             outages=len(outages),
+            is_interrupted=not ranking.is_complete,
             mean=mean,
             without_outage=without_outage(rows),
             halted_by=tuple(dict.fromkeys(target or "the target" for target in halting)),
@@ -181,8 +185,10 @@ def verdict_on(
     judgement = setting.judgement
     assert judgement is not None
     verdict, *reasons = remedy.clauses(judgement, money.spoken, setting.change)
+    if setting.is_interrupted:
+        return sentences([verdict]), "The test was interrupted, and a verdict needs all its runs."
     if not setting.outages:
-        return sentences([verdict]), "The settings have no complete set of outages in common."
+        return sentences([verdict]), "The settings have no start in common."
 
     # "Helped" alone would let a reader believe that all harm is gone.
     verdict += _gain_and_rest(judgement, setting.mean)

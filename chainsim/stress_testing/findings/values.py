@@ -75,7 +75,7 @@ class LatestFinish(msgspec.Struct, frozen=True, kw_only=True):
     outage: Outage
     value: int
     late_us: int
-    """Rounded up to whole minutes, like ``finish``."""
+    """Rounded to whole minutes, like ``finish``."""
     finish: datetime
     outlasts_close: bool
     """Whether the outage itself lasted until the close."""
@@ -108,10 +108,12 @@ class Scope(msgspec.Struct, frozen=True, kw_only=True):
     """The targets and starts that were tested under the first setting."""
 
     outages: int
+    peaks: int
+    """The number of those outages that start between the common starts."""
     cities: int
     institutions: int
     starts: int
-    """The number of starts in one sample."""
+    """The number of common starts in one sample."""
     days: int
     samples: int
     """The number of combinations of a varied day and a seed."""

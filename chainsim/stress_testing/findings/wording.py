@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from chainsim.planning.money import Money
 from chainsim.results.measured import FORMATS
+from chainsim.results.money.summary.row_wording import hours
 from chainsim.results.money.summary.values import HoldUp
 from chainsim.results.money.summary.wording import waits
 from chainsim.stress_testing.findings import reasons
@@ -133,7 +134,9 @@ class Wording:
             amount = self.amount(single.hold_up.value_held_up)
             context.append(f"among institutions, {single.target} holds up most: {amount}")
         amount = self.amount(held.value_held_up)
-        return Statement(heading, amount, _named(outage), sentences(reason), sentences(context))
+        has_starts = self._findings.scope.starts > 1
+        named = _named(outage, ", the worst of the tested starts" if has_starts else "")
+        return Statement(heading, amount, named, sentences(reason), sentences(context))
 
     def _wait(self, outage: Outage, held: HoldUp) -> str:
         if held.never_settled == held.value_held_up:
@@ -200,13 +203,12 @@ class Wording:
         time = f"{end:%H:%M}"
         if finding.outage.start and finding.outage.start.date() != end.date():
             time += f" on {end:%A} {end.day} {end:%B}"
-        reason = f"{self.amount(finding.value)} settles after {close}, by {time}"
+        reason = f"{self.amount(finding.value)} settles after {close}, by about {time}"
         advice = ""
         if finding.outlasts_close:
             reason += ", because the outage ends too late"
             advice = "a later start could finish later still"
-        minutes = finding.late_us // MINUTE_US
-        length = f"{minutes} min" if minutes < 60 else long_duration(finding.late_us)
+        length = hours(finding.late_us // MINUTE_US)
         return Statement(
             heading, f"{length} late", _named(finding.outage), sentences([reason, advice])
         )
@@ -221,9 +223,15 @@ class Wording:
             failure = f"{self.amount(outage.value_failed)} ({outage.target}, {outage.when})"
         return hold_up, failure
 
-    def targets(self) -> tuple[list[str], list[list[str]]]:
-        """The headings and lines of a table with each target's worst outage."""
-        outages = self.section.targets
+    def targets(self, limit: int | None = None) -> tuple[list[str], list[list[str]]]:
+        """The headings and lines of a table with each target's worst outage. Below the first
+        ``limit`` of them comes the largest failure, unless their lines show it."""
+        outages = list(self.section.targets[:limit])
+        if limit and self.section.failure:
+            failure = self.section.failure.outage
+            shown = {(outage.target, outage.value_failed) for outage in outages}
+            if (failure.target, failure.value_failed) not in shown:
+                outages.append(failure)
         held = [outage.hold_up.value_held_up for outage in outages if outage.hold_up]
         scale = self.money.scale(held, self.section.asset)
 
@@ -238,7 +246,7 @@ class Wording:
             headings += ["held up", "average wait", "failed"]
         lines = []
         for outage in outages:
-            line = [outage.target, outage.when if outage.value else "-"]
+            line = [outage.target, outage.when if outage.value or outage.value_failed else "-"]
             if has_own_figure:
                 line.append(self.figure(outage))
             if own := outage.hold_up:
@@ -278,6 +286,6 @@ def mean_wait(outage: Outage) -> str:
     return long_duration(held.mean_wait_us) if held.mean_wait_us else "never settles"
 
 
-def _named(outage: Outage) -> str:
-    words = f"{outage.target}, from {outage.when}" if outage.when else outage.target
+def _named(outage: Outage, remark: str = "") -> str:
+    words = f"{outage.target}, from {outage.when}{remark}" if outage.when else outage.target
     return f"{words}." if outage.is_confirmed else f"{words} (an estimate)."

@@ -11,7 +11,13 @@ from chainsim.exit_codes import Refused
 from chainsim.planning.variation import Point, grid, require_small_grid
 from chainsim.results.window import has_real_days
 from chainsim.runs.baseline import BESIDE
-from chainsim.stress_testing.outages.key_times import auction_times, closes, with_covering_starts
+from chainsim.stress_testing.outages.key_times import (
+    auction_times,
+    between_closes,
+    clear_of_close,
+    closes,
+    with_covering_starts,
+)
 from chainsim.stress_testing.outages.points import DAY_PATH, roles_of
 from chainsim.stress_testing.outages.ranges import EVERY, TARGETS, as_value, starts_us
 from chainsim.stress_testing.outages.variants import MINUTE_US, WITHOUT_FAULTS, Varied
@@ -60,23 +66,22 @@ class OutageGrid:
         markets = {point: _market(load, point) for point in _combinations(varied)}
 
         if step_us > length_us:
-            self.notes.append(
-                f"Outages start {long_duration(step_us)} apart, so some times are not tested. "
+            self.gaps.append(
+                "Times between the outages were not tested. "
                 f"To cover them, use --every {show_duration(length_us)}."
             )
 
-        # Remedies are compared over the same outages, so they share their starts.
-        starts: dict[Point, set[int]] = {}
+        days: dict[Point, list[Scenario]] = {}
         for point, market in markets.items():
-            own = self._starts_us(market, step_us)
-            starts.setdefault(roles_of(point).day, set()).update(own)
+            days.setdefault(roles_of(point).day, []).append(market)
+        starts = {day: self._shared_starts_us(own, step_us) for day, own in days.items()}
         needed_us = max(map(max, starts.values())) + length_us + RECOVERY_US
         markets = self._lengthened(load, markets, needed_us)
 
         self.points: Final[list[Point]] = []
         for point, market in markets.items():
             nodes = self._targets(market, targets)
-            times = self._fitting(market, sorted(starts[roles_of(point).day]))
+            times = self._fitting(market, starts[roles_of(point).day])
             outages = grid([("faults[0].node", nodes), ("faults[0].at", times)])
             self.points.extend(outage + point for outage in outages)
             require_small_grid([len(self.points)])
@@ -88,6 +93,19 @@ class OutageGrid:
             raise Refused(f"{market.name} ends before its market opens; raise duration") from None
         times = [*auction_times(market), *closes(market)]
         return with_covering_starts(regular, self._length_us, times)
+
+    def _shared_starts_us(self, markets: Sequence[Scenario], step_us: int) -> list[int]:
+        """The starts of one day. Remedies share them, to be compared over the same outages."""
+        length_us = self._length_us
+        starts_us = [at_us for market in markets for at_us in self._starts_us(market, step_us)]
+        if len(markets) > 1:
+            for market in markets:
+                starts_us = [clear_of_close(market, at_us, length_us) for at_us in starts_us]
+                times = between_closes(markets[0], market, length_us)
+                starts_us = with_covering_starts(starts_us, length_us, times)
+            for market in markets:  # an added outage may end at a third setting's close
+                starts_us = [clear_of_close(market, at_us, length_us) for at_us in starts_us]
+        return sorted(set(starts_us))
 
     def _lengthened(
         self, load: Load, markets: dict[Point, Scenario], needed_us: int

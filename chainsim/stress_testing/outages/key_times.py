@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import datetime
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from chainsim.text.moments import clock_of
 from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
 from scenarios.workload.auction import Auction
@@ -48,6 +50,33 @@ def closes(scenario: Scenario) -> Iterator[KeyTime]:
         for _, close_us in hours.periods(0, scenario.duration + 1):
             if close_us <= scenario.duration:
                 yield _moment(close_us)
+
+
+def _cut_offs_us(scenario: Scenario) -> list[int]:
+    """The close of each day, with any extension."""
+    hours = hours_of(scenario)
+    extension_us = scenario.calendar.extension or 0
+    return [hours.extended(us, extension_us) for _, us in closes(scenario)] if hours else []
+
+
+def clear_of_close(scenario: Scenario, start_us: int, length_us: int) -> int:
+    """The start, or a minute earlier if the outage would end exactly at the close or at midnight.
+    Its whole backlog would be late by a second, which any trifle could cure."""
+    end_us = start_us + length_us
+    end = clock_of(scenario).moment(end_us)
+    if end_us in _cut_offs_us(scenario) or (end and end.time() == datetime.time.min):
+        return max(0, start_us - _MINUTE_US)
+    return start_us
+
+
+def between_closes(one: Scenario, other: Scenario, length_us: int) -> Iterator[KeyTime]:
+    """Yield the periods whose outages end after one setting's close, but before the other's.
+    Without such an outage, a later close would seem to make no difference."""
+    for pair in zip(_cut_offs_us(one), _cut_offs_us(other), strict=False):
+        early_us, late_us = sorted(pair)
+        time = KeyTime(min(early_us, late_us - length_us) - _MINUTE_US, early_us + _MINUTE_US)
+        if time.covering_starts(length_us):
+            yield time
 
 
 def with_covering_starts(

@@ -66,7 +66,7 @@ class Variants:
         with the numbers of loaded and of all scenarios. The ``outages`` of an ``OutageGrid`` take
         the place of ``varied``. Raises ``Refused``."""
         self._has_ranges: Final = any(_has_range(*it) for it in varied)
-        self._is_grid: Final = bool(outages)
+        self.is_grid: Final = bool(outages)
         self.is_stress_test: Final = bool(outages) or self._has_ranges
         points = list(outages or (_points(load, varied) if self._has_ranges else grid(varied)))
         first = self._first(load, points[0])
@@ -110,7 +110,7 @@ class Variants:
     @property
     def untried(self) -> dict[Gap, datetime]:
         """The costly starts that the varied outages leave out in some market."""
-        if self._is_grid:  # it has added them
+        if self.is_grid:  # it has added them
             return {}
         markets: dict[Point, tuple[Scenario, list[Fault]]] = {}
         for point, scenario in self.scenarios.items():

@@ -23,6 +23,8 @@ class Cell(NamedTuple):
     shade: int = 0
     """The value in per cent of the grid's worst."""
     failed: str = ""
+    start: str = ""
+    """Set if the column has no common start."""
 
 
 class Line(NamedTuple):
@@ -39,6 +41,7 @@ class Grid:
     def __init__(self, analysis: Analysis, wording: Wording, max_lines: int) -> None:
         self._wording: Final = wording
         self._metric: Final = analysis.ranking.metric
+        self._peaks: Final = analysis.ranking.peaks
         self.shows_waits: Final = analysis.ranking.figure == HELD_UP
         asset = wording.section.asset
         worst = wording.section.targets[0]
@@ -50,7 +53,9 @@ class Grid:
         runs = [(row, outage) for row, outage in runs if _day(outage) == _day(worst)]
 
         # More starts than a sheet has room for share their columns.
-        starts_us = sorted({analysis.start_us(row) for row, _ in runs})
+        starts_us = sorted(
+            {analysis.start_us(row) for row, _ in runs if row.point not in self._peaks}
+        )
         width = ceil(len(starts_us) / MAX_COLUMNS)
         self.headings: Final = list(map(analysis.clock(worst.point).time, starts_us[::width]))
         column_of = {at_us: place // width for place, at_us in enumerate(starts_us)}
@@ -58,7 +63,8 @@ class Grid:
         outages: dict[str, list[Outage]] = {}
         for row, outage in runs:
             own = columns.setdefault(outage.target, [[] for _ in self.headings])
-            own[column_of[analysis.start_us(row)]].append(outage)
+            if row.point not in self._peaks:
+                own[column_of[analysis.start_us(row)]].append(outage)
             outages.setdefault(outage.target, []).append(outage)
 
         values = [outage.value or 0 for _, outage in runs]
@@ -67,6 +73,11 @@ class Grid:
         self._scale: Final = wording.money.scale(values, asset)
         shown = self._chosen(outages, max_lines)
         self.lines: Final = [self._line(outages[name], columns[name]) for name in shown]
+        peaks = [self._peak(outages[name]) for name in shown]
+        if any(cell.number for cell in peaks):
+            self.headings.append("added start")
+            for line, cell in zip(self.lines, peaks, strict=True):
+                line.cells.append(cell)
         self.rest: Final = self._rest([outages[name] for name in outages if name not in shown])
         self.caption: Final = self._caption(width)
 
@@ -88,6 +99,13 @@ class Grid:
         name = outages[0].target + (" (whole city)" if outages[0].is_city else "")
         worst = max(outages, key=lambda outage: (self._badness(outage), _wait_us(outage)))
         return Line(name, list(map(self._cell, columns)), mean_wait(worst))
+
+    def _peak(self, outages: Sequence[Outage]) -> Cell:
+        peaks = [outage for outage in outages if outage.point in self._peaks]
+        if not peaks:
+            return Cell("")
+        worst = max(peaks, key=self._badness)
+        return self._cell([worst])._replace(start=f"{worst.start:%H:%M}")
 
     def _cell(self, outages: Sequence[Outage]) -> Cell:
         if not outages:

@@ -17,6 +17,7 @@ from chainsim.stress_testing.ranking import Ranking
 from chainsim.text.moments import clock_of
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import long_duration, plural
+from scenarios.cities import node_cities
 from scenarios.schema import Scenario, seats
 from scenarios.validation.placement import city_warnings
 from scenarios.workload import Workload
@@ -32,12 +33,15 @@ def basis(analysis: Analysis) -> str:
     has_log = any(isinstance(workload, Log) for workload in analysis.scenario.workload)
     has_auction = any(auction_times(analysis.scenario))
     business = "a payment log" if has_log else "the scenario's business"
-    clauses = [f"the test replays {business}, with outages only at the tested starts"]
+    clauses = [f"the test replays {business}", "an untested start may be worse"]
     if screened := sum(row.is_screened for row in analysis.rows):
         others = plural(screened, "outage")
         if findings.is_complete:
             others = "the three findings come from full simulations, and most other amounts"
         clauses.append(f"{others} are estimates from a simpler simulation")
+    if findings.scope.cities:
+        # Even a stated site may be a guess about a ledger that doesn't exist yet.
+        clauses.append(f"halts depend on the servers' assumed sites: {_places(analysis.scenario)}")
     if not findings.remedies:
         clauses.append("no remedy was tested")
     if findings.without_outage:
@@ -126,8 +130,8 @@ def _either(words: Iterable[str]) -> str:
 def _network(scenarios: Sequence[Scenario]) -> str:
     """Say how many validators there are and where, which explains why a city is critical."""
     sizes = _either(plural(len(seats(scenario)), "server") for scenario in scenarios)
-    places = "; or ".join(first_few(filter(None, map(_places, scenarios))))
-    return f"The ledger is kept by validators: {sizes}{places and f' ({places})'}."
+    places = "; or ".join(first_few(map(_places, scenarios)))
+    return f"The ledger is kept by validators: {sizes} ({places})."
 
 
 def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterator[str]:
@@ -167,11 +171,13 @@ def _auctions(scenario: Scenario) -> Iterator[str]:
 
 
 def _places(scenario: Scenario) -> str:
-    """The number of validators in each city; empty unless all of them have one."""
-    counts = Counter(validator.city for validator in seats(scenario))
-    if not all(counts):
-        return ""
-    return listed([f"{count} in {city_name(city)}" for city, count in counts.items()])
+    """The number of validators in each city."""
+    stated = node_cities(scenario)
+    counts = Counter(
+        f"in {city_name(seat.city)}" + ("" if seat.id in stated else " by default")
+        for seat in seats(scenario)
+    )
+    return listed([f"{count} {place}" for place, count in counts.items()])
 
 
 def _close(scenario: Scenario) -> str:

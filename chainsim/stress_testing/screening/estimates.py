@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from chainsim.planning.money import Harm, Money, has_queue
 from chainsim.results.money.baseline import Join
 from chainsim.results.money.credit import spliced
-from chainsim.results.money.held_up import DayValues, hold_ups
+from chainsim.results.money.held_up import DayValues, backlogs, hold_ups, waits_of
 from chainsim.results.money.impact import impacts
 from chainsim.results.money.liquidity import Peaks
 from chainsim.results.money.movement import Movement
@@ -138,6 +138,8 @@ class Undisturbed:
         harms: set[Harm] = {harm for harm in _HARMS if totals.count(harm)}
         if any(day.overnight for day in table.credit):
             harms.add("owed overnight")
+        waits = waits_of(table, self._valuation, punctual.waits)
+        held = hold_ups(table, self._days, self._valuation, waits)
         return Money(
             harms=tuple(harm for harm in get_args(Harm) if harm in harms),
             totals=tuple(lines),
@@ -149,7 +151,8 @@ class Undisturbed:
             has_queue=has_queue(requests),
             overruns=overruns(table, self._valuation),
             baseline_harm=self._harm,
-            hold_ups=hold_ups(table, self._days, self._valuation, punctual.waits),
+            hold_ups=held,
+            backlogs=backlogs(waits, held, self._valuation),
         )
 
     def _run_until_recovered(self, market: Market, served_us: int) -> int:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
+from itertools import chain
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -30,13 +31,16 @@ Tasks = Mapping[int, tuple[Scenario, Point]]
 Keep = Callable[[int, Row], None]
 
 
-def screen(tasks: Tasks, forks: Forks[Row], keep: Keep) -> None:
-    """Start a fork for each run. Raises ``NotScreenable`` before the first one."""
+def screen(rounds: Iterator[Tasks], forks: Forks[Row], keep: Keep) -> None:
+    """Finish each round before taking the next. Raises ``NotScreenable`` before the first run."""
+    tasks = next(rounds, None)
+    if not tasks:
+        return
     first, _ = next(iter(tasks.values()))
     with gc_disabled():
         setup = build(undisturbed(first))
         try:
-            _fork_each(setup, tasks, forks, keep)
+            _fork_each(setup, chain([tasks], rounds), forks, keep)
         finally:
             setup.discard()
 
@@ -45,8 +49,7 @@ def screened(tasks: Tasks) -> dict[int, Row]:
     """The rows of these runs, for a worker of a cluster."""
     rows: dict[int, Row] = {}
     with Forks[Row](1, checkpoint) as forks:
-        screen(tasks, forks, rows.__setitem__)
-        forks.wait()
+        screen(iter([tasks]), forks, rows.__setitem__)
     return rows
 
 
@@ -58,27 +61,34 @@ class Route(NamedTuple):
     estimate: Callable[[Schedule], Money]
 
 
-def choose_path(setup: Simulation, pace: Pace, baseline: Undisturbed) -> Route:
-    """Take the fast path if the payments are plain, and if it reproduces the undisturbed run."""
+def routes(setup: Simulation, pace: Pace, baseline: Undisturbed) -> Iterator[Route]:
+    """Yield any number of markets at time 0. They take the fast path if the payments are plain,
+    and if it reproduces the undisturbed run."""
     name: ScreeningPath = "ordinary"
     if payments := plain_payments(setup.genesis, baseline.requests):
         estimates = FastEstimates(baseline, payments)
         if estimates.is_reproduced_by(FastMarket(setup, pace, payments)):
-            fast = FastMarket(setup, pace, payments)
-            return Route("fast", fast.advance, partial(estimates.estimate, fast))
+            while True:
+                fast = FastMarket(setup, pace, payments)
+                yield Route("fast", fast.advance, partial(estimates.estimate, fast))
         name = "fallback"
-    market = Market(setup, pace)
-    return Route(name, market.run, partial(baseline.estimate, market))
+    while True:
+        market = Market(setup, pace)
+        yield Route(name, market.run, partial(baseline.estimate, market))
 
 
-def _fork_each(setup: Simulation, tasks: Tasks, forks: Forks[Row], keep: Keep) -> None:
+def _fork_each(setup: Simulation, rounds: Iterable[Tasks], forks: Forks[Row], keep: Keep) -> None:
     probe = Probe(setup)
     pace = light_pace(setup, probe.health())
     baseline = Undisturbed(setup, pace)
     if baseline.changes_validators:
         raise NewValidators("the ledger changes its validators during the run")
-    path = choose_path(setup, pace, baseline)
+    for tasks, path in zip(rounds, routes(setup, pace, baseline), strict=False):
+        _fork_round(tasks, path, probe, forks, keep)
+        forks.wait()
 
+
+def _fork_round(tasks: Tasks, path: Route, probe: Probe, forks: Forks[Row], keep: Keep) -> None:
     def start_us(index: int) -> int:
         return min((fault.at or 0 for fault in tasks[index][0].faults), default=0)
 

@@ -1,6 +1,7 @@
 """``chainsim stress``: its findings, its folder, resuming, and its refusals."""
 
 import json
+import re
 import shlex
 import subprocess
 import sys
@@ -38,7 +39,7 @@ def test_the_findings_are_those_worked_out_by_hand_and_only_they_are_confirmed(c
     assert hold_up["outage"]["value"] == finish["value"] == 13_700_00
     assert hold_up["quorum"] == {"total": 4, "needed": 3, "lost": 2}
     assert (hold_up["institution"]["target"], hold_up["institution"]["value"]) == ("cedar", 7200_00)
-    assert (finish["late_us"], finish["finish"]) == (61 * MINUTE_US, "2027-03-11T17:01:00")
+    assert (finish["late_us"], finish["finish"]) == (60 * MINUTE_US, "2027-03-11T17:00:00")
     assert (section["failure"], result["findings"]["halted_by"]) == (None, ["North"])
     confirmed = [run for run in result["runs"] if run["screening"] == "confirmed"]
     assert (len(result["runs"]), len(confirmed)) == (32, 2)
@@ -74,7 +75,7 @@ def test_a_test_that_was_killed_at_any_line_resumes_to_the_same_rows_and_page(ch
 
 
 @pytest.mark.slow
-def test_a_changed_data_file_starts_the_test_again(chainsim):
+def test_a_changed_data_file_starts_the_test_again_and_keeps_the_earlier_page(chainsim):
     Path("market.toml").write_text(LOGGED)
     write_log("a.csv", "birch")
     assert "birch holds up 100 %" in chainsim(*STRESS, "--targets", "birch").stdout
@@ -82,6 +83,18 @@ def test_a_changed_data_file_starts_the_test_again(chainsim):
     done = chainsim(*STRESS, "--targets", "birch", "--resume")
     assert "has changed, so the test starts again" in done.stderr
     assert done.stdout.startswith("No tested outage holds up any EUR.")
+    first, second = sorted(Path("runs").iterdir())
+    assert "birch holds up 100 %" in (first / "stress.html").read_text("utf-8")
+    first.rename("elsewhere")
+    done = chainsim(*STRESS, "--targets", "birch", "--resume")
+    assert ("resumes after" in done.stderr, second.name in done.stdout) == (True, True)
+
+
+def test_the_table_of_the_worst_targets_ends_with_the_largest_failure(chainsim, monkeypatch):
+    monkeypatch.setattr("chainsim.cli.stress_view.TARGETS", 1)
+    deadline = "workload[1].steps[4].body.deadline=2027-03-11T15:45:00"
+    done = chainsim(*STRESS, "--targets", "cedar,birch", "--every", "6h", "--set", deadline)
+    assert re.search(r"\ncedar .* 0\nbirch +15:00 .* 3,500.00\n", done.stdout)
 
 
 @pytest.mark.slow

@@ -42,14 +42,14 @@ def test_what_fails_anyway_is_stated_once_and_is_no_finding(stress):
 
 def test_an_extension_makes_nothing_late_but_does_not_hide_the_latest_finish(stress):
     section, _ = stress("calendar.extension=2h")
-    assert (section.finish.late_us, section.finish.value) == (61 * MINUTE_US, 6500_00)
+    assert (section.finish.late_us, section.finish.value) == (60 * MINUTE_US, 6500_00)
     assert section.finish.outage.value_late == 0
 
 
 def test_a_finish_on_the_next_day_names_that_day(stress):
     section, sheet = stress(for_="16h")
-    assert section.finish.finish.isoformat() == "2027-03-12T02:01:00"
-    assert "by 02:01 on Friday 12 March" in sheet
+    assert section.finish.finish.isoformat() == "2027-03-12T02:00:00"
+    assert "by about 02:00 on Friday 12 March" in sheet
 
 
 def test_a_payment_that_is_as_late_without_the_outage_is_no_late_finish(stress):
@@ -77,8 +77,9 @@ def test_a_market_without_hours_or_business_days_still_finishes_after_midnight(t
     market = market.replace('[[workload]]\nkind = "days"\nstart = "0s"', "")
     options = {"targets": ["city:north"], "for_": "11h", "every": "14h", "out": tmp_path}
     test = chainsim.stress(market, **options)
-    assert test.findings.sections[0].finish.finish.isoformat() == "2027-03-12T01:01:00"
-    assert test.rows[0].money.story.recovery.completed is False
+    assert test.findings.sections[0].finish.finish.isoformat() == "2027-03-12T01:00:00"
+    [late] = (row for row in test.rows if row.money.overruns)
+    assert late.money.story.recovery.completed is False
 
 
 def test_the_objectives_count_a_late_halt_that_no_finding_quotes(tmp_path):
@@ -88,3 +89,34 @@ def test_the_objectives_count_a_late_halt_that_no_finding_quotes(tmp_path):
     targets = ["alder.desk", "city:north"]
     test = chainsim.stress(MARKET, [RATE, *morning], out=tmp_path, targets=targets, every="6h")
     assert "was met in 1 and missed in 1 of 2" in test.page.read_text("utf-8")
+
+
+SPLIT_PEAK = ("workload[1].steps[0].at=710m", "workload[1].steps[2].at=730m")
+"""Alder pays 300 EUR at 11:50 and 3,000 EUR at 12:10, on either side of a start."""
+
+
+@pytest.mark.parametrize("options", [{"jobs": 2}, {"full": True}])
+def test_a_peak_that_the_grid_cuts_in_two_is_tested_whole_and_resumed(stress, options):
+    section, sheet = stress(*SPLIT_PEAK, every="2h", **options)
+    outage = section.hold_up.outage
+    assert (outage.value, outage.when, outage.is_confirmed) == (3300_00, "11:00", True)
+    assert "at 4 different times: 5 outages, including 1 added" in sheet
+    assert re.search(r"15:00 added start.* 300.00 3,000.00 0 0 3,300.00 \(11:00\)", sheet)
+    assert stress(*SPLIT_PEAK, every="2h", resume=True, **options) == (section, sheet)
+
+
+def test_neither_a_peak_nor_a_second_after_the_close_decides_a_verdict(tmp_path):
+    # Cedar's payment of 14:30 would be late by a moment after an outage from 14:00.
+    settings = [RATE, *SPLIT_PEAK, "workload[1].steps[3].at=870m"]
+    options = {"targets": ["alder.desk", "cedar"], "vary": {"calendar.extension": ["0s", "10s"]}}
+    remedy = chainsim.stress(MARKET, settings, out=tmp_path, **options).findings.remedies[1]
+    assert (remedy.setting.judgement.verdict, remedy.setting.outages) == ("no-difference", 8)
+
+
+@pytest.mark.filterwarnings("ignore:a fault selects a city")
+def test_the_page_states_the_assumed_sites_and_one_lateness(tmp_path):
+    market = MARKET.replace(', city = "east"', "")
+    test = chainsim.stress(market, [RATE], out=tmp_path, targets=["city:north"], for_="175m")
+    page = test.page.read_text("utf-8")
+    assert "assumed sites: 2 in North, 1 in South and 1 in Islamabad by default" in page
+    assert re.findall("([0-9]+) min late", page) == ["55", "55"]

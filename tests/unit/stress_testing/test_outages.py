@@ -78,10 +78,22 @@ def test_late_starts_are_left_out_if_a_longer_run_would_have_more_business():
 
 def test_remedies_share_their_starts():
     grid = grid_of(varied=[("calendar.hours", ["10:00-16:00", "10:00-17:00"])], targets=["cb"])
-    assert times(grid) == ["10:00", "12:00", "14:00", "15:00", "16:00"]
+    assert times(grid) == ["10:00", "12:00", "13:59", "14:59", "16:00"]
     assert len(grid.points) == 10
 
 
 def test_outages_that_are_shorter_than_their_step_get_a_note_on_the_gaps():
-    assert "use --every 90m" in grid_of(length=90).notes[0]
-    assert not grid_of().notes
+    assert "use --every 90m" in grid_of(length=90).gaps[0]
+    assert not grid_of().gaps
+
+
+def test_no_outage_of_a_remedy_ends_exactly_at_an_extended_close_or_at_midnight():
+    grid = grid_of(varied=[("calendar.extension", ["0s", "1h"])], targets=["cb"])
+    assert times(grid) == ["10:00", "12:00", "13:59", "14:59"]
+    endless = MARKET.replace(', hours = "10:00-16:00"', "").replace("11T20:00", "12T04:00")
+    assert times(grid_of(endless, [("genesis.cash_scale", ["1", "2"])], ["cb"]))[-1] == "21:59"
+
+
+def test_an_outage_ends_well_within_an_extension_that_is_a_remedy():
+    grid = grid_of(varied=[("calendar.extension", ["0s", "30m"])], targets=["cb"])
+    assert times(grid) == ["10:00", "12:00", "13:59", "14:15", "15:00"]

@@ -80,7 +80,12 @@ def test_the_error_of_an_estimate_is_not_taken_for_the_effect_of_a_setting():
 def test_an_interrupted_test_or_a_fork_gives_no_verdict():
     before, after = outage(4, "north", late=900), outage(5, "north")
     assert judged(before, after)[0] == "helps"
-    assert judged(before, after, is_complete=False)[0] == "unknown"
+    assert judged(before, after, is_complete=False) == (
+        "unknown",
+        "The test was interrupted, and a verdict needs all its runs.",
+    )
+    three = Ranking("mean_delay", [before, after, outage(6, "north")], is_complete=False)
+    assert best_remedy(compare_settings(three), before.money).startswith("It is unknown")
     assert judged(before, replace(after, verdict="UNSAFE"))[0] == "unknown"
 
 
