@@ -64,7 +64,7 @@ def _settled_without_outage(findings: Findings, money: Money) -> str:
     if losses:
         return (
             f"Even without an outage, {listed(first_few(losses))}{average}. "
-            "The findings below count only what an outage adds."
+            "The hold-up and the failure below count only what an outage adds."
         )
     if any(harm.at_least for harm in findings.without_outage):
         return f"Without an outage, none of {total} is late, but some still waits at the end."
