@@ -8,6 +8,7 @@ from itertools import groupby
 from consensus.messages import Batch, CoSignature, Request
 from nodes.ledger.execution import Ledger
 from nodes.ledger.receipts import BlockOutcome, Receipt
+from nodes.ledger.transactions import decode
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.plan.submissions import submissions
@@ -58,3 +59,14 @@ def blocks_of(scenario: Scenario, interval_us: int = 1) -> list[BlockOutcome]:
 def plan(scenario: Scenario) -> list[Submission]:
     keys = Keys(scenario.seed, "fast")
     return list(submissions(scenario, make_genesis(scenario, keys), keys))
+
+
+def bodies(scenario: Scenario, type_name: str) -> list[object]:
+    found: list[object] = []
+    for submission in plan(scenario):
+        transaction = decode(submission.operation)
+        assert transaction is not None, submission
+        assert transaction.type == submission.type
+        if transaction.type == type_name:
+            found.append(transaction.body)
+    return found

@@ -53,6 +53,7 @@ kind = "log"
     ),
 )
 """Friday and Monday, with summer time beginning in between; an hour takes a second."""
+PAY = "time,from,to,amount,currency\n"
 OWN = 'defaults = { from = "north" }'
 SIGNED = 'Time,Counterparty,Amount\n09:00,south,"{}"\n10:00,east,7.00\n'
 OUT_THEN_IN = [("north", "south", "5.00 EUR"), ("east", "north", "7.00 EUR")]

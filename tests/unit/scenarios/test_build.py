@@ -10,10 +10,8 @@ from chainsim.exit_codes import ExitCode
 from chainsim.results.run_result import RunResult, receipts_of
 from chainsim.runs.build import build
 from chainsim.simulation.status import Progress
-from nodes.ledger.issuance.auction_report import auction_reports
-from scenarios.errors import ScenarioErrors
-from scenarios.loader import load, load_text, resolved_toml
-from scenarios.schema import Scenario
+from scenarios.loader import ScenarioErrors, load_text, resolved_toml
+from tests.unit.scenarios.small_scenarios import short_run
 
 BASE = """
 name = "small"
@@ -253,33 +251,16 @@ def test_run_succeeds_with_each_latency_distribution() -> None:
         assert run("", f"network.latency={table}").exit_code == ExitCode.OK
 
 
-@pytest.mark.acceptance
-def test_sovereign_day_passes_with_a_tied_cutoff() -> None:
-    """Fourteen real bids, licensing, DvP, a crash and a partition; the smaller target's tie."""
-    target = "workload[1].target=10130000000.00 PKR"
-    result = build(load("sovereign-day", ["consensus.signatures=fast", target]), memoise=True).run()
-    assert [row for row in result.expectations if not row.ok] == []
-    assert [check for check in result.checks if not check.ok] == []
-    (allot,) = [r for b in result.chain for r in b.receipts if r.type == "AUCTION_ALLOT"]
-    given = dict(allot.data)
-    assert given["unsold"] == str(29 * 100_000_000)
-    assert sorted(int(v) for k, v in given.items() if k.startswith("bid."))[-1] == 200_000_000_000
-    (report,) = auction_reports([r for b in result.chain for r in b.receipts])
-    allotted = {row.bid_no: row.allotted for row in report.rows}
-    million = 100_000_000
-    assert allotted[13] == 800 * million
-    assert allotted[14] == 200 * million
-    assert sum(allotted.values()) == (10_130 - 29) * million
-    assert result.exit_code == ExitCode.OK
+def test_unfinished_outage_fails_an_upper_bound_on_recovery() -> None:
+    result = short_run(
+        'faults=[{kind="pause",nodes=["v0","v1"],at="2s"}]',
+        'expect.metric=[{name="longest_recovery",op="<=",value="10s"}]',
+    )
+    assert [row.got for row in result.expectations if not row.ok] == ["stalls", "at least 6 s"]
 
 
-def without_the_crash(scenario: Scenario) -> Scenario:
-    return load_text(resolved_toml(scenario), overrides=["faults=[]", "consensus.signatures=fast"])
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["primary-crash", "partition-heal", "slow-primary"])
-def test_shipped_scenario_fails_its_expectations_without_its_faults(name: str) -> None:
+def test_a_network_that_never_answered_was_never_available() -> None:
     assert (
-        build(without_the_crash(load(name)), memoise=True).run().exit_code == ExitCode.EXPECTATION
+        short_run('faults=[{kind="crash",nodes=["v0","v1"],at="0s"}]').market["availability_ppm"]
+        == 0
     )

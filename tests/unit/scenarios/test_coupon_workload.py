@@ -1,4 +1,4 @@
-"""The ``coupons`` workload: timing of declarations, payments and redemptions."""
+"""The ``coupons`` workload: its timing, and its pages if the issuer has or lacks the cash."""
 
 from __future__ import annotations
 
@@ -6,11 +6,13 @@ from typing import Any
 
 import pytest
 
+from chainsim.exit_codes import ExitCode
+from chainsim.results.run_result import RunResult
+from chainsim.runs.build import build
 from nodes.ledger.transactions import CouponDeclare, CouponPay, Redeem, decode
-from scenarios.errors import ScenarioErrors
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
-from scenarios.loader import load_text
+from scenarios.loader import ScenarioErrors, load_text
 from scenarios.plan.submissions import submissions
 
 TEXT = """
@@ -74,3 +76,70 @@ def test_default_page_count_covers_the_known_holders_and_the_last_page_is_unlimi
     assert [body.limit for _, body in found[1:]] == [20, None]
     with pytest.raises(ScenarioErrors, match=r"the holders need \d+ pages"):
         plan(*settings, "workload[0].page=1")
+
+
+PAGES = """
+name = "pages"
+duration = "40s"
+validators = 4
+calendar = { start = 2026-01-05, day = "10s" }
+consensus = { signatures = "fast" }
+[genesis]
+include = "none"
+currencies = ["USD"]
+parties = [
+  { id = "mof", role = "mof" },
+  { id = "sbp", role = "sbp" },
+  { id = "ex", role = "vasp", licence = "LICENSED" },
+]
+accounts = [{ id = "mof/cash", owner = "mof", balance = ["309.00 USD"] }]
+crowds = [{ id = "h", investors = true, custodian = "ex", count = 3, balance = ["10000 BOND"] }]
+[[genesis.series]]
+id = "BOND"
+instrument = "bond"
+issue_date = 2025-01-07
+maturity_date = 2026-01-07
+denomination = "100.00 USD"
+issuer_account = "mof/cash"
+coupon = 6.00
+[[workload]]
+kind = "days"
+[[workload]]
+kind = "coupons"
+page = 1
+redeem_pages = 4
+"""
+"""Three holders are each owed a coupon of USD 3 and a redemption of USD 100."""
+
+
+def run(cash: str, *overrides: str, more: str = "") -> RunResult:
+    return build(load_text(PAGES.replace("309.00", cash) + more, overrides=list(overrides))).run()
+
+
+def test_funded_issuer_pays_all_pages_and_surplus_pages_are_harmless() -> None:
+    assert run("309.00", "expect.obligations=on-time").exit_code == ExitCode.OK
+
+
+@pytest.mark.parametrize(
+    ("cash", "step"), [("308.99", "REDEEM"), ("8.99", "COUPON_PAY"), ("0.00", "COUPON_PAY")]
+)
+def test_page_refused_for_lack_of_funds_fails_the_run(cash: str, step: str) -> None:
+    result = run(cash)
+    assert result.exit_code == ExitCode.EXPECTATION
+    failed = [(row.name, row.got.split()[0]) for row in result.expectations if not row.ok]
+    assert (f"workload[1] {step} of sbp", "E_FUNDS") in failed
+
+
+def test_refused_page_is_harmless_if_a_retry_completes_the_payment() -> None:
+    mint = 'tx = "CASH_MINT", body = { account = "mof/cash", amount = "301.00 USD" }'
+    script = f'[[workload]]\nkind = "script"\nsteps = [{{ at = "31s", from = "sbp", {mint} }}]'
+    result = run("8.00", "workload[1].attempts=2", "expect.obligations=paid", more=script)
+    assert result.exit_code == ExitCode.OK
+
+
+def test_zero_opening_balance_needs_a_known_asset_and_does_not_misplace_other_errors() -> None:
+    text = PAGES.replace("309.00 USD", "0.00 EUR").replace("10000 BOND", "1 BOND")
+    with pytest.raises(ScenarioErrors) as caught:
+        load_text(text)
+    assert 'genesis.accounts[0].balance: unknown asset "EUR"' in str(caught.value)
+    assert "genesis.crowds[0].balance: not a multiple" in str(caught.value)

@@ -1,12 +1,19 @@
-"""The JSON Schema describes file notation, not in-memory types."""
+"""The JSON Schema describes file notation, and accepts shipped scenarios and examples."""
 
 from __future__ import annotations
 
 import json
+import re
+import tomllib
+from pathlib import Path
 from typing import Any
 
+import pytest
+
 from scenarios.faults import FAULTS
+from scenarios.loader import load_text, shipped, shipped_text
 from scenarios.workload import WORKLOADS
+from tests.docs.pages import blocks
 from tests.unit.scenarios.schema import DEFS, SCHEMA
 
 
@@ -62,3 +69,83 @@ def test_every_schema_field_has_a_description() -> None:
 def test_field_description_includes_the_format_of_its_type() -> None:
     node = DEFS["Crash"]["properties"]["node"]["description"]
     assert node.startswith("The affected node. Wanted: an id, primary, random:f")
+
+
+TYPES: dict[str, tuple[type, ...]] = {
+    "object": (dict,), "array": (list,), "string": (str,), "boolean": (bool,), "integer": (int,),
+    "number": (int, float),
+}  # fmt: skip
+VARIANTS = (
+    'extends = "explore-base"\nnetwork.latency.high = "40ms"',
+    'extends = "explore-base"\nnetwork.latency = { kind = "uniform", high = "40ms" }',
+    'extends = "quick"\nvalidators = 5\nreplace = ["expect"]',
+    'extends = "quick"\nvalidators = [{ id = "sbp", cpu.cores = 2 }]',
+    'extends = "court-order"\ngenesis.series = [{ id = "PIB-5Y-05MAR2024", coupon = "8.5%" }]',
+)
+
+
+def as_json(text: str) -> Any:
+    return json.loads(json.dumps(tomllib.loads(text), default=lambda it: it.isoformat()))
+
+
+def accepts(schema: Any, value: Any) -> bool:
+    """Validate by the keywords of JSON Schema that describe a shape, a choice or a range."""
+    if isinstance(schema, bool):
+        return schema
+    names = schema.get("type", list(TYPES))
+    if not any(type(value) in TYPES[it] for it in ([names] if isinstance(names, str) else names)):
+        return False
+    if value not in schema.get("enum", [value]):
+        return False
+    if "$ref" in schema and not accepts(DEFS[schema["$ref"].rpartition("/")[2]], value):
+        return False
+    if not any(accepts(it, value) for it in schema.get("anyOf", [True])):
+        return False
+    if isinstance(value, dict):
+        known, others = schema.get("properties", {}), schema.get("additionalProperties", True)
+        is_complete = value.keys() >= set(schema.get("required", ()))
+        return is_complete and all(accepts(known.get(k, others), v) for k, v in value.items())
+    if isinstance(value, list):
+        return all(accepts(schema.get("items", True), it) for it in value)
+    if isinstance(value, str):
+        return re.search(schema.get("pattern", ""), value) is not None
+    return bool(schema.get("minimum", value) <= value <= schema.get("maximum", value))
+
+
+def examples() -> list[str]:
+    """The manual's TOML blocks that are a scenario or, as a variant, a part of one."""
+    pages = sorted((Path(__file__).parents[3] / "docs").rglob("*.md"))
+    found = (it for page in pages for it in blocks(page.read_text(encoding="utf-8")))
+    texts = [it.text for it in found if it.language == "toml"]
+    fields = DEFS["Scenario"]["properties"].keys()
+    return [it for it in texts if tomllib.loads(it).keys() <= fields]
+
+
+@pytest.mark.slow
+def test_schema_accepts_the_shipped_scenarios() -> None:
+    assert [it for it in shipped() if not accepts(SCHEMA, as_json(shipped_text(it)))] == []
+
+
+@pytest.mark.slow
+def test_schema_accepts_the_examples_of_the_manual() -> None:
+    texts = examples()
+    assert len(texts) > 20
+    assert [it for it in texts if not accepts(SCHEMA, {"extends": "quick"} | as_json(it))] == []
+
+
+@pytest.mark.parametrize("text", VARIANTS, ids=range(len(VARIANTS)))
+def test_schema_accepts_a_valid_variant(text: str) -> None:
+    load_text(text)
+    assert accepts(SCHEMA, as_json(text))
+
+
+def test_schema_requires_complete_tables_only_without_a_base() -> None:
+    alone = {"name": "a", "duration": "1s", "validators": 4}
+    assert accepts(SCHEMA, alone)
+    for part in (
+        {"network": {"latency": {"high": "1ms"}}},
+        {"genesis": {"balances": {"skip": []}}},
+    ):
+        assert not accepts(SCHEMA, alone | part)
+        assert accepts(SCHEMA, {"extends": "quick"} | part)
+    assert not accepts(SCHEMA, {"extends": "quick", "faults": [{"for": "1s"}]})

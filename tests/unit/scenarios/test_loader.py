@@ -11,23 +11,7 @@ from scenarios.faults.process import Crash
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml, shipped
 from scenarios.schema import ConstantLatency
 from scenarios.workload.transfers import Transfers
-
-SMALL = """
-name = "small"
-duration = "20s"
-validators = 4
-
-[[workload]]
-kind = "transfers"
-rate = "50/s"
-stop = "6s"
-
-[[faults]]
-kind = "crash"
-node = "v0"
-at = "5s"
-for = "10s"
-"""
+from tests.unit.scenarios.small_scenarios import SMALL, short_run
 
 # A file that uses every table.
 # ruff: noqa: E501
@@ -166,41 +150,6 @@ def test_validator_count_expands_to_numbered_ids() -> None:
     assert [v.id for v in load_text(SMALL).validators] == ["v0", "v1", "v2", "v3"]
 
 
-def test_cities_are_assigned_round_robin_to_unplaced_validators() -> None:
-    settings = ['cities=["karachi","dubai","singapore"]', "validators=5"]
-    for order in (settings, settings[::-1]):
-        scenario = load_text(SMALL, overrides=[*order, "validators[1].city=london"])
-        cities = [validator.city for validator in scenario.validators]
-        assert cities == ["karachi", "london", "singapore", "karachi", "dubai"]
-        assert load_text(resolved_toml(scenario)) == scenario
-    assert {v.city for v in load_text(SMALL).validators} == {"islamabad"}
-
-
-@pytest.mark.parametrize(
-    ("cities", "wrong"),
-    [
-        ('["karachi","duba"]', ['cities[1]: unknown city "duba"; did you mean "dubai"?']),
-        ('["karachi",3]', ['cities[1]: expected a string, got an integer; put it in quotes: "3"']),
-    ],
-)
-def test_invalid_entry_in_cities_is_reported_once(cities: str, wrong: list[str]) -> None:
-    with pytest.raises(ScenarioErrors) as refused:
-        load_text(SMALL, overrides=["validators=9", f"cities={cities}"])
-    assert [str(error) for error in refused.value.errors] == wrong
-
-
-@pytest.mark.parametrize("name", shipped())
-def test_shipped_scenario_loads_with_metadata_and_expectations(name: str) -> None:
-    scenario = load(name)
-    assert scenario.name == name
-    assert scenario.title
-    assert len(scenario.description) > 40
-    assert scenario.tags
-    if "explore" not in scenario.tags:  # judged by its checks alone
-        assert scenario.expect.min_height
-        assert scenario.expect.sometimes
-
-
 @pytest.mark.parametrize("name", shipped())
 def test_a_scenario_saved_as_resolved_toml_loads_as_an_equal_scenario(name: str) -> None:
     scenario = load(name, seed=77)
@@ -310,6 +259,7 @@ def test_scenario_errors_survive_pickling() -> None:
     )
 
 
-def test_an_unknown_city_names_the_remedy() -> None:
-    with pytest.raises(ScenarioErrors, match=r"for other cities, set network\.latency"):
-        load_text('schema = 3\nname = "a"\nduration = "9s"\nvalidators = 4\ncities = ["amman"]')
+def test_two_invalid_ids_are_not_reported_as_duplicates() -> None:
+    with pytest.raises(ScenarioErrors) as wrong:
+        short_run('genesis.accounts=[{id="A"},{id="B"}]')
+    assert "already" not in str(wrong.value)

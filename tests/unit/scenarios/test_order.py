@@ -1,10 +1,18 @@
-"""Tests of the plan's rounds, and of the steps that may overlap within a round."""
+"""The plan's rounds, the steps that may overlap in one, and each transaction type's order."""
 
+from __future__ import annotations
+
+import pytest
+
+from nodes.ledger.transactions import TYPES
 from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.plan import order
 from scenarios.plan.order import places
 from scenarios.plan.submissions import submissions
 from tests.simulation.market_day import pay, scenario, script, step, trade
+from tests.unit.ledger.samples import SAMPLES
+from tests.unit.ledger.support import Desk
 
 OVERLAP_US = 2_000_000
 
@@ -63,3 +71,21 @@ accounts = ["a/main", "b/main", "c/main"], start = "9h", close = "39h" }"""
     plan = planned(offer, "calendar.hours=09:00-15:00")
     # The offer is open for twelve hours, and orders come from the third to the ninth.
     assert [it.at_us / 3_600_000_000 for it in plan if it.type == "SUBSCRIBE"] == [12, 14, 34]
+
+
+@pytest.mark.parametrize("name", TYPES.values())
+def test_transaction_type_is_declared_as_either_business_or_an_operators_step(name):
+    sender, body, _ = SAMPLES[name][0](Desk())
+    is_business = order.subjects_of(sender, body) is not None
+    assert is_business != (name in order.OPERATOR_TYPES)
+
+
+def test_operator_types_name_only_existing_transactions():
+    assert set(TYPES.values()) >= order.OPERATOR_TYPES
+
+
+def test_undeclared_type_gets_no_default_order(monkeypatch):
+    monkeypatch.setattr(order, "OPERATOR_TYPES", order.OPERATOR_TYPES - {"FREEZE"})
+    sender, body, _ = SAMPLES["FREEZE"][0](Desk())
+    with pytest.raises(AssertionError, match="declare the order of Freeze"):
+        order.subjects_of(sender, body)

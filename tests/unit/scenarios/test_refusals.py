@@ -15,6 +15,7 @@ from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.samples import bid_body
 from tests.unit.ledger.support import MILLION, SETTLEMENT_DAY, money
 from tests.unit.results.traces import measured
+from tests.unit.scenarios.small_scenarios import short_run
 
 TOO_MUCH = """
 name = "small"
@@ -205,3 +206,12 @@ def test_refused_retry_of_a_paid_coupon_does_not_fail_the_run() -> None:
     result = build(late, memoise=True).run()
     assert result.metrics["transactions_failed"] > 0
     assert failing(result) == {}
+
+
+def test_step_refused_for_a_missing_calendar_shows_the_remedy() -> None:
+    step = '{at="1s",from="sbp",tx="DAY_OPEN",expect_code="OK",body={date=2022-03-22}}'
+    script = f'workload=[{{kind="script",steps=[{step}]}}]'
+    result = short_run("genesis.include=market", "calendar.start=2022-03-22", script)
+    [row] = [row for row in result.expectations if not row.ok]
+    assert row.got.startswith("E_CALENDAR (")
+    assert "genesis.calendar" in row.got

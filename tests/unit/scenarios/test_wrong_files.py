@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 
 from scenarios.loader import ScenarioErrors, load
-from scenarios.sources import MAX_BYTES
 
 FOLDER = Path(__file__).parents[2] / "wrong_scenarios"
 FILES = sorted(FOLDER.glob("*.toml"))
@@ -46,29 +45,6 @@ def test_error_line_numbers_point_to_the_offending_field(file: Path) -> None:
         names = [part.split("[")[0] for part in error.path.split(".")]
         text = lines[error.line - 1]
         assert any(name in text for name in names), (str(error), text)
-
-
-def test_unreadable_scenario_path_is_reported(tmp_path: Path) -> None:
-    with pytest.raises(ScenarioErrors, match="can't read the file: No such file"):
-        load(str(tmp_path / "nothing.toml"))
-    with pytest.raises(ScenarioErrors, match="can't read the file: Is a directory"):
-        load(f"{tmp_path}/")
-    with pytest.raises(ScenarioErrors, match="can't read the file"):
-        load("a\0b.toml")
-
-
-def test_unknown_shipped_name_is_reported_with_a_suggestion() -> None:
-    with pytest.raises(ScenarioErrors, match='called "quik"; did you mean "quick"'):
-        load("quik")
-    with pytest.raises(ScenarioErrors, match="no shipped scenario"):
-        load("")
-
-
-def test_oversized_scenario_file_is_refused(tmp_path: Path) -> None:
-    file = tmp_path / "large.toml"
-    file.write_bytes(b"#" * (MAX_BYTES + 1))
-    with pytest.raises(ScenarioErrors, match="too large for a scenario"):
-        load(str(file))
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,100 @@
+"""Holidays from tables and lists: their dates, periods and footnotes."""
+
+from __future__ import annotations
+
+from datetime import date
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from scenarios.genesis import make_genesis
+from scenarios.keys import Keys
+from scenarios.loader import ScenarioErrors, load_text
+from tests.unit.scenarios.files.calendars import (
+    DAYS,
+    EVENT,
+    SPANS,
+    calendar,
+    closed_in_march,
+    holiday_table,
+)
+from tests.unit.scenarios.files.readings import values_of
+from tests.unit.scenarios.files.sovereign_market import sovereign
+from tests.unit.scenarios.payment_logs import SCENARIO
+from tests.unit.scenarios.registers import remedy
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        "date,holiday\n2021-03-23,Pakistan Day\n2021-05-13,Eid\n2021-05-14,Eid\n",
+        "Day;Date;Holiday\nTuesday;23.03.2021;a\nThursday;13.05.2021;b\nFriday;14.05.2021;b\n",
+        "23 March 2021\nThu 13-May-21\nMay 14th 2021\n",
+        "Holiday,From,To\nPakistan Day,3/23/2021,\nEid,5/13/2021,5/14/2021\n",
+        "BEGIN:VCALENDAR\r\n" + EVENT.format("20210323", "20210324")
+        + EVENT.format("20210513", "20210515") + "END:VCALENDAR\r\n",
+    ],
+    ids=range(5),
+)  # fmt: skip
+def test_holidays_parse_equally_from_tables_lists_and_icalendar(
+    tmp_path: Path, content: str
+) -> None:
+    (tmp_path / "days.csv").write_text(content, encoding="utf-8", newline="")
+    made = sovereign('calendar = "days.csv"', tmp_path)
+    assert make_genesis(made, Keys(1, "fast")).holidays == DAYS
+    both = sovereign('calendar = ["pakistan-2021", "days.csv", 2022-03-23]', tmp_path)
+    assert len(make_genesis(both, Keys(1, "fast")).holidays) == 21
+
+
+def test_ambiguous_date_is_refused_unless_the_order_is_given(tmp_path: Path) -> None:
+    (tmp_path / "days.csv").write_text("date\n03/04/2021\n", encoding="utf-8")
+    with pytest.raises(
+        ScenarioErrors, match=r"days.csv, line 2, column 1: .* the day or the month"
+    ):
+        sovereign('calendar = "days.csv"', tmp_path)
+    made = sovereign('calendar = { file = "days.csv", dates = "day-first" }', tmp_path)
+    assert make_genesis(made, Keys(1, "fast")).holidays == (date(2021, 4, 3),)
+
+
+@pytest.mark.parametrize(
+    "text", ["Holidays 2021\n2021-03-23", "date,name\n2021-03-23,x\n* subject to the moon"]
+)
+def test_holiday_list_skips_titles_and_footnotes(text: str) -> None:
+    assert [str(day) for day in values_of("calendar", text)] == ["2021-03-23"]
+
+
+def test_all_footnotes_of_a_calendar_are_skipped_by_one_remedy(tmp_path: Path) -> None:
+    text = (
+        holiday_table("Name", "A", "B") + "Fonte: Banco,\n1) A lei 9.504 fixa o dia das eleições,\n"
+    )
+    with pytest.raises(ScenarioErrors, match=r"skip = \[4, 5\]") as raised:
+        closed_in_march(tmp_path, text)
+    assert closed_in_march(tmp_path, text, remedy(raised.value) or "") == [10, 11]
+
+
+def summary_of(content: str, options: str) -> str:
+    reports: list[Any] = []
+    market = SCENARIO.partition("[[workload]]")[0]
+    load_text(market + calendar(content, options), report=reports.append)
+    return "\n".join(map(str, reports))
+
+
+@pytest.mark.parametrize(
+    ("more", "options", "closed", "warns"),
+    [
+        ("", "", 5, True),
+        ("", "ends = 'inclusive'", 5, False),
+        ("2026-06-01,", "ends = 'exclusive'", 4, False),
+        ("2026-06-01,2026-06-01", "", 6, False),
+    ],
+)
+def test_end_dates_may_be_exclusive(more: str, options: str, closed: int, warns: bool) -> None:
+    summary = summary_of(SPANS + more, options)
+    assert f"closed days: {closed}," in summary
+    assert ('ends = "exclusive"' in summary) == warns
+
+
+def test_exclusive_end_on_the_first_day_is_refused() -> None:
+    with pytest.raises(ScenarioErrors, match="must end after its first day"):
+        summary_of(SPANS + "2026-06-01,2026-06-01", "ends = 'exclusive'")

@@ -1,0 +1,172 @@
+"""The days that iCalendar events close, and their recurrences."""
+
+from __future__ import annotations
+
+from datetime import date
+from pathlib import Path
+
+import pytest
+
+from scenarios.files.icalendar import from_icalendar
+from scenarios.files.options import FileTable, OptionNeeded
+from scenarios.files.sheets import FileError
+from scenarios.genesis import make_genesis
+from scenarios.keys import Keys
+from scenarios.loader import ScenarioErrors
+from tests.unit.scenarios.files.calendars import DAYS, EVENT, calendar_days
+from tests.unit.scenarios.files.sovereign_market import sovereign
+
+KARACHI = "X-WR-TIMEZONE:Asia/Karachi"
+DAY = "DTSTART;VALUE=DATE:20210323"
+
+
+def ics(*events: str, head: str = "VERSION:2.0") -> str:
+    """A calendar whose events have their properties separated by "|"."""
+    body = "".join(f"BEGIN:VEVENT|{event}|END:VEVENT|" for event in events)
+    return f"BEGIN:VCALENDAR|{head}|{body}END:VCALENDAR|".replace("|", "\r\n")
+
+
+def closed(text: str, options: FileTable | None = None) -> str:
+    return " ".join(sorted({f"{day:%y%m%d}" for day, _ in from_icalendar(text, options)}))
+
+
+@pytest.mark.parametrize(
+    ("event", "days"),
+    [
+        ("DTSTART:20210322T190000Z|DTEND:20210323T190000Z", "210323"),
+        ("DTSTART:20210720T000000|DTEND:20210722T235959", "210720 210721 210722"),
+        ("DTSTART;TZID=America/New_York:20210323T000000|DURATION:PT24H", "210323"),
+        ("DTSTART;TZID=Pakistan Standard Time:20210323T000000|DURATION:P1D", "210323"),
+        ("DTSTART:20210323T090000|DTEND:20210323T170000", "210323"),
+        ("DTSTART:20210323T130000|DTEND:20210325T000000", "210324"),
+        ("DTSTART:20210323T000000|DTEND:20210323T120000", ""),
+        (f"{DAY}|DURATION:P2D", "210323 210324"),
+        (f"{DAY}|DTEND;VALUE=DATE:20210323", "210323"),
+        (f"{DAY}|RDATE;VALUE=DATE:20210401,20220402", "210323 210401 220402"),
+        ("DTSTART:20211125|RRULE:FREQ=YEARLY;BYMONTH=11;BYDAY=4TH;COUNT=2", "211125 221124"),
+        (f"{DAY}|RRULE:FREQ=DAILY;UNTIL=20210325|EXDATE:20210324", "210323 210325"),
+        (
+            (
+                "DTSTART:20210322T190000Z|DURATION:P1D|RRULE:FREQ=YEARLY;UNTIL=20230322T190000Z"
+                "|EXDATE:20220322T190000Z"
+            ),
+            "210323 230323",
+        ),
+        ("DTSTART:20260102|RRULE:FREQ=WEEKLY;BYDAY=MO;COUNT=2", "260102 260105"),
+        ("DTSTART:20260105|RRULE:FREQ=MONTHLY;BYDAY=1MO,TU;COUNT=3", "260105 260106 260113"),
+        (f"{DAY}|STATUS:CANCELLED", ""),
+        (f"{DAY}|DESCRIPTION:Observance\\nTo hide observances\\, go to settings", ""),
+        (f"{DAY}|CATEGORIES:Holidays,Observances", ""),
+        (f"{DAY}|SUMMARY:Christmas Eve (half-day)", ""),
+        (f"{DAY}|SUMMARY:Pakistan Day (observed)|DESCRIPTION:In observance of 1940", "210323"),
+        (f"{DAY}|BEGIN:VALARM|TRIGGER:-P1D|DURATION:P3D|END:VALARM", "210323"),
+    ],
+)
+def test_an_event_closes_the_days_whose_business_hours_it_covers(event: str, days: str) -> None:
+    assert closed(ics(event, head=KARACHI)) == days
+
+
+def test_moved_cancelled_and_revised_occurrences_replace_the_original() -> None:
+    series = f"UID:a|{DAY}|RRULE:FREQ=YEARLY;COUNT=3"
+    moved = "UID:a|RECURRENCE-ID;VALUE=DATE:20220323|DTSTART;VALUE=DATE:20220325"
+    cancelled = "UID:a|RECURRENCE-ID:20230323|DTSTART:20230323|STATUS:CANCELLED"
+    assert closed(ics(moved, series, cancelled)) == "210323 220325"
+    assert closed(ics(f"UID:b|{DAY}", "UID:b|SEQUENCE:1|DTSTART:20210324")) == "210324"
+
+
+def test_utc_times_without_a_zone_need_the_timezone_option() -> None:
+    text = ics("DTSTART:20210322T190000Z|DTEND:20210323T190000Z")
+    with pytest.raises(FileError, match="depends on the market's time zone"):
+        closed(text)
+    assert closed(text, FileTable(file="", timezone="Asia/Karachi")) == "210323"
+
+
+def test_regional_holidays_are_refused_with_options_that_work() -> None:
+    text = ics(
+        f"{DAY}|DESCRIPTION:Public holiday in Bavaria",
+        "DTSTART:20210324|DESCRIPTION:Public holiday in Hesse",
+        "DTSTART:20210325|DESCRIPTION:Public holiday",
+    )
+    with pytest.raises(OptionNeeded) as asked:
+        closed(text)
+    options = FileTable(file="", **asked.value.options)
+    assert closed(text, options) == "210325"
+    assert closed(text, FileTable(file="", closed=("hesse",), open=options.open)) == "210324 210325"
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        (ics("DTSTART:20210230"), "invalid DTSTART"),
+        (ics("SUMMARY:x"), "no DTSTART"),
+        (ics(f"{DAY}|DTEND:20210320"), "ends before it starts"),
+        (ics(f"{DAY}|RRULE:FREQ=SECONDLY"), "isn't supported"),
+        (ics(f"{DAY}|RRULE:FREQ=YEARLY;COUNT=0"), "isn't supported"),
+        (ics(f"{DAY}|RRULE:FREQ=YEARLY;BYMONTH=2;BYMONTHDAY=30"), "matches no day"),
+        (ics("DTSTART:20210323T120000"), "a time but no end"),
+        (ics(DAY, DAY)[:-30], "truncated|can't be read"),
+        (ics(), "no events"),
+    ],
+    ids=range(9),
+)
+def test_an_invalid_or_unclear_calendar_is_refused(text: str, message: str) -> None:
+    with pytest.raises(FileError, match=message):
+        from_icalendar(text)
+
+
+def test_events_that_leave_the_market_open_are_reported(tmp_path: Path) -> None:
+    events = ("DTSTART:20260305|SUMMARY:Flag Day|DESCRIPTION:Observance", "DTSTART:20260306")
+    (tmp_path / "a.ics").write_text(ics(*events), "utf-8")
+    days, read = calendar_days('"a.ics"', tmp_path)
+    assert days == (date(2026, 3, 6),)
+    assert 'closed on: "without a title"' in read
+    assert 'open on observances: "Flag Day"' in read
+    assert (
+        len(calendar_days('[{ file = "a.ics", closed = ["flag"] }, 2026-05-01]', tmp_path)[0]) == 3
+    )
+
+
+YEARLY = EVENT.replace("\r\nDTEND", "\r\nRRULE:FREQ=YEARLY{}\r\nDTEND")
+
+
+def repeated(folder: Path, *events: str) -> tuple[date, ...]:
+    text = "BEGIN:VCALENDAR\r\n" + "".join(events) + "END:VCALENDAR\r\n"
+    (folder / "days.ics").write_text(text, encoding="utf-8", newline="")
+    return make_genesis(sovereign('calendar = "days.ics"', folder), Keys(1, "fast")).holidays
+
+
+def test_yearly_icalendar_events_are_expanded(tmp_path: Path) -> None:
+    def of(rule: str, first: str = "20190323", after: str = "20190324") -> tuple[date, ...]:
+        return repeated(tmp_path, YEARLY.format(first, rule, after))
+
+    def march(*years: int) -> tuple[date, ...]:
+        return tuple(date(year, 3, 23) for year in years)
+
+    assert of("") == of(";BYMONTH=3;BYMONTHDAY=23") == march(*range(2019, 2061))
+    assert of(";COUNT=3") == of(";UNTIL=20210323") == march(2019, 2020, 2021)
+    assert of(";INTERVAL=2;UNTIL=20231231T000000Z") == march(2019, 2021, 2023)
+    assert of(";COUNT=3\r\nEXDATE;VALUE=DATE:20200323") == march(2019, 2021)
+    assert of(";COUNT=2", "20191231", "20200102")[1:3] == (date(2020, 1, 1), date(2020, 12, 31))
+    assert of(";COUNT=2", "20200229", "20200301") == (date(2020, 2, 29), date(2024, 2, 29))
+
+
+def test_a_year_whose_movable_holidays_are_missing_stays_unknown(tmp_path: Path) -> None:
+    eid = EVENT.format("20210513", "20210515")
+    assert repeated(tmp_path, YEARLY.format("20190323", "", "20190324"), eid) == DAYS
+
+
+@pytest.mark.parametrize(
+    ("rule", "message"),
+    [
+        (";BYHOUR=3", 'line 2: the event "without a title" repeats by FREQ=YEARLY;BYHOUR=3'),
+        (";INTERVAL=0", "which isn't supported: write each day"),
+        (";UNTIL=20210322T190000Z", "repeats until a time of day"),
+        ("\r\nEXRULE:FREQ=YEARLY", "has EXRULE"),
+    ],
+)
+def test_unsupported_icalendar_recurrence_is_refused(
+    tmp_path: Path, rule: str, message: str
+) -> None:
+    with pytest.raises(ScenarioErrors) as wrong:
+        repeated(tmp_path, YEARLY.format("20190323", rule, "20190324"))
+    assert message in wrong.value.errors[0].message

@@ -1,0 +1,111 @@
+"""The ``days`` workload: opening business days, and fixing exchange rates that may change."""
+
+from __future__ import annotations
+
+import datetime
+
+import pytest
+
+from nodes.ledger.transactions import DayOpen, FxFixing
+from scenarios.genesis import make_genesis
+from scenarios.keys import Keys
+from scenarios.loader import ScenarioErrors, load_text, resolved_toml
+from scenarios.plan.order import body_of
+from scenarios.plan.submissions import submissions
+from tests.unit.scenarios.bare_market import bodies, plan
+
+TEXT = """schema = 3
+name = "rates"
+duration = 2027-02-08T18:00:00
+validators = 4
+calendar = { start = 2027-02-03, day = "24h" }
+[genesis]
+include = "none"
+currencies = ["EGP"]
+parties = [{ id = "central", role = "central-bank" }, { id = "east", role = "bank" }]
+[[workload]]
+kind = "days"
+start = "0s"
+per_usd = { EGP = 50 }
+rate_changes = [{ date = 2027-02-06, per_usd = { EGP = 60 } }]
+"""
+SCRIPT = """[[workload]]
+kind = "script"
+[[workload.steps]]
+at = 2027-02-04T09:00:00
+from = "central"
+tx = "FX_FIX"
+body = { date = 2027-02-04, rate = 70 }
+"""
+
+
+def fixings(text, *settings):
+    """The planned (day of the month, rate) pairs, and the number of warnings of a duplicate."""
+    read, keys = [], Keys(1, "fast")
+    scenario = load_text(resolved_toml(load_text(text, overrides=settings, report=read.append)))
+    plan = submissions(scenario, make_genesis(scenario, keys), keys)
+    bodies = [body_of(it) for it in plan if it.type == "FX_FIX"]
+    return [(it.date.day, it.rate_e4 // 10_000) for it in bodies], sum("E_DUP" in w for w in read)
+
+
+def test_change_on_a_closed_day_applies_from_the_next_business_day():
+    assert fixings(TEXT) == ([(3, 50), (4, 50), (5, 50), (8, 60)], 0)
+
+
+@pytest.mark.parametrize("day", ["24h", "10s"])
+def test_scripted_rate_replaces_the_daily_one_until_the_next_change(day):
+    found = fixings(TEXT + SCRIPT, f"calendar.day={day}")
+    assert found == ([(3, 50), (4, 70), (5, 70), (8, 60)], 0)
+
+
+@pytest.mark.parametrize(
+    ("setting", "warnings"),
+    [
+        ("schema=2", 1),
+        ("workload[1].steps[0].expect_code=E_DUP", 0),
+        ("workload[1].steps[0].from=east", 0),
+        ("workload[1].steps[0].at=2027-02-05T00:00:00", 0),
+    ],
+)
+def test_daily_rate_stays_under_schema_2_or_if_the_step_will_be_refused(setting, warnings):
+    planned = [(3, 50), (4, 50), (4, 70), (5, 50), (8, 60)]
+    assert fixings(TEXT + SCRIPT, setting) == (planned, warnings)
+
+
+def test_wrong_order_currency_and_rate_of_changes_are_all_reported():
+    changes = "[{date=2027-02-05, per_usd={EGP=0}}, {date=2027-02-04, per_usd={EPG=1}}]"
+    with pytest.raises(ScenarioErrors) as caught:
+        fixings(TEXT, f"workload[0].rate_changes={changes}")
+    paths = {it.path.removeprefix("workload[0].rate_changes") for it in caught.value.errors}
+    assert paths == {"[0].per_usd.EGP", "[1].date", "[1].per_usd"}
+
+
+class TestDays:
+    TEXT = """
+name = "d"
+duration = "100s"
+validators = 4
+[calendar]
+start = 2021-03-22
+day = "20s"
+[genesis]
+calendar = "pakistan-2021"
+[[workload]]
+kind = "days"
+pkr_per_usd = 157.1
+"""
+
+    def test_days_workload_skips_holidays_and_fixes_the_rate_after_each_opening(self) -> None:
+        scenario = load_text(self.TEXT)
+        opened = bodies(scenario, "DAY_OPEN")
+        # 23 March is Pakistan Day; 27 and 28 are a weekend.
+        expected = [22, 24, 25, 26, 29]
+        assert opened == [DayOpen(date=datetime.date(2021, 3, day)) for day in expected]
+        fixed = bodies(scenario, "FX_FIX")
+        assert fixed[1] == FxFixing(date=datetime.date(2021, 3, 24), rate_e4=1_571_000)
+        times = [s.at_us for s in plan(scenario) if s.type == "DAY_OPEN"]
+        assert times == [500_000 + k * 20_000_000 for k in range(5)]
+
+    def test_count_limits_the_number_of_opened_days(self) -> None:
+        scenario = load_text(self.TEXT, overrides=["workload[0].count=2"])
+        assert len(bodies(scenario, "DAY_OPEN")) == 2

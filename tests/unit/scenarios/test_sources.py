@@ -1,0 +1,48 @@
+"""Finding, decoding and parsing a scenario file."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from scenarios.loader import ScenarioErrors, load, load_text
+from scenarios.sources import MAX_BYTES
+from tests.unit.scenarios.files.sovereign_market import BASE
+
+
+def test_unreadable_scenario_path_is_reported(tmp_path: Path) -> None:
+    with pytest.raises(ScenarioErrors, match="can't read the file: No such file"):
+        load(str(tmp_path / "nothing.toml"))
+    with pytest.raises(ScenarioErrors, match="can't read the file: Is a directory"):
+        load(f"{tmp_path}/")
+    with pytest.raises(ScenarioErrors, match="can't read the file"):
+        load("a\0b.toml")
+
+
+def test_unknown_shipped_name_is_reported_with_a_suggestion() -> None:
+    with pytest.raises(ScenarioErrors, match='called "quik"; did you mean "quick"'):
+        load("quik")
+    with pytest.raises(ScenarioErrors, match="no shipped scenario"):
+        load("")
+
+
+def test_oversized_scenario_file_is_refused(tmp_path: Path) -> None:
+    file = tmp_path / "large.toml"
+    file.write_bytes(b"#" * (MAX_BYTES + 1))
+    with pytest.raises(ScenarioErrors, match="too large for a scenario"):
+        load(str(file))
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be", "utf-32", "utf-8-sig"])
+def test_scenario_loads_from_utf16_utf32_and_utf8_with_bom(tmp_path: Path, encoding: str) -> None:
+    text = BASE.replace("\nname", '\ntitle = "Zürich"\nname')
+    (tmp_path / "own.toml").write_bytes(text.encode(encoding))
+    assert load(str(tmp_path / "own.toml")) == load_text(text)
+    assert load(str(tmp_path / "own.toml")).title == "Zürich"
+
+
+def test_undecodable_scenario_file_is_reported(tmp_path: Path) -> None:
+    (tmp_path / "own.toml").write_bytes(BASE.encode("utf-16") + b"\0")
+    with pytest.raises(ScenarioErrors, match="not UTF-16 text; save the scenario as UTF-8"):
+        load(str(tmp_path / "own.toml"))
