@@ -118,11 +118,16 @@ def _loads(lines: list[str]) -> bool:
 
 
 def examples() -> str:
-    """Formats the examples of all fault kinds as one TOML block."""
-    parts = []
+    """Formats the examples of all fault kinds as one TOML block, without repeating any."""
+    kinds_by_text: dict[tuple[str, str], list[str]] = {}
     for kind, struct in FAULTS.items():
         fields = [f.encode_name for f in _fields(struct) if f.encode_name not in _BASE]
         known = [name for name in fields if name not in ("node", "nodes")]
         more = f"# Specific fields: {', '.join(known)}.\n" if known else ""
-        parts.append(f"{more}{example(kind)}\n")
+        without_kind = example(kind).replace(f'kind = "{kind}"', "")
+        kinds_by_text.setdefault((more, without_kind), []).append(kind)
+    parts = []
+    for (more, _), (first, *others) in kinds_by_text.items():
+        alike = f"# Likewise: {', '.join(others)}.\n" if others else ""
+        parts.append(f"{more}{example(first)}\n{alike}")
     return "```toml\n" + "\n".join(parts) + "```\n"

@@ -8,7 +8,9 @@ from typing import Any
 from scenarios.files.options import FileTable
 from scenarios.json_schema import json_schema
 from scenarios.workload import WORKLOADS
-from tests.docs.pages import rows
+from tests.docs.pages import ROOT, rows
+
+PAGE = "docs/reference/workloads.md"
 
 
 def paths(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> Iterator[str]:
@@ -27,6 +29,10 @@ def paths(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> Ite
 
 def test_workloads_page_lists_every_field_of_every_workload_including_nested_ones() -> None:
     definitions = json_schema()["$defs"]
+    text = (ROOT / PAGE).read_text("utf-8")
     for kind, workload in WORKLOADS.items():
-        shown = rows("docs/reference/workloads.md", f"## {kind}")
+        shown = rows(PAGE, f"## {kind}")
+        section = text.split(f"## {kind}\n")[1].split("\n#")[0]
+        if "(#rate-fields)" in section:
+            shown = rows(PAGE, "## Rate fields") + shown
         assert ["kind", *shown] == list(paths(definitions[workload.__name__], "", definitions))

@@ -12,6 +12,7 @@ from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions
 from scenarios.units import UNITS
 from scenarios.workload import WORKLOADS
+from scenarios.workload.steady import Steady
 
 PLAIN = {
     inspect.BoolType: "boolean",
@@ -25,9 +26,19 @@ PLAIN = {
 
 
 def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
-    """Each workload's kind, description and rows of (field, type, default, meaning)."""
+    """Each workload's kind, description and rows of (field, type, default, meaning).
+
+    The fields that all steady workloads share come last, in a section of their own.
+    """
+    shared = list(_rows(Steady, ""))
     for kind, workload in WORKLOADS.items():
-        yield kind, as_text(workload.__doc__ or ""), list(_rows(workload, ""))
+        description = as_text(workload.__doc__ or "")
+        rows = list(_rows(workload, ""))
+        if issubclass(workload, Steady):
+            description += " It also has the [rate fields](#rate-fields)."
+            rows = [row for row in rows if row not in shared]
+        yield kind, description, rows
+    yield "Rate fields", "The workloads with a steady rate share these fields.", shared
 
 
 def _rows(cls: type, prefix: str) -> Iterator[tuple[str, ...]]:
