@@ -19,6 +19,8 @@ from chainsim.results.money.summary import credit_wording
 from chainsim.results.money.summary.credit import CreditDay, credit_totals
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.story.facts import story_of
+from chainsim.stress_testing.findings.notes import notes
+from chainsim.stress_testing.ranking import Ranking
 
 MARKET = """
 schema = 4
@@ -125,6 +127,14 @@ def test_screened_rows_have_the_debts_and_bounds_of_full_runs():
     estimates = [(row.estimate or row.money).settlements for row in rows]
     debts = [str(money_figure("overnight_credit", money)) for money in estimates]
     assert debts == [debt(run()), debt(run(EARLIER))] == ["900.00 EUR", "at least 0.00 EUR"]
+
+
+@pytest.mark.slow
+def test_a_ranking_by_debt_says_why_a_debt_is_a_lower_bound():
+    rows = chainsim.vary(MARKET, {"faults[0].at": ["1m", "0s"]}, jobs=1).rows
+    text = " ".join(note.text for note in notes(Ranking("overnight_credit", rows)))
+    assert "In 1 run, a bank could not draw its credit" in text
+    assert "a longer duration" not in text
 
 
 def test_a_compressed_day_has_the_credit_of_a_real_one():

@@ -94,7 +94,12 @@ def _gaps(ranking: Ranking) -> Iterator[str]:
     bounded = sum(
         any(ranking.is_lower_bound(row, asset) for asset in row.money.assets) for row in rows
     )
-    if bounded and ranking.is_money:
+    if bounded and ranking.figure == OVERNIGHT:
+        yield (
+            f"In {plural(bounded, 'run')}, a bank could not draw its credit, or a day was "
+            "unfinished. Such figures are lower bounds (>=), and may rank too low."
+        )
+    elif bounded and ranking.is_money:
         yield (
             f"In {plural(bounded, 'run')}, money was still held up at the end, or unknown. "
             "Such figures are lower bounds (>=); a longer duration may rank them higher."
