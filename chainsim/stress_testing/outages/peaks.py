@@ -1,4 +1,4 @@
-"""Finds the starts between those of the grid from which an outage should hold up most.
+"""Finds the starts between those of the grid from which an outage should do most harm.
 
 Each outage of the grid shows in which minutes the value that it held up was to settle. Together, a
 target's outages so show all that depends on it during the day, and thus its busiest period. That is
@@ -12,55 +12,55 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import accumulate, groupby, pairwise
 from statistics import median_low
-from typing import Final, NamedTuple
+from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.planning.variation import Point, Row
-from chainsim.stress_testing.outages.key_times import clear_of_close
-from chainsim.stress_testing.outages.points import is_city, roles_of
+from chainsim.stress_testing.outages.key_times import clear_of_close, closes
+from chainsim.stress_testing.outages.points import roles_of
 from chainsim.stress_testing.outages.variants import MINUTE_US
 from chainsim.stress_testing.ranking import HELD_UP, MAX_ASSETS, Ranking
 from chainsim.text.moments import Clock, clock_of
 from scenarios.schema import Scenario
 
-LEADING: Final = 3
-"""The number of targets whose peak is tested, besides that of the leading institution."""
+LATE_STARTS: Final = 3
+"""The number of large amounts that an outage tries to delay past the close. One is too few, since
+an amount may have waited only as a knock-on effect of an earlier one."""
 
-
-class _Peak(NamedTuple):
-    """A target's largest hold-up, whether tested or forecast."""
-
-    value: int
-    point: Point
-    """Any outage of the target."""
-    start_us: int | None
-    """None if no start promises more than a tested one."""
+_Runs = dict[int, Row]
+"""The outages of one target, by their starts."""
 
 
 def peak_outages(rows: Sequence[Row], scenarios: Mapping[Point, Scenario]) -> dict[Point, Scenario]:
     """The outages to add to ``rows``, which are the whole grid of one market and seed."""
-    first = scenarios[rows[0].point]
-    clock = clock_of(first)
-    targets: dict[Point, dict[int, Row]] = {}
+    market = scenarios[rows[0].point]
+    clock = clock_of(market)
+    by_target: dict[Point, _Runs] = {}
     for row in rows:
         start_us = scenarios[row.point].faults[0].at or 0
-        targets.setdefault(roles_of(row.point).target, {})[start_us] = row
-    starts_us = list(_minutes_between(sorted(next(iter(targets.values()))), clock))
-    length_us = first.faults[0].for_ or 0
-    minutes = length_us // MINUTE_US
-    outages = {}
+        by_target.setdefault(roles_of(row.point).target, {})[start_us] = row
+    targets = list(by_target.values())
+    starts_us = list(_minutes_between(sorted(targets[0]), clock))
+    length_us = market.faults[0].for_ or 0
+
+    chosen: list[tuple[_Runs, int]] = []
     for asset in Ranking(HELD_UP, rows).assets[:MAX_ASSETS]:
-        peaks = [_peak(runs, asset, starts_us, minutes) for runs in targets.values()]
-        peaks.sort(key=lambda peak: -peak.value)
-        institutions = [peak for peak in peaks if not is_city(peak.point)]
-        for _, point, best_us in (*peaks[:LEADING], *institutions[:1]):
-            at_us = best_us and clear_of_close(first, best_us, length_us)
-            if at_us and at_us in starts_us and (moment := clock.moment(at_us)):
-                target, _, *settings = point
-                moved = (target, f"faults[0].at={moment.isoformat()}", *settings)
-                fault = replace(scenarios[point].faults[0], at=at_us)
-                outages[moved] = replace(scenarios[point], faults=(fault,))
+        # Every target gets its turn, because knock-on effects can multiply a modest forecast.
+        for runs in targets:
+            if busiest_us := _busiest_start_us(runs, asset, starts_us, length_us // MINUTE_US):
+                chosen.append((runs, busiest_us))
+        chosen += _late_starts(targets, asset, starts_us, market)
+
+    outages = {}
+    for runs, start_us in chosen:
+        at_us = clear_of_close(market, start_us, length_us)
+        if at_us in starts_us and (moment := clock.moment(at_us)):
+            point = next(iter(runs.values())).point
+            target, _, *settings = point
+            moved = (target, f"faults[0].at={moment.isoformat()}", *settings)
+            fault = replace(scenarios[point].faults[0], at=at_us)
+            outages[moved] = replace(scenarios[point], faults=(fault,))
     return outages
 
 
@@ -72,14 +72,22 @@ def _minutes_between(starts_us: Sequence[int], clock: Clock) -> Iterator[int]:
             yield from range(earlier_us + MINUTE_US, later_us, MINUTE_US)
 
 
-def _peak(runs: Mapping[int, Row], asset: str, starts_us: Sequence[int], minutes: int) -> _Peak:
-    """The peak of a target that has these ``runs`` by their starts, each of so many ``minutes``."""
+def _due(runs: _Runs, asset: str, minutes: int) -> Counter[int]:
+    """The value that depends on a target in each minute, as its outages' ``runs`` show it."""
     due = Counter[int]()
     for start_us, row in runs.items():
         for minute, value in (row.money.backlogs or {}).get(asset, {}).items():
             # A lost bid holds up a later settlement, which an outage at that time would not.
             if minute - start_us // MINUTE_US < minutes:
                 due[minute] = max(due[minute], value)
+    return due
+
+
+def _busiest_start_us(
+    runs: _Runs, asset: str, starts_us: Sequence[int], minutes: int
+) -> int | None:
+    """The start of the target's busiest ``minutes``; None if a tested start holds up as much."""
+    due = _due(runs, asset, minutes)
     times = sorted(due)
     totals = list(accumulate((due[minute] for minute in times), initial=0))
 
@@ -87,10 +95,32 @@ def _peak(runs: Mapping[int, Row], asset: str, starts_us: Sequence[int], minutes
         first = start_us // MINUTE_US
         return totals[bisect_left(times, first + minutes)] - totals[bisect_left(times, first)]
 
-    tested = max(row.money.amount(asset, HELD_UP) or 0 for row in runs.values())
-    peak = _Peak(tested, next(iter(runs.values())).point, None)
+    largest = max(row.money.amount(asset, HELD_UP) or 0 for row in runs.values())
+    busiest_us = None
     for value, equal_starts in groupby(starts_us, forecast):
-        if value > peak.value:
+        if value > largest:
+            largest = value
             # The first and the last of them would race with a payment.
-            peak = _Peak(value, peak.point, median_low(equal_starts))
-    return peak
+            busiest_us = median_low(equal_starts)
+    return busiest_us
+
+
+def _late_starts(
+    targets: Sequence[_Runs], asset: str, starts_us: Sequence[int], market: Scenario
+) -> list[tuple[_Runs, int]]:
+    """Outages that start a minute before a large amount is due, and would make it later than any
+    tested outage does. If business ends early, the grid's last outage comes too late for that."""
+    length_us = market.faults[0].for_ or 0
+    overruns = [row.money.overrun(asset) for runs in targets for row in runs.values()]
+    latest_us = max((overrun.late_us for overrun in overruns if overrun), default=0)
+    late_starts_us = []
+    for _, close_us in closes(market):
+        late_starts_us += [us for us in starts_us if us < close_us < us + length_us - latest_us]
+
+    def due_after_each_start(runs: _Runs) -> Counter[int]:
+        due = _due(runs, asset, length_us // MINUTE_US)
+        return Counter({start_us: due[start_us // MINUTE_US + 1] for start_us in late_starts_us})
+
+    worst = max(targets, key=lambda runs: due_after_each_start(runs).total())
+    largest = due_after_each_start(worst).most_common(LATE_STARTS)
+    return [(worst, start_us) for start_us, value in largest if value]

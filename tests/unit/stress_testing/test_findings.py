@@ -105,6 +105,30 @@ def test_a_peak_that_the_grid_cuts_in_two_is_tested_whole_and_resumed(stress, op
     assert stress(*SPLIT_PEAK, every="2h", resume=True, **options) == (section, sheet)
 
 
+def test_a_knock_on_effect_that_only_a_whole_peak_causes_makes_its_bank_the_most_critical(stress):
+    # Birch can pay 3,500 EUR at 12:20 if it has either of Alder's two payments of 2,500 EUR.
+    # Cedar's 7,200 EUR exceed Alder's own payments.
+    steps = [
+        "[0].body.target=birch/a",
+        "[0].body.amount=2500.00 EUR",
+        "[2].body.amount=2500.00 EUR",
+    ]
+    steps += ["[0].at=11h", "[2].at=730m", "[4].at=740m"]
+    settings = [f"workload[1].steps{step}" for step in steps]
+    targets = ["alder.desk", "cedar", "city:west", "city:north"]
+    section, _ = stress(*settings, every="2h", targets=targets)
+    held_up = {outage.target: outage.value for outage in section.targets}
+    assert (held_up["alder's own system"], held_up["cedar"]) == (8500_00, 7200_00)
+
+
+@pytest.mark.parametrize("every", ["2h", "119m"])
+def test_the_latest_finish_survives_a_grid_that_ends_just_before_the_close(stress, every):
+    # Alder's last payment is due at 14:40, and the market closes at 16:00.
+    section, _ = stress("workload[1].steps[2].at=880m", every=every)
+    finish = section.finish
+    assert (finish.outage.when, finish.late_us, finish.value) == ("14:39", 39 * MINUTE_US, 6500_00)
+
+
 def test_neither_a_peak_nor_a_second_after_the_close_decides_a_verdict(tmp_path):
     # Cedar's payment of 14:30 would be late by a moment after an outage from 14:00.
     settings = [RATE, *SPLIT_PEAK, "workload[1].steps[3].at=870m"]
