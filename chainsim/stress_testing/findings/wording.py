@@ -207,7 +207,7 @@ class Wording:
         advice = ""
         if finding.outlasts_close:
             reason += ", because the outage ends too late"
-            advice = "a later start could finish later still"
+            advice = "other starts could finish later, or make much more money late"
         length = hours(finding.late_us // MINUTE_US)
         return Statement(
             heading, f"{length} late", _named(finding.outage), sentences([reason, advice])
