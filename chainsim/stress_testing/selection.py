@@ -27,6 +27,8 @@ class Quoted(NamedTuple):
     hold_up: Row | None
     failure: Row | None
     finish: Row | None
+    overrun: Row | None
+    """The run in which most value settles after the close."""
     institution: Row | None
     """The largest hold-up that is not that of a whole city."""
 
@@ -63,12 +65,17 @@ def quoted(ranking: Ranking, rows: Sequence[Row], asset: str) -> Quoted:
     def failure(row: Row) -> tuple[int, ...]:
         return (row.money.amount(asset, "value_failed") or 0,)
 
+    def overrun(row: Row) -> tuple[int, ...]:
+        late = row.money.overrun(asset)
+        return (late.value, whole_minutes(late.late_us)) if late else (0,)
+
     worst = max(rows, key=lambda row: list(ranking.badness(row, asset)))
     return Quoted(
         worst=worst if ranking.value(worst, asset) or not ranking.is_money else None,
         hold_up=_largest(rows, hold_up),
         failure=_largest(rows, failure),
         finish=_latest_finish(rows, asset),
+        overrun=_largest(rows, overrun),
         institution=_largest(institutions, hold_up),
     )
 

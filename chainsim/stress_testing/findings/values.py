@@ -79,6 +79,9 @@ class LatestFinish(msgspec.Struct, frozen=True, kw_only=True):
     finish: datetime
     outlasts_close: bool
     """Whether the outage itself lasted until the close."""
+    largest_outage: Outage
+    """The outage in which most value settles after the close. It often starts earlier."""
+    largest_value: int
 
 
 class Section(msgspec.Struct, frozen=True, kw_only=True):

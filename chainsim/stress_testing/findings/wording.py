@@ -204,13 +204,17 @@ class Wording:
         if finding.outage.start and finding.outage.start.date() != end.date():
             time += f" on {end:%A} {end.day} {end:%B}"
         reason = f"{self.amount(finding.value)} settles after {close}, by about {time}"
-        advice = ""
+        advice = largest = ""
         if finding.outlasts_close:
             reason += ", because the outage ends too late"
-            advice = "other starts could finish later, or make much more money late"
+            advice = "a later start could finish later still"
+        if finding.largest_value > finding.value:
+            amount = self.amount(finding.largest_value)
+            outage = _phrase(finding.largest_outage)
+            largest = f"the most that a tested outage delays past {close} is {amount} ({outage})"
         length = hours(finding.late_us // MINUTE_US)
         return Statement(
-            heading, f"{length} late", _named(finding.outage), sentences([reason, advice])
+            heading, f"{length} late", _named(finding.outage), sentences([reason, advice, largest])
         )
 
     def worst_cases(self, remedy: Remedy) -> tuple[str, str]:
@@ -287,5 +291,9 @@ def mean_wait(outage: Outage) -> str:
 
 
 def _named(outage: Outage, remark: str = "") -> str:
+    return f"{_phrase(outage, remark)}."
+
+
+def _phrase(outage: Outage, remark: str = "") -> str:
     words = f"{outage.target}, from {outage.when}{remark}" if outage.when else outage.target
-    return f"{words}." if outage.is_confirmed else f"{words} (an estimate)."
+    return words if outage.is_confirmed else f"{words} (an estimate)"

@@ -43,14 +43,25 @@ def peak_outages(rows: Sequence[Row], scenarios: Mapping[Point, Scenario]) -> di
     targets = list(by_target.values())
     starts_us = list(_minutes_between(sorted(targets[0]), clock))
     length_us = market.faults[0].for_ or 0
+    minutes = length_us // MINUTE_US
+    crossing_us = _outlasting_close(starts_us, market, by_us=0)
 
     chosen: list[tuple[_Runs, int]] = []
     for asset in Ranking(HELD_UP, rows).assets[:MAX_ASSETS]:
+        overruns = [overrun for row in rows if (overrun := row.money.overrun(asset))]
+        most_late = max((overrun.value for overrun in overruns), default=0)
+        latest_us = max((overrun.late_us for overrun in overruns), default=0)
         # Every target gets its turn, because knock-on effects can multiply a modest forecast.
         for runs in targets:
-            if busiest_us := _busiest_start_us(runs, asset, starts_us, length_us // MINUTE_US):
+            due = _due(runs, asset, minutes)
+            most_held_up = max(row.money.amount(asset, HELD_UP) or 0 for row in runs.values())
+            if busiest_us := _busiest_start_us(due, starts_us, minutes, most_held_up):
                 chosen.append((runs, busiest_us))
-        chosen += _late_starts(targets, asset, starts_us, market)
+            # All that an outage holds up misses the close if the outage outlasts it.
+            if busiest_us := _busiest_start_us(due, crossing_us, minutes, most_late):
+                chosen.append((runs, busiest_us))
+        later_us = _outlasting_close(starts_us, market, by_us=latest_us)
+        chosen += _before_large_amounts(targets, asset, later_us, minutes)
 
     outages = {}
     for runs, start_us in chosen:
@@ -72,6 +83,17 @@ def _minutes_between(starts_us: Sequence[int], clock: Clock) -> Iterator[int]:
             yield from range(earlier_us + MINUTE_US, later_us, MINUTE_US)
 
 
+def _outlasting_close(starts_us: Sequence[int], market: Scenario, *, by_us: int) -> list[int]:
+    """The starts before a close whose outage ends more than ``by_us`` after it."""
+    length_us = market.faults[0].for_ or 0
+    return [
+        start_us
+        for _, close_us in closes(market)
+        for start_us in starts_us
+        if start_us < close_us < start_us + length_us - by_us
+    ]
+
+
 def _due(runs: _Runs, asset: str, minutes: int) -> Counter[int]:
     """The value that depends on a target in each minute, as its outages' ``runs`` show it."""
     due = Counter[int]()
@@ -84,10 +106,9 @@ def _due(runs: _Runs, asset: str, minutes: int) -> Counter[int]:
 
 
 def _busiest_start_us(
-    runs: _Runs, asset: str, starts_us: Sequence[int], minutes: int
+    due: Counter[int], starts_us: Sequence[int], minutes: int, tested: int
 ) -> int | None:
-    """The start of the target's busiest ``minutes``; None if a tested start holds up as much."""
-    due = _due(runs, asset, minutes)
+    """The start of the ``minutes`` in which most is due; None unless that exceeds ``tested``."""
     times = sorted(due)
     totals = list(accumulate((due[minute] for minute in times), initial=0))
 
@@ -95,7 +116,7 @@ def _busiest_start_us(
         first = start_us // MINUTE_US
         return totals[bisect_left(times, first + minutes)] - totals[bisect_left(times, first)]
 
-    largest = max(row.money.amount(asset, HELD_UP) or 0 for row in runs.values())
+    largest = tested
     busiest_us = None
     for value, equal_starts in groupby(starts_us, forecast):
         if value > largest:
@@ -105,21 +126,15 @@ def _busiest_start_us(
     return busiest_us
 
 
-def _late_starts(
-    targets: Sequence[_Runs], asset: str, starts_us: Sequence[int], market: Scenario
+def _before_large_amounts(
+    targets: Sequence[_Runs], asset: str, starts_us: Sequence[int], minutes: int
 ) -> list[tuple[_Runs, int]]:
-    """Outages that start a minute before a large amount is due, and would make it later than any
-    tested outage does. If business ends early, the grid's last outage comes too late for that."""
-    length_us = market.faults[0].for_ or 0
-    overruns = [row.money.overrun(asset) for runs in targets for row in runs.values()]
-    latest_us = max((overrun.late_us for overrun in overruns if overrun), default=0)
-    late_starts_us = []
-    for _, close_us in closes(market):
-        late_starts_us += [us for us in starts_us if us < close_us < us + length_us - latest_us]
+    """Outages that start a minute before a large amount is due, and so delay it longest. If
+    business ends early, the grid's last outage comes too late for that."""
 
     def due_after_each_start(runs: _Runs) -> Counter[int]:
-        due = _due(runs, asset, length_us // MINUTE_US)
-        return Counter({start_us: due[start_us // MINUTE_US + 1] for start_us in late_starts_us})
+        due = _due(runs, asset, minutes)
+        return Counter({start_us: due[start_us // MINUTE_US + 1] for start_us in starts_us})
 
     worst = max(targets, key=lambda runs: due_after_each_start(runs).total())
     largest = due_after_each_start(worst).most_common(LATE_STARTS)

@@ -28,7 +28,8 @@ def stress(tmp_path):
 def test_a_failure_names_the_payee_and_the_bank_that_lacked_the_cash(stress):
     deadline = "workload[1].steps[4].body.deadline=2027-03-11T15:45:00"
     section, sheet = stress(deadline)
-    assert (section.failure.outage.value_failed, section.failure.failing_outages) == (3500_00, 1)
+    # It fails in the outage from 15:00, and in an added one that also outlasts the close.
+    assert (section.failure.outage.value_failed, section.failure.failing_outages) == (3500_00, 2)
     assert re.search("did not receive 3,500.00 EUR.*for birch to have the cash", sheet)
     assert "knock-on effect of what alder could not send" in sheet
 
@@ -127,6 +128,21 @@ def test_the_latest_finish_survives_a_grid_that_ends_just_before_the_close(stres
     section, _ = stress("workload[1].steps[2].at=880m", every=every)
     finish = section.finish
     assert (finish.outage.when, finish.late_us, finish.value) == ("14:39", 39 * MINUTE_US, 6500_00)
+
+
+def test_a_small_last_payment_does_not_hide_how_much_can_miss_the_close(stress):
+    # Alder pays 30,000 EUR in the morning, and 3,000 EUR at 14:10, 2,000 EUR at 14:20 and
+    # 10 EUR at 15:30. No outage of the grid both catches the middle two and outlasts 16:00.
+    payments = {0: ("610m", 30000), 1: ("850m", 3000), 2: ("860m", 2000), 4: ("930m", 10)}
+    settings = ["genesis.cash_scale=100"]
+    for index, (at, euros) in payments.items():
+        body = f'{{source="alder/a",target="birch/a",amount="{euros}.00 EUR"}}'
+        step = f'{{at="{at}",from="alder",tx="TRANSFER",body={body}}}'
+        settings.append(f"workload[1].steps[{index}]={step}")
+    section, sheet = stress(*settings, every="2h", for_="119m")
+    assert (section.finish.value, section.finish.largest_value) == (10_00, 5010_00)
+    assert section.finish.largest_outage.is_confirmed
+    assert "is 5,010.00 EUR (alder's own system, from 14:06)" in sheet
 
 
 def test_neither_a_peak_nor_a_second_after_the_close_decides_a_verdict(tmp_path):
