@@ -143,6 +143,13 @@ def test_the_quorum_follows_the_resilience(monkeypatch: pytest.MonkeyPatch) -> N
     assert (c.replica("r0").max_faulty, c.replica("r0").quorum) == (1, 6)
 
 
+def test_every_node_has_the_same_peers_including_itself() -> None:
+    c = cluster(4, protocol=Blank)
+    c.run_for("1ms")
+    ids = ("r0", "r1", "r2", "r3")
+    assert {tuple(c.replica(node).peers) for node in ids} == {ids}
+
+
 def test_a_node_shares_the_refusals_of_the_pipe() -> None:
     with pytest.raises(Refused, match=r"exhaust doesn't work with a chainsim\.Node"):
         require_internal(f"{node_classes.__name__}:Voting", "exhaust")

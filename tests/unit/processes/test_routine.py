@@ -89,7 +89,9 @@ def test_no_day_opens_past_the_record_date_of_a_floating_coupon_without_a_fixing
     floater = replace(PIB, instrument="bond", terms=Terms(coupon_type="floating", record_days=1))
     desk = Desk(replace(FUNDED, series=(floater,)))
     assert run_routine(desk, MONDAY) == [("DAY_OPEN", "OK")]
-    assert routine.due_on(desk.ledger, MONDAY).steps[0].needs == f"the rate by {RECORD_DAY}"
+    fixing = routine.due_on(desk.ledger, MONDAY).steps[0]
+    assert fixing.due == date(2021, 2, 22)  # the coupon's period starts on the Saturday before
+    assert fixing.needs == f"the rate by {RECORD_DAY}"
     desk.ok("sbp", "RATE_FIX", series=PIB.id, number=2, rate_e4=50_000)
     assert [code for _, code in run_routine(desk, MONDAY)] == ["OK"] * 4
     assert desk.ledger.balance("mof/proceeds", "PKR") == 2 * MILLION
