@@ -20,7 +20,7 @@ from chainsim.results.story.settings import Settings
 from chainsim.runs.baseline import SHARED
 from chainsim.stopping import POLL_S, checkpoint
 from chainsim.stress_testing.journal import Journal
-from chainsim.stress_testing.outages.peaks import peak_outages
+from chainsim.stress_testing.outages.peaks import ROUNDS, PeakSearch
 from chainsim.stress_testing.outages.variants import Variants, market_settings
 from chainsim.stress_testing.ranking import Ranking
 from scenarios.notation import written
@@ -63,7 +63,7 @@ class Runs:
         self._markets: Final = self._by_baseline()
         self._peaks: Final = set[Point]()
         self._lacking_peaks = len(self._markets) if variants.is_grid else 0
-        """The number of markets whose peaks are not among the tasks yet."""
+        """The number of markets whose search for peaks has not ended."""
         self._done = 0
         self._planned = self.total
         """The number of runs that are known to be needed; a confirmed row takes two."""
@@ -128,22 +128,29 @@ class Runs:
         """Yield the missing tasks of these markets and, once those have run, of their peaks."""
         if missing := self._restore(chain(*markets), is_screened=is_screened):
             yield missing
-        if self._variants.is_grid:
-            peaks = chain(*map(self._add_peaks, markets))
-            if missing := self._restore(peaks, is_screened=is_screened):
+        if not self._variants.is_grid:
+            return
+        searches = [PeakSearch(self._rows_of(own), self._variants.scenarios) for own in markets]
+        for choices in ROUNDS:
+            added: list[int] = []
+            for market, search in zip(markets, searches, strict=True):
+                added += self._add_peaks(market, search.outages(choices, self._rows_of(market)))
+            if missing := self._restore(added, is_screened=is_screened):
                 yield missing
+        self._lacking_peaks -= len(markets)
 
-    def _add_peaks(self, market: list[int]) -> range:
-        rows = [self._finished[index] for index in market]
-        outages = peak_outages(rows, self._variants.scenarios)
+    def _rows_of(self, market: Sequence[int]) -> list[Row]:
+        return [self._finished[index] for index in market]
+
+    def _add_peaks(self, market: list[int], outages: Mapping[Point, Scenario]) -> range:
+        seed = self._finished[market[0]].seed
         added = range(self.total, self.total + len(outages))
         for point, scenario in outages.items():
-            self._tasks.append((replace(scenario, seed=rows[0].seed), point))
+            self._tasks.append((replace(scenario, seed=seed), point))
         market.extend(added)
         self._variants.scenarios.update(outages)
         self._peaks.update(outages)
         self._planned += len(added)
-        self._lacking_peaks -= 1
         return added
 
     def _run_on(self, executor: Executor, indexes: Iterable[int]) -> None:

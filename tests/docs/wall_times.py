@@ -21,7 +21,7 @@ SAVED = ROOT / "tests/measured/wall_times.json"
 COMMANDS = {
     "`run sovereign-day`": "run sovereign-day",
     "`explore`, 100 seeds": "explore explore-base --seeds 100 --jobs 2",
-    "`stress national-day`: 180 outages among 15,000 payments": "stress national-day --jobs 2",
+    "`stress national-day`, 15,000 payments": "stress national-day --jobs 2",
 }
 
 

@@ -15,7 +15,7 @@ from chainsim.stress_testing.findings.values import (
     Findings,
     LargestFailure,
     LargestHoldUp,
-    LatestFinish,
+    LateFinish,
     Outage,
     Quorum,
     Remedy,
@@ -171,7 +171,8 @@ class Analysis:
             worst=self._optional(own.worst, asset),
             hold_up=self._hold_up(own.hold_up, own.institution, asset) if own.hold_up else None,
             failure=self._failure(own.failure, asset) if own.failure else None,
-            finish=self._finish(own.finish, own.overrun, asset),
+            finish=self._finish(own.finish, asset) if own.finish else None,
+            overrun=self._finish(own.overrun, asset) if own.overrun else None,
             targets=tuple(self.outage(row, asset) for row in worst_runs.values()),
             critical=critical,
         )
@@ -219,26 +220,19 @@ class Analysis:
             return False
         return from_us - fault.for_ <= self.start_us(row) <= until_us
 
-    def _finish(self, row: Row | None, largest: Row | None, asset: str) -> LatestFinish | None:
-        if row is None:
-            return None
-        largest = largest or row
+    def _finish(self, row: Row, asset: str) -> LateFinish | None:
         overrun = row.money.overrun(asset)
-        largest_overrun = largest.money.overrun(asset)
         assert overrun is not None
-        assert largest_overrun is not None
         late_us = whole_minutes(overrun.late_us) * MINUTE_US
         finish = self.clock(row.point).moment(overrun.close_us + late_us)
         if finish is None:  # a compressed day has no clock times
             return None
-        return LatestFinish(
+        return LateFinish(
             outage=self.outage(row, asset),
             value=overrun.value,
             late_us=late_us,
             finish=finish,
             outlasts_close=self._overlaps(row, overrun.close_us, overrun.close_us),
-            largest_outage=self.outage(largest, asset),
-            largest_value=largest_overrun.value,
         )
 
     def _remedies(self) -> Iterator[Remedy]:

@@ -69,8 +69,8 @@ class LargestFailure(msgspec.Struct, frozen=True, kw_only=True):
     """Whether each failing outage overlaps an auction's bidding or settlement."""
 
 
-class LatestFinish(msgspec.Struct, frozen=True, kw_only=True):
-    """The outage after which settlement went on for longest past the close."""
+class LateFinish(msgspec.Struct, frozen=True, kw_only=True):
+    """An outage after which settlement went on past the close."""
 
     outage: Outage
     value: int
@@ -79,9 +79,6 @@ class LatestFinish(msgspec.Struct, frozen=True, kw_only=True):
     finish: datetime
     outlasts_close: bool
     """Whether the outage itself lasted until the close."""
-    largest_outage: Outage
-    """The outage in which most value settles after the close. It often starts earlier."""
-    largest_value: int
 
 
 class Section(msgspec.Struct, frozen=True, kw_only=True):
@@ -92,7 +89,10 @@ class Section(msgspec.Struct, frozen=True, kw_only=True):
     """The worst outage by the figure that ranks the test."""
     hold_up: LargestHoldUp | None
     failure: LargestFailure | None
-    finish: LatestFinish | None
+    finish: LateFinish | None
+    """The outage after which settlement went on for longest."""
+    overrun: LateFinish | None
+    """The outage in which most value settles after the close. It often starts earlier."""
     targets: tuple[Outage, ...]
     """The worst outage of each target, the worst first."""
     critical: dict[str, str | None]

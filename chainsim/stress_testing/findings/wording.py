@@ -132,7 +132,9 @@ class Wording:
         (reason if has_others else context).append(self._other_halts(outage))
         if (single := finding.institution) and single.hold_up:
             amount = self.amount(single.hold_up.value_held_up)
-            context.append(f"among institutions, {single.target} holds up most: {amount}")
+            context.append(
+                f"among institutions, {single.target} holds up most at the tested starts: {amount}"
+            )
         amount = self.amount(held.value_held_up)
         has_starts = self._findings.scope.starts > 1
         named = _named(outage, ", the worst of the tested starts" if has_starts else "")
@@ -208,10 +210,12 @@ class Wording:
         if finding.outlasts_close:
             reason += ", because the outage ends too late"
             advice = "a later start could finish later still"
-        if finding.largest_value > finding.value:
-            amount = self.amount(finding.largest_value)
-            outage = _phrase(finding.largest_outage)
-            largest = f"the most that a tested outage delays past {close} is {amount} ({outage})"
+        if (overrun := self.section.overrun) and overrun.value > finding.value:
+            largest = (
+                f"the most that a tested outage delays past {close} is "
+                f"{self.amount(overrun.value)}, up to {hours(overrun.late_us // MINUTE_US)} late "
+                f"({_phrase(overrun.outage)})"
+            )
         length = hours(finding.late_us // MINUTE_US)
         return Statement(
             heading, f"{length} late", _named(finding.outage), sentences([reason, advice, largest])

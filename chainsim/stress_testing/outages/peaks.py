@@ -9,70 +9,141 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from itertools import accumulate, groupby, pairwise
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import accumulate, groupby, pairwise, product
 from statistics import median_low
 from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.planning.variation import Point, Row
+from chainsim.results.money.overrun import Overrun
 from chainsim.stress_testing.outages.key_times import clear_of_close, closes
-from chainsim.stress_testing.outages.points import roles_of
+from chainsim.stress_testing.outages.points import is_city, roles_of
 from chainsim.stress_testing.outages.variants import MINUTE_US
 from chainsim.stress_testing.ranking import HELD_UP, MAX_ASSETS, Ranking
 from chainsim.text.moments import Clock, clock_of
 from scenarios.schema import Scenario
 
+LEADERS: Final = 3
+"""The number of institutions whose worst start is tried on all targets. Each costs one run for
+each target, and further ones seldom find more."""
 LATE_STARTS: Final = 3
 """The number of large amounts that an outage tries to delay past the close. One is too few, since
 an amount may have waited only as a knock-on effect of an earlier one."""
 
 _Runs = dict[int, Row]
 """The outages of one target, by their starts."""
+_Starts = Iterator[tuple[_Runs, int]]
+"""Targets, each with a start to try."""
 
 
-def peak_outages(rows: Sequence[Row], scenarios: Mapping[Point, Scenario]) -> dict[Point, Scenario]:
-    """The outages to add to ``rows``, which are the whole grid of one market and seed."""
-    market = scenarios[rows[0].point]
-    clock = clock_of(market)
-    by_target: dict[Point, _Runs] = {}
-    for row in rows:
-        start_us = scenarios[row.point].faults[0].at or 0
-        by_target.setdefault(roles_of(row.point).target, {})[start_us] = row
-    targets = list(by_target.values())
-    starts_us = list(_minutes_between(sorted(targets[0]), clock))
-    length_us = market.faults[0].for_ or 0
-    minutes = length_us // MINUTE_US
-    crossing_us = _outlasting_close(starts_us, market, by_us=0)
+class PeakSearch:
+    """The added outages of one market and seed. Each of ``ROUNDS`` learns from those before it."""
 
-    chosen: list[tuple[_Runs, int]] = []
-    for asset in Ranking(HELD_UP, rows).assets[:MAX_ASSETS]:
-        overruns = [overrun for row in rows if (overrun := row.money.overrun(asset))]
-        most_late = max((overrun.value for overrun in overruns), default=0)
-        latest_us = max((overrun.late_us for overrun in overruns), default=0)
-        # Every target gets its turn, because knock-on effects can multiply a modest forecast.
+    def __init__(self, grid: Sequence[Row], scenarios: Mapping[Point, Scenario]) -> None:
+        """``scenarios`` must gain each added outage before the next round."""
+        self._scenarios: Final = scenarios
+        self._market: Final = scenarios[grid[0].point]
+        self._clock: Final = clock_of(self._market)
+        self._assets: Final = Ranking(HELD_UP, grid).assets[:MAX_ASSETS]
+        self._length_us: Final = self._market.faults[0].for_ or 0
+        self._minutes: Final = self._length_us // MINUTE_US
+        grid_us = sorted(self._by_target(grid)[0])
+        self._starts_us: Final = list(_minutes_between(grid_us, self._clock))
+
+    def outages(self, choices: Sequence[Choice], rows: Sequence[Row]) -> dict[Point, Scenario]:
+        """The new outages of one round, given the ``rows`` of the grid and of earlier rounds."""
+        targets = self._by_target(rows)
+        outages = {}
+        for asset, choose in product(self._assets, choices):
+            for runs, start_us in choose(self, targets, asset):
+                at_us = clear_of_close(self._market, start_us, self._length_us)
+                moment = self._clock.moment(at_us)
+                if (
+                    moment
+                    and at_us in self._starts_us
+                    and runs.keys().isdisjoint((start_us, at_us))
+                ):
+                    point = next(iter(runs.values())).point
+                    target, _, *settings = point
+                    moved = (target, f"faults[0].at={moment.isoformat()}", *settings)
+                    fault = replace(self._scenarios[point].faults[0], at=at_us)
+                    outages[moved] = replace(self._scenarios[point], faults=(fault,))
+        return outages
+
+    def own_peaks(self, targets: Sequence[_Runs], asset: str) -> _Starts:
+        """Yield the busiest period of every target: knock-on effects can multiply a modest one."""
         for runs in targets:
-            due = _due(runs, asset, minutes)
-            most_held_up = max(row.money.amount(asset, HELD_UP) or 0 for row in runs.values())
-            if busiest_us := _busiest_start_us(due, starts_us, minutes, most_held_up):
-                chosen.append((runs, busiest_us))
-            # All that an outage holds up misses the close if the outage outlasts it.
-            if busiest_us := _busiest_start_us(due, crossing_us, minutes, most_late):
-                chosen.append((runs, busiest_us))
-        later_us = _outlasting_close(starts_us, market, by_us=latest_us)
-        chosen += _before_large_amounts(targets, asset, later_us, minutes)
+            due = _due(runs, asset, self._minutes)
+            tested = max(_held_up(row, asset) for row in runs.values())
+            if start_us := _busiest_start_us(due, self._starts_us, self._minutes, tested):
+                yield runs, start_us
 
-    outages = {}
-    for runs, start_us in chosen:
-        at_us = clear_of_close(market, start_us, length_us)
-        if at_us in starts_us and (moment := clock.moment(at_us)):
-            point = next(iter(runs.values())).point
-            target, _, *settings = point
-            moved = (target, f"faults[0].at={moment.isoformat()}", *settings)
-            fault = replace(scenarios[point].faults[0], at=at_us)
-            outages[moved] = replace(scenarios[point], faults=(fault,))
-    return outages
+    def peaks_of_others(self, targets: Sequence[_Runs], asset: str) -> _Starts:
+        """Yield the worst starts of the leading institutions for all targets. If a large payment
+        barely has its cash, the absence of almost anyone can block it."""
+        peaks = []
+        for runs in targets:
+            start_us, row = max(runs.items(), key=lambda run: _held_up(run[1], asset))
+            if not is_city(row.point):
+                peaks.append((_held_up(row, asset), start_us))
+        leading = sorted(peaks, reverse=True)[:LEADERS]
+        for runs in targets:
+            due = _due(runs, asset, self._minutes)
+            for _, start_us in leading:
+                if any(0 <= minute - start_us // MINUTE_US < self._minutes for minute in due):
+                    yield runs, start_us
+
+    def peaks_at_close(self, targets: Sequence[_Runs], asset: str) -> _Starts:
+        """Yield the busiest periods that outlast a close, since all that they hold up misses it."""
+        tested = max((overrun.value for overrun in _overruns(targets, asset)), default=0)
+        starts_us = self._outlasting_close(by_us=0)
+        for runs in targets:
+            due = _due(runs, asset, self._minutes)
+            if start_us := _busiest_start_us(due, starts_us, self._minutes, tested):
+                yield runs, start_us
+
+    def late_starts(self, targets: Sequence[_Runs], asset: str) -> _Starts:
+        """Yield starts a minute before a large amount is due, which would make it later than any
+        tested outage does. If business ends early, the grid's last outage comes too late."""
+        latest_us = max((overrun.late_us for overrun in _overruns(targets, asset)), default=0)
+        starts_us = self._outlasting_close(by_us=latest_us)
+
+        def due_after_each_start(runs: _Runs) -> Counter[int]:
+            due = _due(runs, asset, self._minutes)
+            return Counter({start_us: due[start_us // MINUTE_US + 1] for start_us in starts_us})
+
+        worst = max(targets, key=lambda runs: due_after_each_start(runs).total())
+        for start_us, value in due_after_each_start(worst).most_common(LATE_STARTS):
+            if value:
+                yield worst, start_us
+
+    def _outlasting_close(self, *, by_us: int) -> list[int]:
+        """The starts before a close whose outage ends more than ``by_us`` after it."""
+        return [
+            start_us
+            for _, close_us in closes(self._market)
+            for start_us in self._starts_us
+            if start_us < close_us < start_us + self._length_us - by_us
+        ]
+
+    def _by_target(self, rows: Sequence[Row]) -> list[_Runs]:
+        targets: dict[Point, _Runs] = {}
+        for row in rows:
+            start_us = self._scenarios[row.point].faults[0].at or 0
+            targets.setdefault(roles_of(row.point).target, {})[start_us] = row
+        return list(targets.values())
+
+
+Choice = Callable[[PeakSearch, Sequence[_Runs], str], _Starts]
+
+ROUNDS: Final[Sequence[Sequence[Choice]]] = (
+    [PeakSearch.own_peaks],
+    [PeakSearch.peaks_of_others],
+    # The second round may have revealed knock-on effects that move a target's own peak.
+    [PeakSearch.own_peaks, PeakSearch.peaks_at_close, PeakSearch.late_starts],
+)
 
 
 def _minutes_between(starts_us: Sequence[int], clock: Clock) -> Iterator[int]:
@@ -83,15 +154,12 @@ def _minutes_between(starts_us: Sequence[int], clock: Clock) -> Iterator[int]:
             yield from range(earlier_us + MINUTE_US, later_us, MINUTE_US)
 
 
-def _outlasting_close(starts_us: Sequence[int], market: Scenario, *, by_us: int) -> list[int]:
-    """The starts before a close whose outage ends more than ``by_us`` after it."""
-    length_us = market.faults[0].for_ or 0
-    return [
-        start_us
-        for _, close_us in closes(market)
-        for start_us in starts_us
-        if start_us < close_us < start_us + length_us - by_us
-    ]
+def _held_up(row: Row, asset: str) -> int:
+    return row.money.amount(asset, HELD_UP) or 0
+
+
+def _overruns(targets: Sequence[_Runs], asset: str) -> Iterator[Overrun]:
+    return filter(None, (row.money.overrun(asset) for runs in targets for row in runs.values()))
 
 
 def _due(runs: _Runs, asset: str, minutes: int) -> Counter[int]:
@@ -124,18 +192,3 @@ def _busiest_start_us(
             # The first and the last of them would race with a payment.
             busiest_us = median_low(equal_starts)
     return busiest_us
-
-
-def _before_large_amounts(
-    targets: Sequence[_Runs], asset: str, starts_us: Sequence[int], minutes: int
-) -> list[tuple[_Runs, int]]:
-    """Outages that start a minute before a large amount is due, and so delay it longest. If
-    business ends early, the grid's last outage comes too late for that."""
-
-    def due_after_each_start(runs: _Runs) -> Counter[int]:
-        due = _due(runs, asset, minutes)
-        return Counter({start_us: due[start_us // MINUTE_US + 1] for start_us in starts_us})
-
-    worst = max(targets, key=lambda runs: due_after_each_start(runs).total())
-    largest = due_after_each_start(worst).most_common(LATE_STARTS)
-    return [(worst, start_us) for start_us, value in largest if value]

@@ -33,7 +33,10 @@ def basis(analysis: Analysis) -> str:
     has_log = any(isinstance(workload, Log) for workload in analysis.scenario.workload)
     has_auction = any(auction_times(analysis.scenario))
     business = "a payment log" if has_log else "the scenario's business"
-    clauses = [f"the test replays {business}", "an untested start may be worse"]
+    clauses = [
+        f"the test replays {business}",
+        "an untested start may be worse and, if cash is scarce, put another institution first",
+    ]
     if screened := sum(row.is_screened for row in analysis.rows):
         others = plural(screened, "outage")
         if findings.is_complete:

@@ -95,10 +95,8 @@ def _cases(analysis: Analysis) -> Iterator[Case]:
     """Yield the runs of the findings and the longest halt, each once."""
     outages = []
     for section in analysis.findings.sections:
-        findings = (section.hold_up, section.failure, section.finish)
+        findings = (section.hold_up, section.failure, section.finish, section.overrun)
         outages += [section.worst, *(finding.outage for finding in findings if finding)]
-        if section.finish:
-            outages.append(section.finish.largest_outage)
     rows = [analysis.row(outage) for outage in outages if outage]
     full = [row for row in analysis.rows if row.halt_us and not row.is_screened]
     if full:

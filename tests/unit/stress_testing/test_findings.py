@@ -25,6 +25,15 @@ def stress(tmp_path):
     return run
 
 
+def payments(*rows):
+    """A setting that replaces the market's business with queued payments of whole euros."""
+    steps = []
+    for time, payer, payee, euros in rows:
+        body = f'{{source="{payer}/a",target="{payee}/a",amount="{euros}.00 EUR"}}'
+        steps.append(f'{{at=2027-03-11T{time}:00,from="{payer}",tx="PAYMENT_QUEUE",body={body}}}')
+    return f"workload[1].steps=[{','.join(steps)}]"
+
+
 def test_a_failure_names_the_payee_and_the_bank_that_lacked_the_cash(stress):
     deadline = "workload[1].steps[4].body.deadline=2027-03-11T15:45:00"
     section, sheet = stress(deadline)
@@ -122,6 +131,20 @@ def test_a_knock_on_effect_that_only_a_whole_peak_causes_makes_its_bank_the_most
     assert (held_up["alder's own system"], held_up["cedar"]) == (8500_00, 7200_00)
 
 
+def test_a_bank_is_also_tested_when_another_bank_is_most_critical(stress):
+    # Birch needs Cedar's 100 EUR for its payment of 12:10. Cedar's outages of the grid end before
+    # that or begin too late, and its own peak is at 15:10.
+    day = payments(
+        ("11:40", "birch", "alder", 50),
+        ("11:50", "cedar", "birch", 100),
+        ("12:10", "birch", "alder", 1050),
+        ("15:10", "cedar", "alder", 300),
+    )
+    section, _ = stress(day, every="2h", targets=["birch", "cedar"])
+    held_up = [(outage.target, outage.value) for outage in section.targets]
+    assert held_up == [("cedar", 1150_00), ("birch", 1100_00)]
+
+
 @pytest.mark.parametrize("every", ["2h", "119m"])
 def test_the_latest_finish_survives_a_grid_that_ends_just_before_the_close(stress, every):
     # Alder's last payment is due at 14:40, and the market closes at 16:00.
@@ -133,16 +156,12 @@ def test_the_latest_finish_survives_a_grid_that_ends_just_before_the_close(stres
 def test_a_small_last_payment_does_not_hide_how_much_can_miss_the_close(stress):
     # Alder pays 30,000 EUR in the morning, and 3,000 EUR at 14:10, 2,000 EUR at 14:20 and
     # 10 EUR at 15:30. No outage of the grid both catches the middle two and outlasts 16:00.
-    payments = {0: ("610m", 30000), 1: ("850m", 3000), 2: ("860m", 2000), 4: ("930m", 10)}
-    settings = ["genesis.cash_scale=100"]
-    for index, (at, euros) in payments.items():
-        body = f'{{source="alder/a",target="birch/a",amount="{euros}.00 EUR"}}'
-        step = f'{{at="{at}",from="alder",tx="TRANSFER",body={body}}}'
-        settings.append(f"workload[1].steps[{index}]={step}")
-    section, sheet = stress(*settings, every="2h", for_="119m")
-    assert (section.finish.value, section.finish.largest_value) == (10_00, 5010_00)
-    assert section.finish.largest_outage.is_confirmed
-    assert "is 5,010.00 EUR (alder's own system, from 14:06)" in sheet
+    amounts = {"10:10": 30000, "14:10": 3000, "14:20": 2000, "15:30": 10}
+    day = payments(*((time, "alder", "birch", euros) for time, euros in amounts.items()))
+    section, sheet = stress(day, "genesis.cash_scale=100", every="2h", for_="119m")
+    assert (section.finish.value, section.overrun.value) == (10_00, 5010_00)
+    assert section.overrun.outage.is_confirmed
+    assert "is 5,010.00 EUR, up to 5 min late (alder's own system, from 14:06)" in sheet
 
 
 def test_neither_a_peak_nor_a_second_after_the_close_decides_a_verdict(tmp_path):
