@@ -5,6 +5,7 @@ The sections of ``docs/README.md`` are the navigation, and the table of modules 
 ``docs/reference/public-api.md`` selects what the API reference covers.
 """
 
+import gc
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -16,6 +17,9 @@ import chainsim
 DOCS = Path(__file__).parents[1]
 API = "docs/site/api"
 PACKAGES = ("chainsim", "consensus", "nodes", "scenarios", "tests", "tools")
+
+# Sphinx keeps most of its objects to the end, so frequent collections only cost time.
+gc.set_threshold(500_000)
 
 project = "chainsim"
 release = chainsim.__version__
