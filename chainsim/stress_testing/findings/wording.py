@@ -99,7 +99,7 @@ class Wording:
         return f"{percent(held.value_held_up, held.day_value)} of {day} day's value{unit}"
 
     def statements(self) -> Iterator[Statement]:
-        """Yield the three findings, after the worst outage if another figure ranks the test."""
+        """Yield the findings, after the worst outage if another figure ranks the test."""
         worst = self.section.worst
         if worst and self._findings.ranked_by not in (HELD_UP, "value_failed"):
             heading = f"Worst by {self.figure_name}"
@@ -110,7 +110,7 @@ class Wording:
             yield self._hold_up()
             yield self._failure()
             if self._findings.scope.has_real_days:
-                yield self._finish()
+                yield from self._lateness()
 
     def _empty(self, heading: str, predicate: str, *further: str) -> Statement:
         return Statement(
@@ -195,30 +195,33 @@ class Wording:
             heading, amount, _named(finding.outage), sentences(reason), sentences(context), True
         )
 
-    def _finish(self) -> Statement:
+    def _lateness(self) -> Iterator[Statement]:
+        """Yield the latest finish, after the most value that is late if that is more."""
         heading = "Latest finish"
         close = "the close" if self._findings.scope.hours else "midnight"
         finding = self.section.finish
         if finding is None:
-            return self._empty(heading, f"makes anything settle after {close}")
+            yield self._empty(heading, f"makes anything settle after {close}")
+            return
+        if (overrun := self.section.overrun) and overrun.value > finding.value:
+            yield Statement(
+                f"Most after {close}",
+                self.amount(overrun.value),
+                _named(overrun.outage),
+                f"It settles up to {hours(overrun.late_us // MINUTE_US)} late.",
+            )
         end = finding.finish
         time = f"{end:%H:%M}"
         if finding.outage.start and finding.outage.start.date() != end.date():
             time += f" on {end:%A} {end.day} {end:%B}"
         reason = f"{self.amount(finding.value)} settles after {close}, by about {time}"
-        advice = largest = ""
+        advice = ""
         if finding.outlasts_close:
             reason += ", because the outage ends too late"
             advice = "a later start could finish later still"
-        if (overrun := self.section.overrun) and overrun.value > finding.value:
-            largest = (
-                f"the most that a tested outage delays past {close} is "
-                f"{self.amount(overrun.value)}, up to {hours(overrun.late_us // MINUTE_US)} late "
-                f"({_phrase(overrun.outage)})"
-            )
         length = hours(finding.late_us // MINUTE_US)
-        return Statement(
-            heading, f"{length} late", _named(finding.outage), sentences([reason, advice, largest])
+        yield Statement(
+            heading, f"{length} late", _named(finding.outage), sentences([reason, advice])
         )
 
     def worst_cases(self, remedy: Remedy) -> tuple[str, str]:
@@ -295,9 +298,5 @@ def mean_wait(outage: Outage) -> str:
 
 
 def _named(outage: Outage, remark: str = "") -> str:
-    return f"{_phrase(outage, remark)}."
-
-
-def _phrase(outage: Outage, remark: str = "") -> str:
     words = f"{outage.target}, from {outage.when}{remark}" if outage.when else outage.target
-    return words if outage.is_confirmed else f"{words} (an estimate)"
+    return f"{words}." if outage.is_confirmed else f"{words} (an estimate)."

@@ -25,6 +25,7 @@ from scenarios.workload.auction import Auction
 from scenarios.workload.intraday_credit import NO_CREDIT, IntradayCredit
 from scenarios.workload.log import Log
 from scenarios.workload.script import Script
+from scenarios.workload.transfers import Transfers
 
 
 def basis(analysis: Analysis) -> str:
@@ -40,7 +41,7 @@ def basis(analysis: Analysis) -> str:
     if screened := sum(row.is_screened for row in analysis.rows):
         others = plural(screened, "outage")
         if findings.is_complete:
-            others = "the three findings come from full simulations, and most other amounts"
+            others = "the findings come from full simulations, and most other amounts"
         clauses.append(f"{others} are estimates from a simpler simulation")
     if findings.scope.cities:
         # Even a stated site may be a guess about a ledger that doesn't exist yet.
@@ -152,6 +153,12 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
     if ranking.is_money:
         yield sentences([f"money is late after its deadline, or else {_either(map(_close, used))}"])
         yield "Each run is compared with the same run without faults; only the difference counts."
+    if any(_queues_payments(workload) for scenario in used for workload in scenario.workload):
+        yield (
+            "Queued payments wait until their payer has the cash, which can take hours even "
+            "without an outage. They can offset each other, but only an urgent one can overtake "
+            "its payer's earlier payments."
+        )
     if auctions := first_few(chain.from_iterable(map(_auctions, used))):
         yield f"The result depends on the timetable of auctions: {'; '.join(auctions)}."
         yield (
@@ -163,6 +170,12 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
         f"Payments and balances are inputs; random ones are only a sample (seed {seeds}). "
         "An outage at another time, of another length or of more targets may cost more."
     )
+
+
+def _queues_payments(workload: Workload) -> bool:
+    if isinstance(workload, Script):
+        return any(step.tx == "PAYMENT_QUEUE" for step in workload.steps)
+    return isinstance(workload, Log | Transfers) and bool(workload.queue)
 
 
 def _auctions(scenario: Scenario) -> Iterator[str]:

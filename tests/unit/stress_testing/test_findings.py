@@ -161,7 +161,8 @@ def test_a_small_last_payment_does_not_hide_how_much_can_miss_the_close(stress):
     section, sheet = stress(day, "genesis.cash_scale=100", every="2h", for_="119m")
     assert (section.finish.value, section.overrun.value) == (10_00, 5010_00)
     assert section.overrun.outage.is_confirmed
-    assert "is 5,010.00 EUR, up to 5 min late (alder's own system, from 14:06)" in sheet
+    finding = "5,010.00 EUR alder's own system, from 14:06. It settles up to 5 min late."
+    assert f"Most after the close {finding} Latest finish" in sheet
 
 
 def test_neither_a_peak_nor_a_second_after_the_close_decides_a_verdict(tmp_path):
@@ -179,3 +180,10 @@ def test_the_page_states_the_assumed_sites_and_one_lateness(tmp_path):
     page = test.page.read_text("utf-8")
     assert "assumed sites: 2 in North, 1 in South and 1 in Islamabad by default" in page
     assert re.findall("([0-9]+) min late", page) == ["55", "55"]
+
+
+@pytest.mark.parametrize("kind", ["PAYMENT_QUEUE", "TRANSFER"])
+def test_the_page_states_the_rules_of_the_queue_if_a_payment_uses_it(tmp_path, kind):
+    market = MARKET.replace("PAYMENT_QUEUE", kind)
+    page = chainsim.stress(market, [RATE], out=tmp_path, targets=["cedar"]).page.read_text("utf-8")
+    assert ("can offset each other" in page) == (kind == "PAYMENT_QUEUE")
