@@ -31,7 +31,8 @@ from scenarios.rng import derive
 from scenarios.schema import Scenario, declared
 
 EVENTS: Final = 20_000
-"""A seed starts no schedule after this many events, which take about as long as a full run."""
+"""A seed starts no schedule after this many events, which take about as long as a full run.
+Every schedule is fresh: continuing many times from a secret decision finds fewer bugs per event."""
 PIPE_EVENTS: Final = 2_500
 """The limit on a seed's events for a protocol behind the pipe, where each event costs more."""
 SETUP_EVENTS: Final = 50

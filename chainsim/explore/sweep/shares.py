@@ -1,7 +1,8 @@
 """Divides the seeds of the default strategy, ``swarm``, among the others.
 
-The shares follow what each strategy finds per CPU second; see ``chainsim/explore/README.md``. They
-depend only on the job and the seed, never on measured time, so a seed is the same in every sweep.
+The shares follow what each strategy finds per CPU second. They rest on small samples of bugs, with
+about 10 CPU seconds for each bug and strategy. They depend only on the job and the seed, never on
+measured time, so a seed is the same in every sweep.
 """
 
 from __future__ import annotations

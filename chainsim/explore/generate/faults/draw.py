@@ -82,7 +82,8 @@ class Draw:
         return max(1_000, length_us >> self.stream.below(_OCTAVES))
 
     def moment_us(self) -> int:
-        """Draw a fault's start time. Most cluster around a few moments, so that faults overlap."""
+        """Draw a fault's start time. Most cluster around a few moments, so that faults overlap: a
+        protocol may survive each fault alone, but not their combination."""
         if self.stream.chance(300_000):
             return 1 + self.stream.below(self.begin_us)
         within_us = max(1, self.cast.timeout_us * 2 >> self.stream.below(6))

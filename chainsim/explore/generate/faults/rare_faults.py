@@ -40,7 +40,8 @@ can explain a view change."""
 AFTERMATH: Final = 3
 """The number of time-outs for which a run continues after an attack."""
 LOCKED_OUT: Final = PPM // 2
-"""Probability (ppm) that the authorities replace the attacker's key during the attack."""
+"""Probability (ppm) that the authorities replace the attacker's key during the attack. That leaves
+requests that can never execute."""
 UNOWNED_KEY: Final = "00" * 31 + "01"
 MAX_CLOCKS: Final = 3
 TOLERATED_US: Final = CLOCK_DRIFT_US // 2

@@ -49,7 +49,9 @@ LENGTHS: Final = (6, 10, 14)
 QUIET: Final = 2
 """The time-outs for which requests go on after that."""
 SLOW_CHANCE: Final = 40_000
-"""The probability (ppm) that a message takes longer than the protocol's time-outs allow for."""
+"""The probability (ppm) that a message takes longer than the protocol's time-outs allow for.
+Such runs can be costly: if the time-outs don't grow, the verdict takes hundreds of views, because
+the progress bound must allow for time-outs that grow slowly."""
 MAX_FAULTS: Final = 60
 MAX_VIEW: Final = 10**9
 """The highest view that a fault can name."""

@@ -105,6 +105,8 @@ def _drawn(
 
     def complete(faulty: Scenario) -> Scenario:
         faulty = with_licences(with_joiner(faulty))
+        # Under steady load and the smallest limits, sources can drop a state before the request
+        # for it arrives.
         if not slows_transfers(faulty, base):
             faulty = with_steady_traffic(faulty, model)
         return with_intruder(faulty)
