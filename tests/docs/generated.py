@@ -259,10 +259,6 @@ GENERATED: dict[str, Callable[[], str]] = {
     "bench-rows": bench_rows,
     "properties": properties,
     "proofs": proofs,
-    "attacks": lambda: table(
-        ("behaviour", "rules that stop it", "protocol without the defence", "then breaks"),
-        byzantine.attacks(),
-    ),
     "proven-byzantine": lambda: table(("behaviour", "proven against it"), byzantine.proven()),
 }
 """Table generators by the name in a page's ``generated`` marker."""
