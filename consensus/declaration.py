@@ -96,7 +96,8 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The type of the vote log's records: a tagged union of msgspec structs."""
     backs: Callable[[Any], Place | None] | None = None
     """Maps a vote log record to the last-phase vote that it lets the replica cast, or to None. If
-    set, a booting replica drops any block that relies on its own vote whose record was lost."""
+    set, a booting replica drops a block if it relies on the replica's own vote, but the record of
+    that vote was lost."""
 
     leader: Callable[[Committee, View, NodeId], NodeId] = rotating
     """Maps (committee, view, the last block's ``Batch.proposer`` or "") to the leader."""
@@ -118,7 +119,8 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     forensics: Forensics | None = None
     """Hooks that identify the validators that caused a fork; None disables forensics."""
     forwards_to_leader: bool = False
-    """Whether validators forward a request only to a leader that stays until it fails."""
+    """Whether one leader stays until it fails, and validators forward requests only to it. Uptime
+    then counts a client as served if its requests can reach that leader."""
     specified: bool = False
     """Whether the protocol has PBFT's messages and rules, so that checks can judge each step, and
     sweeps compare it with ``chainsim/specification``. A subclass doesn't inherit it."""
@@ -133,7 +135,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The validators that f faults need, such as `5f+1`; the quorum is then n - f."""
     membership: bool | None = None
     """Whether sweeps draw membership changes and observers. By default they do if the replica, or
-    one that it wraps, has ``states_since``."""
+    one that it wraps, has the method ``states_since``, which proves later validator sets."""
     links: Literal["datagram", "ordered"] = "datagram"
     """The network that the protocol needs: single messages in any order, or connections that keep
     the order and report resets as ``events.LinkChanged``."""

@@ -46,14 +46,14 @@ MIN_LAST_DAY_US: Final = 10_000_000
 class IntradayCredit(Workload, frozen=True, kw_only=True, tag="intraday-credit"):
     """Banks borrow central-bank cash against their bonds and bills for each business day.
 
-    A bank pledges all that it doesn't owe by that day, and repays what it can once the day's
-    payments have ended.
+    Each day, a bank pledges all its bonds and bills, except those that it must deliver by that day.
+    Once the day's payments have ended, it repays as much as it can.
     """
 
     haircut: Percent
     """The part of a security's value that is not lent. 100 means no credit."""
     parties: tuple[PartyId, ...] | None = None
-    """The banks that borrow. Left out: all."""
+    """The banks that borrow. Left out: all dealers."""
     prices: dict[str, Decimal] | None = None
     """The value of each series per 100 of face value, like ``{ TB91 = 97.5 }``; 0 makes it
     ineligible. Other series count at 100."""
