@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Annotated, Any, Literal
 
@@ -40,6 +40,17 @@ class Clients(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
         return committee.quorum if self.replies == "quorum" else committee.weak_quorum
 
 
+class EntryNodes(msgspec.Struct, frozen=True):
+    """The nodes through which parties send. A party without any sends to the validators itself."""
+
+    default: tuple[NodeId, ...] = ()
+    own: Mapping[str, tuple[NodeId, ...]] = {}
+    """The nodes of the parties that don't use the default."""
+
+    def of(self, party: str) -> tuple[NodeId, ...]:
+        return self.own.get(party, self.default)
+
+
 @lru_cache(maxsize=8)
 def padding(size: int) -> bytes | msgspec.UnsetType:
     """A payload of ``size`` bytes. All messages share one, so it takes no memory per message."""
@@ -63,6 +74,7 @@ class ChainSpec(msgspec.Struct, frozen=True, kw_only=True):
     replica: Callable[[Environment], ConsensusProtocol] | None = None
     """A replica factory for an external protocol or an old run; None: look up ``protocol``."""
     clients: Clients = Clients()
+    entry_nodes: EntryNodes = EntryNodes()
 
     @property
     def declared(self) -> Declaration:

@@ -206,11 +206,15 @@ class Client:
                 Compute(signatures=signatures),
                 self._log.opened(request, submit.ticket),
                 RequestSigned(request, submit.ticket),
-                *(Send(to, request) for to in self._contacts(self.committee, self._view)),
+                *self._send(request),
             )
         if effects:
             effects += self._retries.on_sent(now_us)
         return effects
+
+    def _send(self, request: Request) -> list[Effect]:
+        """Send a request to the validators that the protocol wants to get it first."""
+        return [Send(to, request) for to in self._contacts(self.committee, self._view)]
 
     def _has_room(self) -> bool:
         number = self._log.number
@@ -262,7 +266,15 @@ class Client:
             return effects
         # One of these is honest, so the lowest of their views is no higher than a real one.
         view = min(open_.views[who] for who in agreeing)
-        del self._outstanding[reply.number]
+        effects += self._accept(reply, now_us)
+        if view > self._view:
+            effects += self._follow_view(view)
+        return effects + self._send_next(now_us)
+
+    def _accept(self, reply: Reply, now_us: int, via: NodeId = "") -> list[Effect]:
+        """Close a request with the result in ``reply``; ``via`` is the entry node that gave it."""
+        effects: list[Effect] = []
+        open_ = self._outstanding.pop(reply.number)
         self._retries.on_result(reply.number, now_us)
         if reply.result == PASSED:
             ticket = self._log.open[reply.number].ticket
@@ -270,12 +282,15 @@ class Client:
             self._skip_ahead(now_us)
         else:
             digest = open_.request.digest
-            effects.append(RequestFinal(self.id, reply.number, reply.result, digest))
+            effects.append(RequestFinal(self.id, reply.number, reply.result, digest, via))
         effects.append(self._log.settled(reply.number))
-        if view > self._view:
-            effects += self._follow_view(view)
+        return effects
+
+    def _send_next(self, now_us: int) -> list[Effect]:
+        """After a result, send the skipped retransmissions and the submissions that now fit."""
+        effects: list[Effect] = []
         for request in self._retries.make_up():
-            effects += (Send(to, request) for to in self._contacts(self.committee, self._view))
+            effects += self._send(request)
         effects += self._retries.end_back_off(now_us)
         effects += self._send_queued(now_us)
         if not self._outstanding:

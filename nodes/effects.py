@@ -54,6 +54,14 @@ class RequestFinal(Effect, frozen=True):
     number: int
     result: bytes
     digest: Digest
+    via: NodeId = ""
+    """The entry node whose reply the client has accepted instead, if it sends through one."""
+
+
+class EntryChosen(Effect, frozen=True):
+    """A client sends through the entry node ``node`` from now on."""
+
+    node: NodeId
 
 
 class BlocksProven(Effect, frozen=True):

@@ -17,6 +17,7 @@ from consensus.protocol import Environment, FullProtocol
 from consensus.types import Digest, Sequence
 from nodes.block import Block
 from nodes.chain_spec import padding
+from nodes.entry import Customers
 from nodes.ledger.execution import Ledger
 from nodes.ledger.kinds import PARTY
 from nodes.ledger.replies import PASSED
@@ -41,8 +42,10 @@ class Responder:
         replica: FullProtocol,
         ledger: Ledger,
         blocks: Callable[[Sequence, Sequence], Items[Block]],
+        customers: Customers,
         reply_payload_bytes: int = 0,
     ) -> None:
+        self._customers: Final = customers
         self._padding: Final = padding(reply_payload_bytes)
         self._limits: Final = environment.parameters.limits
         self._id: Final = environment.id
@@ -81,6 +84,8 @@ class Responder:
                 return None
             result = PASSED
         if request.chain != self._chain or not request_is_bounded(request):
+            return []
+        if not self._customers.answers(request.sender):
             return []
         sent = self._replies.get(request.digest)
         if sent and sent.result == result and sent.epoch == self._replica.committee.epoch:
@@ -125,12 +130,16 @@ class Responder:
         return [Send(question.sender, self.signed(answer)), Compute(signatures=1)]
 
     def replies(self, requests: Items[Request], results: Items[bytes | None]) -> list[Effect]:
-        """A REPLY to the client of each request that has a result."""
-        epoch, view, signer = self._replica.committee.epoch, self._replica.view, self._signer
+        """A REPLY to the client of each request that has a result, if this node answers it."""
+        epoch, view, member = self._replica.committee.epoch, self._replica.view, self._signer
+        customers = self._customers
         replies: list[Effect] = []
         for request, result in zip(requests, results, strict=True):
-            if result is not None:
+            if result is not None and customers.answers(request.sender):
                 to, number = request.sender, request.number
+                signer = member
+                if signer is None and to in customers.served:  # a full observer is its entry node
+                    signer = self.signers[-1]
                 reply = Reply(
                     self._chain, epoch, self._id, view, to, number, result, b"", self._padding
                 )

@@ -15,7 +15,17 @@ import msgspec
 from consensus.checkpoint_state import CheckpointState
 from consensus.crypto import Signer
 from consensus.cycles import break_cycles
-from consensus.effects import Compact, Compute, Deliver, Effect, Install, Send, Settle, SupplyBlocks
+from consensus.effects import (
+    Broadcast,
+    Compact,
+    Compute,
+    Deliver,
+    Effect,
+    Install,
+    Send,
+    Settle,
+    SupplyBlocks,
+)
 from consensus.events import Boot, Event, Executed, Installed, Receive
 from consensus.idle import Idle, Skip
 from consensus.messages import Batch, Certificate, CertifiedBatch, Request
@@ -27,6 +37,7 @@ from nodes.block import Block, block_of
 from nodes.chain import Chain
 from nodes.chain_spec import ChainSpec
 from nodes.effects import BlockExecuted, StateInstalled
+from nodes.entry import Customers, EntryRequest
 from nodes.ledger.execution import Ledger
 from nodes.ledger.kinds import PARTY
 from nodes.ledger.memo import Memo
@@ -107,11 +118,13 @@ class Validator:
         self.replica: Final = (spec.replica or find_protocol(spec.protocol))(environment)
         self.full: Final = completed(self.replica)
         """The replica, with defaults for the optional members that it lacks."""
+        self._customers: Final = Customers(id_, spec.entry_nodes)
         self._responder: Final = Responder(
             environment,
             self.full,
             self.ledger,
             self.chain.between,
+            self._customers,
             spec.clients.reply_payload_bytes,
         )
         self.count: Final = self.full.count
@@ -192,6 +205,8 @@ class Validator:
                 answered = answer(event.message, event.now_us)
                 if answered is not None:
                     return answered
+            elif type(event.message) is EntryRequest:
+                return self._enter(event.now_us, event.message.unwrapped())
         elif type(event) is Boot:
             return self._boot(event)
         effects = self.replica.handle(event)
@@ -200,6 +215,22 @@ class Validator:
         return self.consume(event.now_us, effects)
 
     # -- requests ---------------------------------------------------------------------
+
+    def _enter(self, now_us: int, request: Request) -> list[Effect]:
+        """As a client's entry node, answer its request from the ledger, or else forward it.
+
+        It goes to all members, as a client's retransmission would, because a dead or censoring
+        leader is replaced only if enough of them wait for the request.
+        """
+        if not self._customers.admit(request.sender):
+            return []
+        if (answer := self._responder.table[Request](request, now_us)) is not None:
+            return answer
+        committee = self.replica.committee
+        effects: list[Effect] = [Broadcast(committee.others(self.id), request)]
+        if self.id in committee:
+            effects += self.consume(now_us, self.replica.handle(Receive(now_us, request)))
+        return effects
 
     def _acceptable(self, request: Request) -> bool:
         """Whether ``request`` has a known sender, that sender's key, and a usable number."""
@@ -235,7 +266,8 @@ class Validator:
         if snapshot is not None:
             effects.append(self._file.snapshot(snapshot))
         effects.extend(self._responder.replies(requests, outcome.results))
-        effects.append(Compute(signatures=len(requests), transactions=len(requests)))
+        answered = sum(self._customers.answers(request.sender) for request in requests)
+        effects.append(Compute(signatures=answered, transactions=len(requests)))
         effects.extend(self.replica.handle(Executed(now_us, state)))
         return effects
 

@@ -52,6 +52,8 @@ def _places(document: Raw) -> Iterator[tuple[Any, str | int]]:
     for table in (*nodes, *tables(genesis, "parties"), *tables(genesis, "crowds")):
         if isinstance(table.get("city"), str):
             yield table, "city"
+        if isinstance(_table(table, "standby").get("city"), str):
+            yield table["standby"], "city"
     if isinstance(cities := document.get("cities"), list):
         yield from ((cities, index) for index, city in enumerate(cities) if isinstance(city, str))
     for pair in tables(_table(document, "network", "latency"), "pairs"):

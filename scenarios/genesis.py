@@ -234,7 +234,7 @@ def _parties(scenario: Scenario, spec: GenesisSpec, keys: Keys) -> Iterator[Part
     defaults: dict[str, Any] = {"country": UNKNOWN_COUNTRY} if is_neutral(scenario) else {}
     for party in parties.values():
         fields = defaults | stated_fields(
-            replace(party, role=PARTY_ROLES[party.role or ""], city=None)
+            replace(party, role=PARTY_ROLES[party.role or ""], city=None, via=None, standby=None)
         )
         yield Party(public_key=keys.party(party.id).public_key, **fields)
     for crowd in spec.crowds:

@@ -16,7 +16,8 @@ from nodes.ledger.currencies import PKR
 from nodes.ledger.records import InstrumentName, Licence
 from nodes.ledger.records import Role as LedgerRole
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
-from scenarios.table import Table
+from scenarios.standby_spec import Standby
+from scenarios.table import Name, Table
 from scenarios.units import Factor, Money, Percent, takes_file
 from scenarios.weekdays import Weekday
 
@@ -82,6 +83,11 @@ class PartySpec(Table, frozen=True, kw_only=True):
     """For an exchange: whether it is registered with goAML."""
     incorporated: bool | None = None
     """For an exchange: whether its subsidiary is incorporated."""
+    via: tuple[Name, ...] | None = None
+    """The validators or full observers through which the party sends, one at a time, and whose
+    answers it trusts. If empty, it talks to all validators. Left out: ``clients.via``."""
+    standby: Standby | None = None
+    """A second site for the party's client. Left out: that of its validator, if any."""
 
 
 class AccountSpec(Table, frozen=True, kw_only=True):

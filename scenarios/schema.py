@@ -27,6 +27,7 @@ from scenarios.meanings import Meanings, Schema
 from scenarios.qbft_spec import Besu, Qbft
 from scenarios.reliability_spec import Reliability
 from scenarios.schedule_spec import Schedule
+from scenarios.standby_spec import Standby
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.settings import settings_of, with_settings
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
@@ -275,6 +276,8 @@ class Validator(Table, frozen=True, kw_only=True):
     """This node's uplink. Left out: ``network.bandwidth``."""
     downlink: Bandwidth | None = None
     """This node's downlink. Left out: ``network.downlink``."""
+    standby: Standby | None = None
+    """A second site at which the node resumes after an outage. Left out: it has none."""
 
 
 class Observer(Validator, frozen=True, kw_only=True):
@@ -297,6 +300,9 @@ class ClientSettings(Clients, frozen=True, kw_only=True):
     """The time for which participants wait for an absent client before they go on without it. Only
     time in which the network serves counts. Left out: the sum of the longest interval between
     retransmissions, a block interval and a request time-out, which is 6.1 s by default."""
+    via: tuple[Name, ...] | Literal["nearest"] | None = None
+    """The entry nodes of the parties that have no ``via`` of their own. ``nearest`` lists all
+    validators and full observers, by their latency from the client. Left out: none."""
 
 
 class Scenario(Table, frozen=True, kw_only=True):

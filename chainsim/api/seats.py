@@ -20,6 +20,7 @@ from scenarios.errors import did_you_mean, join
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliability
 from scenarios.schema import Scenario, Validator, declared, seats
+from scenarios.sites import standby_cities
 from scenarios.syntax.shorthands import city_key
 from scenarios.table import ROLES
 
@@ -137,6 +138,7 @@ def _changed(
     """The validators after ``--add``, ``--remove`` and ``--move``. Raises ``Refused``."""
     members = {validator.id: validator for validator in seats(scenario)}
     cities = [validator.city for validator in members.values()]
+    cities += standby_cities(scenario)
     if scenario.reliability is not None:
         cities += scenario.reliability.overrides("city")
     if (latency := scenario.network.latency) in matrix_names():
@@ -158,6 +160,8 @@ def _changed(
             raise Refused(f'--move requires ID:CITY, like "sbp:lahore", got "{text}"')
         moved = members[_known(id_, members)]
         members[id_] = replace(moved, city=spelled(city))
+        if moved.standby and moved.standby.city == spelled(city):
+            raise Refused(f"{id_} has its standby in {moved.standby.city}; name another city")
     for id_ in remove:
         del members[_known(id_, members)]
     for number, text in enumerate(add, 1):

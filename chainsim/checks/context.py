@@ -106,6 +106,8 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The scenario path of each node's own hardware value, by node and general setting."""
     submissions: Collection[tuple[int, NodeId, Batch]] = ()
     """The batches given to an external protocol so far, each with its local time and node."""
+    entry_nodes: Mapping[NodeId, tuple[NodeId, ...]] = {}
+    """The entry nodes of each honest client that sends through any."""
 
     @lazy
     def conduct(self) -> Conduct:
@@ -123,6 +125,7 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             gossip=self.conduct.relays,
             rounds=self.protocol.rounds,
             via_leader=self.protocol.forwards_to_leader,
+            entry_nodes=self.entry_nodes,
         )
 
     def block_limit(self, batch: Batch) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from chainsim.checks.results import all_receipts
-from chainsim.trace.records import FaultChanged, Reached, Record
+from chainsim.trace.records import FaultChanged, Moved, Reached, Record
 from nodes.block import Block
 
 MARKET_EVENTS: Final = {
@@ -40,9 +40,11 @@ def of_block(block: Block, issued: Mapping[str, int]) -> str:
 
 
 def of_record(record: Record) -> str:
-    """Names a fault or a change of leader; empty for other records."""
+    """Names a fault, a move or a change of leader; empty for other records."""
     if isinstance(record, FaultChanged):
         return "a fault begins" if record.active else "a fault ends"
+    if isinstance(record, Moved):
+        return "a standby takes over"
     if isinstance(record, Reached) and record.event in ("view-change-started", "new-view-entered"):
         return "a change of leader"
     return ""

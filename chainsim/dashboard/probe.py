@@ -47,6 +47,8 @@ class NodeProbe(msgspec.Struct, frozen=True, kw_only=True):
     """Writes that no fsync has made durable yet."""
     unable: str = ""
     """The reason why the validator can't vote although it runs, such as "silent"; or empty."""
+    moved_to: str = ""
+    """The city of the validator's standby site while it is there; otherwise empty."""
 
 
 class Probe(msgspec.Struct, frozen=True):
@@ -80,7 +82,7 @@ def take_probe(world: World) -> Probe:
         host.id: reason
         for window in world.faults.active
         if (reason := window.planned.fault.inability())
-        for host in window.hosts
+        for host in window.present
     }
     return Probe(
         tuple(_node(world, host, unable.get(host.id, "")) for host in world.validators),
@@ -110,6 +112,7 @@ def _node(world: World, host: Host, unable: str) -> NodeProbe:
         cpu_queue=host.ingress.waiting,
         disk_queue=host.disk.appended - host.disk.synced if host.up else 0,
         unable=unable,
+        moved_to=host.city if host.standby and host.city == host.standby.city else "",
     )
 
 
@@ -120,6 +123,13 @@ def absence(world: World, client: NodeId, cut_off: frozenset[NodeId]) -> str:
         return "down"
     if host.paused:
         return "frozen"
+    if host.entry_nodes:
+        nodes = (world.network.hosts[id_] for id_ in host.entry_nodes)
+        working = [it for it in nodes if it.up and not it.paused and it.id not in cut_off]
+        if not working:
+            return "no entry"
+        marks = {_mark(world.now_us, host.rules.get(node.instance, ())) for node in working}
+        return "cut off" if marks == {CUT} else ""
     links = zip(world.validators, _links_from(world, host), strict=True) if host.rules else ()
     marks = {mark for other, mark in links if other.id not in cut_off}
     return "cut off" if marks == {CUT} else ""

@@ -77,6 +77,8 @@ class ViewModel:
             trace.Final: self._on_final,
             FaultChanged: self._mark_notable,
             NodeChanged: self._on_node,
+            trace.Moved: self._mark_notable,
+            trace.Routed: self._on_route,
             Accused: self._on_accused,
         }
         """The handler for each record type; records must arrive in trace order."""
@@ -213,6 +215,10 @@ class ViewModel:
         if record.at_us or record.state != "up":  # skip the initial boot
             self._log(record)
             self.news.append(record)
+
+    def _on_route(self, record: trace.Routed) -> None:
+        if record.at_us:  # skip the first choice, at boot
+            self._log(record)
 
     def _on_accused(self, record: Accused) -> None:
         self._log(record)

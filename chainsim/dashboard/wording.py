@@ -58,6 +58,8 @@ _FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
     records.Final: ("$", "", lambda r: f"request {r.number} final: {r.code}"),
     FaultChanged: ("!", "fault", lambda r: f"{r.kind} {'begins' if r.active else 'is over'}"),
     NodeChanged: ("!", "fault", lambda r: _STATES.get(r.state, r.state)),
+    records.Moved: ("!", "warn", lambda r: f"moves to its other site, in {r.city}"),
+    records.Routed: ("→", "", lambda r: f"sends through {r.via}"),
     Accused: ("‼", "bad", lambda r: f"proves that {shown_node(r.culprit)} misbehaved: {r.kind}"),
     Violation: ("✗", "bad", lambda r: f"VIOLATED {r.check}: {with_names(r.detail)}"),
 }

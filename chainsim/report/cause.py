@@ -19,6 +19,7 @@ from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service.periods import ClientDowntime, Outage, Period
 from chainsim.results.story.names import city_name
 from chainsim.results.story.recovery import interruptions
+from chainsim.results.story.sites import entry_cause
 from chainsim.results.summary import FaultLine, NodeLine
 from chainsim.results.verdict import RESOURCES
 from chainsim.runs.settings import parameters
@@ -204,6 +205,8 @@ class Causes:
             down += f" in {spelled(len(stops))} periods" if stops[1:] else ""
             down += f", from {self._summary.clock.span(stops[0].from_us, until_us)}"
         cut_off = f"cut off for {long_duration(client.cut_off_us)}"
+        if client.entry_nodes:
+            cut_off += f" (the {entry_cause(client, self._names)})"
         return listed(
             [it for it, us in ((cut_off, client.cut_off_us), (down, client.down_us)) if us]
         )

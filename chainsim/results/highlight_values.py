@@ -48,6 +48,15 @@ class Reconfiguration(msgspec.Struct, frozen=True, kw_only=True):
     quorum: int
 
 
+class Move(msgspec.Struct, frozen=True):
+    """A node's switch to its other site, which is in ``city``."""
+
+    at_us: int
+    node: str
+    city: str
+    is_client: bool
+
+
 class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Events on the ledger and among the validators, apart from settlements and outages."""
 
@@ -71,3 +80,5 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     tolerated: int | None = None
     """The number of Byzantine validators that the last validator set tolerates."""
     completion: Completion = "unknown"
+    moves: tuple[Move, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The switches between sites; unset if there were none."""

@@ -7,11 +7,14 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import get_args
 
+from msgspec import UNSET
+
 from chainsim.results.highlight_values import (
     Attack,
     Completion,
     Frozen,
     Highlights,
+    Move,
     Reconfiguration,
     Tally,
 )
@@ -48,6 +51,9 @@ def highlights_of(result: RunResult) -> Highlights:
     )
     system_receipts = (receipt for block in result.chain for receipt in block.system_receipts)
     nettings = (receipt for receipt in system_receipts if receipt.type == NETTING)
+    moves = (
+        Move(it.at_us, it.node, it.city, it.node not in result.end.nodes) for it in history.moves
+    )
     return Highlights(
         receipts=tuple(Tally(*key, count) for key, count in results.items()),
         licences=_licences(steps),
@@ -61,6 +67,7 @@ def highlights_of(result: RunResult) -> Highlights:
         repairs={event: tuple(nodes) for event, nodes in history.repairs.items()},
         tolerated=history.committee.max_byzantine,
         completion=_completion(result),
+        moves=tuple(moves) or UNSET,
     )
 
 

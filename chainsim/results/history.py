@@ -22,8 +22,10 @@ from chainsim.trace.records import (
     Executed,
     FaultChanged,
     FaultTouched,
+    Moved,
     NodeChanged,
     Reached,
+    Routed,
     Signed,
 )
 from consensus.causes import Cause, cause_of
@@ -112,6 +114,9 @@ class History:
         """When an honest validator first entered each epoch."""
         self.repairs: Final[dict[str, list[NodeId]]] = {}
         """For each milestone in ``REPAIRS``, the nodes that reached it."""
+        self.moves: Final[list[Moved]] = []
+        """The switches of nodes between their two sites, in order of time."""
+        self._routes: Final[dict[NodeId, list[Routed]]] = {}
         self._first: Final = committee
         self._follows: Final[dict[NodeId, Committee]] = {}
         """The committee of each node that has left the first epoch."""
@@ -128,6 +133,8 @@ class History:
         subscribe(NodeChanged, self._on_process)
         subscribe(FaultChanged, self._on_fault)
         subscribe(FaultTouched, self._on_effects)
+        subscribe(Moved, self.moves.append)
+        subscribe(Routed, self._on_route)
         subscribe(Accused, self._on_accused)
         subscribe(Reached, self._on_halt, ("halted",))
         subscribe(Reached, self._on_repair, REPAIRS)
@@ -152,6 +159,20 @@ class History:
     def downtime(self, node: NodeId) -> Spans:
         """The times at which a node was down or paused."""
         return Spans((it.from_us, it.until_us) for it in self.stops.get(node, [Stop("down", 0)]))
+
+    def sent_through(self, client: NodeId, node: NodeId) -> Spans:
+        """The times at which ``node`` was the entry node that a client used."""
+        routes = self._routes.get(client, [])
+        ends_us = [*(route.at_us for route in routes[1:]), NEVER_US]
+        periods = zip(routes, ends_us, strict=False)
+        return Spans.merged((it.at_us, until_us) for it, until_us in periods if it.via == node)
+
+    def at_site(self, fault: FaultLine, node: NodeId) -> Spans:
+        """The part of a fault's period in which one of its nodes was at the site that it hit."""
+        until_us = fault.until_us or NEVER_US
+        moves = [it for it in self.moves if it.node == node and fault.from_us < it.at_us < until_us]
+        edges_us = [fault.from_us, *(move.at_us for move in moves), until_us]
+        return Spans(zip(edges_us[::2], edges_us[1::2], strict=False))
 
     def leader(self, committee: Committee, view: View) -> NodeId:
         """The leader of a view at the next height."""
@@ -292,6 +313,9 @@ class History:
             stops[-1].until_us = record.at_us
         if record.state in ("down", "paused"):
             stops.append(Stop(record.state, record.at_us))
+
+    def _on_route(self, record: Routed) -> None:
+        self._routes.setdefault(record.node, []).append(record)
 
     def _on_halt(self, record: Reached) -> None:
         self.halts[record.node] = record

@@ -242,7 +242,7 @@ class Simulation(Setup):
     def _decided(self) -> bool:
         world, cluster = self.world, self.suite.cluster
         needs_repair = self.suite.is_waiting() or not cluster.connectivity.may_have_quorum()
-        if world.faults.ahead or (world.faults.distant and needs_repair):
+        if world.faults.is_pending() or (world.faults.distant and needs_repair):
             return False
         if self._is_out_of_messages():
             return True

@@ -67,6 +67,7 @@ def check_context(
     is_simulated = setup.world.KIND == "simulated"
     has_clock_times = setup.FOLLOWS_PLAN and scenario.calendar.day == CLOCK_DAY_US
     machines = [host.machine for host in setup.world.validators]
+    entry_nodes = {client: setup.spec.entry_nodes.of(party) for client, party in clients.items()}
     return CheckContext(
         committee=committee,
         chain=setup.genesis.hash,
@@ -102,4 +103,5 @@ def check_context(
         round_trip_us=quorum_round_trip_us(scenario),
         faults=scenario.faults,
         submissions=() if setup.session is None else setup.session.submissions,
+        entry_nodes={client: nodes for client, nodes in entry_nodes.items() if nodes},
     )

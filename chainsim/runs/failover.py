@@ -10,12 +10,22 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.coalitions import to_halt
 from chainsim.results.downtime.leaders import LeaderFailure, leader_failures
 from chainsim.results.downtime.model import units_of
-from chainsim.results.downtime.yearly import Downtime, Failover, downtime, no_quorum, within_hours
+from chainsim.results.downtime.yearly import (
+    Downtime,
+    EntryDowntime,
+    Failover,
+    downtime,
+    entry_downtime,
+    no_quorum,
+    standbys_of,
+    within_hours,
+)
 from chainsim.runs.setup import Setup
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Result
@@ -28,7 +38,8 @@ from scenarios.faults.process import Crash
 from scenarios.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.plan.openings import business_year, hours_of, planned_days
 from scenarios.reliability_spec import Reliability
-from scenarios.schema import Scenario, Validator, conduct
+from scenarios.schema import Scenario, Validator, conduct, followers
+from scenarios.sites import NEAREST, entry_nodes
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.transfers import Transfers
 
@@ -74,19 +85,43 @@ def yearly_downtime(
         )
         for failure, gap in zip(failures, gaps or [None] * len(failures), strict=True)
     ]
-    quorum = no_quorum(ids, units, scenario.seed, bound)
+    standbys = standbys_of(members)
+    quorum = no_quorum(ids, units, scenario.seed, bound, standbys)
     rules = conduct(scenario)
     climbs = not rules.joins_early
     if climbs and rules.max_timeout_us is not None:
         problem = problem or "with max_round_timeout, rounds may never meet after a quorum loss"
     if not climbs and not rules.resends:
         problem = problem or "without resend, the wait for a round after a quorum loss is left out"
-    whole = downtime(units, quorum, failovers, problem, rotating=rotating, climbs=climbs)
+    whole = downtime(
+        units, quorum, failovers, problem, rotating=rotating, climbs=climbs, standbys=standbys
+    )
+    whole = replace(whole, entry_nodes=_entry_downtimes(scenario, members, reliability) or UNSET)
     if (hours := hours_of(scenario)) is None:
         return whole
     first, closed, _ = planned_days(scenario)
     days = business_year(first, closed)[1]
     return within_hours(whole, hours.text, hours.clock_us / HOUR_US, days)
+
+
+def _entry_downtimes(
+    scenario: Scenario, members: Sequence[Validator], reliability: Reliability
+) -> tuple[EntryDowntime, ...]:
+    """The downtime of each set of entry nodes in the scenario, the longest first."""
+    routes = entry_nodes(scenario)
+    parties: dict[frozenset[str], list[str]] = {}
+    for party, via in routes.own.items():
+        if via:
+            parties.setdefault(frozenset(via), []).append(party)
+    # Under "nearest", a client has a node for as long as there is a quorum.
+    if routes.default and scenario.clients and scenario.clients.via != NEAREST:
+        parties[frozenset(routes.default)] = []
+    nodes = (*members, *followers(scenario))
+    found = [
+        entry_downtime([it for it in nodes if it.id in via], tuple(ids), reliability, scenario.seed)
+        for via, ids in parties.items()
+    ]
+    return tuple(sorted(found, key=lambda each: -each.hours_per_year))
 
 
 def _is_elected(scenario: Scenario) -> bool:
@@ -152,8 +187,9 @@ def probe_scenario(
         network=scenario.network,
         cpu=scenario.cpu,
         disk=scenario.disk,
-        clients=scenario.clients,
-        validators=(*members[first:], *members[:first]),
+        # The yearly figures are those of the network, and not of any entry node.
+        clients=scenario.clients and replace(scenario.clients, via=None),
+        validators=tuple(replace(it, standby=None) for it in (*members[first:], *members[:first])),
         genesis=GenesisSpec(
             include="none",
             parties=(PartySpec(id=CLIENT, role="dealer", city=city),),

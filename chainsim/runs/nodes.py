@@ -10,6 +10,7 @@ from weakref import WeakSet
 from chainsim.exit_codes import Refused
 from chainsim.runs.settings import world_settings
 from chainsim.simulation.devices.key_ring import KeyRing
+from chainsim.simulation.latency import QUANTILES
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.world import World
 from consensus.crypto import Signer
@@ -20,6 +21,7 @@ from consensus.types import NodeId
 from nodes.chain_spec import ChainSpec
 from nodes.client import Client
 from nodes.durable import CLIENT_FORMATS, formats
+from nodes.entry_client import EntryClient
 from nodes.ledger.memo import Memo
 from nodes.observer import Observer as LightObserver
 from nodes.validator import Validator
@@ -28,6 +30,7 @@ from scenarios.keys import Keys
 from scenarios.plan.clients import active_parties, room_problem
 from scenarios.plan.membership import Council, council_secretary, later_terms
 from scenarios.schema import Observer, Scenario, client_id, ledger_nodes, light_observers
+from scenarios.sites import NEAREST, party_standbys
 from scenarios.workload.base import Submission
 from scenarios.workload.evidence import EvidenceDesk, Prosecutor
 
@@ -48,6 +51,20 @@ class _ObservedValidator(Validator):
     def stop(self, now_us: int) -> None:
         super().stop(now_us)
         self.observe(now_us, None, [])
+
+
+def _nearest_first(world: World, client: NodeId, nodes: Iterable[NodeId]) -> tuple[NodeId, ...]:
+    """Sort nodes by the median round trip from a client. Among equals, the client's own validator
+    comes first, then those in its city, and then the order of the file decides."""
+    hosts, latency = world.network.hosts, world.settings.latency
+    here, own = hosts[client].city, hosts[client].house
+
+    def distance(node: NodeId) -> tuple[int, bool, bool]:
+        there = hosts[node].city
+        links = latency.between(here, there), latency.between(there, here)
+        return sum(link.delay_us(QUANTILES // 2) for link in links), node != own, there != here
+
+    return tuple(sorted(nodes, key=distance))
 
 
 class NodeFactories:
@@ -115,9 +132,18 @@ class NodeFactories:
                 validator.discard()
         break_cycles(self._keys, self)
 
-    def _client(self, party: str, cosigners: dict[str, Signer]) -> Client:
-        signer = self._keys.party(party)
-        return Client(self.client_of(party), party, self._spec, signer, cosigners)
+    def _client(self, world: World, party: str, cosigners: dict[str, Signer]) -> Client:
+        id_, signer, spec = self.client_of(party), self._keys.party(party), self._spec
+        nodes = spec.entry_nodes.of(party)
+        if not nodes:
+            return Client(id_, party, spec, signer, cosigners)
+        settings = self._scenario.clients
+        if settings and settings.via == NEAREST and party not in spec.entry_nodes.own:
+            nodes = _nearest_first(world, id_, nodes)
+        return EntryClient(id_, party, spec, signer, cosigners, nodes, self._public_keys)
+
+    def _public_keys(self, id_: NodeId) -> list[bytes]:
+        return [signer.public_key for signer in self.key_rings[id_].held]
 
     def _observer(self, observer: Observer) -> LightObserver:
         interval_us = self._spec.parameters.status_interval_us
@@ -147,6 +173,7 @@ class NodeFactories:
                     formats=disk,
                     keys=self.key_rings[node.id],
                     seat=node.id in self._genesis.committee,
+                    standby=node.standby,
                 )
             )
 
@@ -175,17 +202,19 @@ class NodeFactories:
 
     def _add_clients(self, world: World, cosigners: dict[str, dict[str, Signer]]) -> None:
         cities = investor_cities(self._scenario) | client_cities(self._scenario)
-        elsewhere = default_city(self._scenario)
+        elsewhere, standbys = default_city(self._scenario), party_standbys(self._scenario)
         for party, signers in cosigners.items():
             world.add_node(
                 NodeSpec(
                     self.client_of(party),
-                    partial(self._client, party, signers),
+                    partial(self._client, world, party, signers),
                     kind="client",
                     city=cities.get(party, elsewhere),
                     party=party,
                     house=party if party in self._ledger_nodes else "",
                     formats=CLIENT_FORMATS,
+                    standby=standbys.get(party),
+                    entry_nodes=self._spec.entry_nodes.of(party),
                 )
             )
 

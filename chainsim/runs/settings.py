@@ -12,6 +12,7 @@ from nodes.client_retries import max_retry_us
 from nodes.ledger.genesis import Genesis
 from scenarios import schema
 from scenarios.schema import Scenario
+from scenarios.sites import entry_nodes
 from scenarios.syntax.settings import settings_of
 from scenarios.tuning import tuning
 
@@ -27,6 +28,7 @@ def chain_spec(scenario: Scenario, genesis: Genesis, verifier: Verifier) -> Chai
         observers=frozenset(observer.id for observer in scenario.observers),
         directory=tuple(node.id for node in schema.ledger_nodes(scenario)),
         clients=scenario.clients or Clients(),
+        entry_nodes=entry_nodes(scenario),
     )
 
 

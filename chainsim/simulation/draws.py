@@ -44,6 +44,8 @@ _PACK: Final = struct.Struct("<HHIIQQQQIQ").pack
 @cache
 def type_number(kind: type[Message]) -> int:
     """A stable number for a message type, from which its messages' random numbers derive."""
+    if issubclass(kind, Request):  # also on its way to an entry node
+        kind = Request
     if kind in MESSAGE_TYPES:
         return MESSAGE_TYPES.index(kind)
     return 1 << 16 | crc32(kind.TYPE.encode()) >> 16

@@ -23,6 +23,7 @@ from nodes.durable import FORMATS, Format
 from nodes.node import Node
 from nodes.touched import Touched
 from scenarios.rng import PPM
+from scenarios.standby_spec import Standby
 
 Kind = Literal["validator", "client", "observer"]
 
@@ -50,6 +51,9 @@ class NodeSpec(NamedTuple):
     seat: bool = True
     """Whether the node belongs to the first validator set."""
     formats: Mapping[Area, Format] = FORMATS
+    standby: Standby | None = None
+    entry_nodes: tuple[NodeId, ...] = ()
+    """The nodes through which a client sends; none if it talks to all validators."""
 
 
 class HostBase:
@@ -66,6 +70,7 @@ class HostBase:
         "disk_meter",
         "disk_watched",
         "downlink",
+        "entry_nodes",
         "fsync_factor_ppm",
         "fsyncs_slowed_by",
         "heap",
@@ -93,6 +98,8 @@ class HostBase:
         "rules",
         "send_queue",
         "signs_as",
+        "spare_city",
+        "standby",
         "targets",
         "word",
     )
@@ -104,6 +111,10 @@ class HostBase:
         self.id: Final = spec.id
         self.kind: Final[Kind] = spec.kind
         self.role, self.city, self.party, self.house = spec.role, spec.city, spec.party, spec.house
+        self.standby: Final = spec.standby
+        self.spare_city = spec.standby.city if spec.standby else ""
+        """The city of the site that is not in use, if there is one. A move swaps the cities."""
+        self.entry_nodes: Final = spec.entry_nodes
         self.keys: Final = spec.keys
         self.signs_as = spec.party if spec.kind == "client" and spec.party else spec.id
         """The ``sender`` of the node's own messages; for a client, its party."""
@@ -172,6 +183,10 @@ class HostBase:
     def forget_links(self) -> None:
         """Drop all references to other hosts."""
         self.rules = {}
+        self.forget_latencies()
+
+    def forget_latencies(self) -> None:
+        """Drop the precomputed links, whose latencies depend on the cities of both ends."""
         self.plans.clear()
         self.targets.clear()
         self.last_to = self.last_plan = None

@@ -23,12 +23,13 @@ from consensus import effects as do
 from consensus.effects import Compute, TimerKey
 from consensus.events import Event, LinkChanged, Receive, Submit, TimerFired
 from consensus.messages import Message, Request
+from nodes.entry import EntryRequest
 from nodes.node import Node
 from nodes.proof_server import QUESTIONS
 from nodes.touched import SLOWED, Touched
 from scenarios.rng import PPM
 
-OF_CLIENTS: Final = frozenset((Request, *QUESTIONS))
+OF_CLIENTS: Final = frozenset((Request, EntryRequest, *QUESTIONS))
 """Client message types; they have lower priority than consensus messages (PBFT rule 32)."""
 NEVER_US: Final = 1 << 62
 MAX_FIRINGS: Final = 50_000

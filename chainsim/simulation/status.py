@@ -89,7 +89,7 @@ def settled(world: Cluster) -> bool:
     unfinished work. Where empty blocks never end, a validator may lack the latest of them, and
     each round after 0 is a view change.
     """
-    if world.submissions_ahead or world.faults.ahead:
+    if world.submissions_ahead or world.faults.is_pending():
         return False
     for host in world.hosts[1:]:
         if host.kind == "client" and host.has_orders():
@@ -172,7 +172,10 @@ def messages(world: Cluster) -> MessageCounts:
     network = world.network
     inboxes = [host.inbox for host in world.hosts[1:] if host.inbox is not None]
     flying = [message for inbox in inboxes for message in inbox.flying(world.now_us)]
-    sent = {kind.KIND or kind.TYPE: count for kind, count in network.sent.items()}
+    sent: dict[str, int] = {}
+    for kind, count in network.sent.items():
+        name = kind.KIND or kind.TYPE
+        sent[name] = sent.get(name, 0) + count
     dropped: dict[str, int] = {}
     _, causes = world.traffic()
     for (kind, _), count in network.dropped.items():

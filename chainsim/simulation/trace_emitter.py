@@ -14,11 +14,11 @@ from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.effect_records import PROVEN, RECORDS, SignedMessages
 from chainsim.simulation.host import Host
 from chainsim.simulation.user import Answer
-from chainsim.trace.records import Proposed
+from chainsim.trace.records import Proposed, Routed
 from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.effects import Effect, Milestone, Report, TimerKey
 from consensus.messages import Message, Request
-from nodes.effects import BlockExecuted, StateInstalled
+from nodes.effects import BlockExecuted, EntryChosen, StateInstalled
 from scenarios.faults.base import SENT
 
 
@@ -39,6 +39,7 @@ class TraceEmitter:
             BlockExecuted: self._block,
             StateInstalled: self._once_durable,
             Report: self._once_durable,
+            EntryChosen: self._routed,
             **dict.fromkeys(get_args(Answer), self.answered),
             **dict.fromkeys(PROVEN, self.emit),
         }
@@ -49,7 +50,9 @@ class TraceEmitter:
         if SENT in self._awaited:
             self._world.faults.sent(now_us, host, message)
         # A party and a validator may share a name: requests are the clients' alone to sign.
-        if message.sender != host.signs_as or (kind is Request and host.kind != "client"):
+        if message.sender != host.signs_as or (
+            host.kind != "client" and isinstance(message, Request)
+        ):
             return  # relayed
         self._recorder.record(self._messages.record(now_us, host.id, message))
         if kind is self._proposal and self._world.faults.is_hostile(host):
@@ -71,6 +74,9 @@ class TraceEmitter:
         if record is not None:
             self._recorder.take(record)
             self._world.answered(record)
+
+    def _routed(self, now_us: int, host: Host, effect: EntryChosen) -> None:
+        self._recorder.note(Routed(now_us, host.id, effect.node))
 
     def _milestone(self, now_us: int, host: Host, effect: Milestone) -> None:
         host.outbox.emit(now_us, effect)

@@ -59,8 +59,10 @@ class User:
             return records.Refused(now_us, node, answer.ticket, answer.number, answer.reason)
         if since_us is None:
             return None
-        code = code_of(answer.result)
-        return records.Final(now_us, node, answer.number, code, now_us - since_us, answer.result)
+        code, via = code_of(answer.result), answer.via or msgspec.UNSET
+        return records.Final(
+            now_us, node, answer.number, code, now_us - since_us, answer.result, via
+        )
 
 
 def code_of(result: bytes) -> str:

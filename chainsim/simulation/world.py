@@ -135,6 +135,8 @@ class World:
         if not self.settings.latency.knows(city):
             raise SimulationError(f'node "{id_}": the latency matrix has no city "{city}"')
         self.hosts.append(host)
+        if spec.standby is not None:
+            self.faults.standbys.hosts.append(host)
         self.network.has_downlinks |= host.downlink is not None
         self.network.hosts[id_] = host
         if party in self.network.hosts and party != id_:
@@ -184,6 +186,7 @@ class World:
             self._started
             or self.plain
             or not self.network.allows_look_ahead
+            or self.faults.standbys.hosts
             or recorder.messages
             or recorder.arriving
             or recorder.work

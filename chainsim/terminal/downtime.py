@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from math import floor, log10
 from typing import Final
 
@@ -12,8 +12,9 @@ from rich.text import Text
 
 from chainsim.results.downtime.model import HOUR_US, YEAR_HOURS
 from chainsim.results.downtime.wording import cause, length, number
-from chainsim.results.downtime.yearly import Downtime, NoQuorum
+from chainsim.results.downtime.yearly import Downtime, EntryDowntime, NoQuorum
 from chainsim.terminal.layout import grid, section
+from chainsim.text.names import names
 from chainsim.text.quantities import seconds
 
 MIN_SHARE: Final = 0.005
@@ -40,6 +41,8 @@ def downtime_view(downtime: Downtime) -> RenderableType:
         table.add_row("  recovery", length(hours), "estimate; until round timers meet again")
     for row in _failover_rows(downtime):
         table.add_row(*row)
+    for row in _entry_rows(downtime.entry_nodes or ()):
+        table.add_row(*row)
     return Padding(table, (0, 0, 0, 2))
 
 
@@ -50,8 +53,8 @@ def assumptions_view(reports: Iterable[Downtime]) -> RenderableType:
     for unit in reports[-1].units:
         alike.setdefault((unit.kind, unit.mtbf_us, unit.mttr_us), []).append(unit.name)
     lines = []
-    for (kind, mtbf_us, mttr_us), names in list(alike.items())[:MAX_RATES]:
-        which = f"{kind} {names[0]}" + (f" and {len(names) - 1} more" if names[1:] else "")
+    for (kind, mtbf_us, mttr_us), ids in list(alike.items())[:MAX_RATES]:
+        which = f"{kind} {ids[0]}" + (f" and {len(ids) - 1} more" if ids[1:] else "")
         lines.append(f"{which}: MTBF {length(mtbf_us / HOUR_US)}, MTTR {length(mttr_us / HOUR_US)}")
     if len(alike) > MAX_RATES:
         lines.append(f"and {len(alike) - MAX_RATES} more pairs of times; --json lists them")
@@ -106,6 +109,17 @@ def _failover_rows(downtime: Downtime) -> Iterator[tuple[str, str, str]]:
     if downtime.rotating_leader:
         detail = "not in the total: a validator is down, and the gap recurs at each of its turns"
         yield "degraded per year", length(downtime.degraded_hours_per_year), detail
+
+
+def _entry_rows(entries: Sequence[EntryDowntime]) -> Iterator[tuple[str, str, str]]:
+    label = "entry nodes down"
+    for entry in entries[:MAX_RATES]:
+        who = names(entry.parties) or "parties with clients.via"
+        detail = f"not in the total: {who}, via {names(entry.nodes) or 'no remaining node'}"
+        yield label, length(entry.hours_per_year), detail
+        label = ""
+    if entries[MAX_RATES:]:
+        yield "", "", f"and {len(entries) - MAX_RATES} more sets of nodes; --json lists them"
 
 
 def _availability(down: float) -> str:

@@ -25,6 +25,7 @@ from scenarios.genesis_merge import merged
 from scenarios.party_names import obscured_names
 from scenarios.schema import Scenario, Validator, declared
 from scenarios.short_lists import listed
+from scenarios.sites import NEAREST, entry_nodes, party_standbys
 from scenarios.table import ROLES
 from scenarios.units import parse_amount, show_duration
 
@@ -83,7 +84,24 @@ def _participants(scenario: Scenario) -> RenderableType:
     for id_, name, role, city in rows:
         table.add_row(id_, *([name] if named else []), *([role, city] if placed else []))
     parties = _parties(scenario)
-    return Group(table, Text(f"clients: {parties}", style="dim")) if parties else table
+    lines = [*([f"clients: {parties}"] if parties else []), *_access(scenario)]
+    return Group(table, Text("\n".join(lines), style="dim")) if lines else table
+
+
+def _access(scenario: Scenario) -> Iterator[str]:
+    """Yields a line for each set of parties with the same entry nodes or the same standby."""
+    routes = entry_nodes(scenario)
+    alike: dict[str, list[str]] = {}
+    for party, via in routes.own.items():
+        alike.setdefault(f"via {', '.join(via) or 'all validators'}", []).append(party)
+    if scenario.clients and scenario.clients.via:
+        via = ("the nearest node",) if scenario.clients.via == NEAREST else routes.default
+        alike.setdefault(f"via {', '.join(via)}", []).append("all others" if routes.own else "all")
+    for party, standby in party_standbys(scenario).items():
+        site = f"with a standby in {standby.city} after {show_duration(standby.after)}"
+        alike.setdefault(site, []).append(party)
+    for how, ids in alike.items():
+        yield f"clients {how}: {listed(ids, MAX_LISTED_PARTIES)}"
 
 
 def _grouped_validators(validators: Iterable[Validator]) -> Iterator[tuple[str, str, str]]:

@@ -15,6 +15,7 @@ from chainsim.results.coalitions import Coalition, cities_needed, smallest, to_f
 from consensus.types import Bound, FaultBound, max_faulty, quorum_size
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Validator
+from scenarios.units import show_duration
 
 MAX_ALTERNATIVES: Final = 6
 
@@ -43,6 +44,12 @@ def committee_view(
             label = ""
         if label:
             table.add_row(label, "", f"any {needed} of the {n}")
+    label = "standby"
+    for member in members:
+        if member.standby:
+            site = f"in {member.standby.city} after {show_duration(member.standby.after)}"
+            table.add_row(label, member.id, site)
+            label = ""
     return Group(
         Text(f"{change}: {facts}" if change else facts),
         Padding(table, (0, 0, 0, 2)),

@@ -12,11 +12,13 @@ from chainsim.trace.records import (
     Final,
     Installed,
     MessageMoved,
+    Moved,
     NodeChanged,
     Persisted,
     Proven,
     Reached,
     Record,
+    Routed,
     Signed,
     Submitted,
     TimerExpired,
@@ -78,6 +80,10 @@ def line_of(record: Record) -> str:
             return f"fault {kind} {'begins' if active else 'ends'}: {', '.join(nodes)}"
         case NodeChanged(state=state):
             return state
+        case Moved(city=city):
+            return f"moves to {city}"
+        case Routed(via=via):
+            return f"sends through {via}"
         case Accused(culprit=culprit, kind=kind):
             return f"accuses {culprit} of {kind}"
         case _:

@@ -40,7 +40,7 @@ def open_work(simulation: Simulation, records: Iterable[Record]) -> Iterator[str
         if fault.active:
             where = f" at {', '.join(fault.nodes)}" if fault.nodes else ""
             yield f"The {fault.kind} fault{where} is still active."
-    if world.faults.ahead:
+    if world.faults.is_pending():
         yield "A fault has yet to begin or end."
     if world.submissions_ahead:
         yield "Some planned transactions have not been sent yet."

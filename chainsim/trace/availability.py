@@ -10,6 +10,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final
 
+from chainsim.trace.entry_access import Access, Health, Loss, access_of
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.quorums import Link, voters
 from chainsim.trace.recorder import Recorder, Subscriber
@@ -18,6 +19,7 @@ from chainsim.trace.records import (
     FaultChanged,
     Hindered,
     Installed,
+    Moved,
     NodeChanged,
     Reached,
     Record,
@@ -28,6 +30,7 @@ from consensus.messages import Reply, Request
 from consensus.types import Committee, NodeId
 from nodes.chain_spec import Clients
 from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
 
 _EVENTS: Final = (
     "halted",
@@ -36,9 +39,6 @@ _EVENTS: Final = (
     "epoch-entered",
     LEADER_ELECTED,
 )
-
-Loss = tuple[str, Link]
-"""A message type, and a link that doesn't carry it."""
 
 
 class Availability:
@@ -55,10 +55,17 @@ class Availability:
         gossip: bool,
         rounds: bool,
         via_leader: bool = False,
+        entry_nodes: Mapping[NodeId, tuple[NodeId, ...]] = {},
     ) -> None:
         """``fault`` looks up a fault by its index. ``gossip`` says that validators relay messages,
         and ``rounds`` that views restart at each height. ``via_leader`` says that validators
-        forward a request only to a leader that stays until it fails, as in PBFT and Raft."""
+        forward a request only to a leader that stays until it fails, as in PBFT and Raft.
+        ``entry_nodes`` has the nodes of each client that sends through any."""
+        self._entry_nodes: Final = entry_nodes
+        self.entry_states: Mapping[NodeId, str] = {}
+        """The entry nodes that fail their clients or may do so, each with its state."""
+        self._unreliable: frozenset[NodeId] = frozenset()
+        """The clients that have no entry node without such a trouble."""
         self.committee = committee
         """The validators that decide the next block."""
         self.honest: Final = honest
@@ -111,7 +118,7 @@ class Availability:
     @staticmethod
     def subscribe(recorder: Recorder, subscriber: Subscriber) -> None:
         """Subscribe ``subscriber`` to all records that it must pass to ``follow``."""
-        for kind in (NodeChanged, Hindered, FaultChanged, Executed, Installed):
+        for kind in (NodeChanged, Hindered, FaultChanged, Moved, Executed, Installed):
             recorder.subscribe(kind, subscriber)
         recorder.subscribe(Reached, subscriber, _EVENTS)
 
@@ -144,7 +151,7 @@ class Availability:
     def impaired(self) -> frozenset[NodeId]:
         """The clients whose wait says nothing of the network: those that are down, cut off, or hit
         by a fault that spares a quorum. Any other fault may be an outage for all."""
-        found = self.cut_off | self.down
+        found = self.cut_off | self.down | self._unreliable
         for index, nodes in self._hit.items():
             clients = [node for node in nodes if node in self.clients]
             out = {*self.out, *(node for node in self.links.machines if node in nodes)}
@@ -177,7 +184,17 @@ class Availability:
                     del self._hit[record.index]
                 if self._fault(record.index).inability():
                     self._members_changed()
+                elif self._entry_nodes:
+                    self._access_changed()
+            case Moved():
+                self._on_move(record)
         return True
+
+    def _on_move(self, record: Moved) -> None:
+        for index, nodes in self._hit.items():
+            others = tuple(node for node in nodes if node != record.node)
+            self._hit[index] = (*others, record.node) if index in record.faults else others
+        self._members_changed()
 
     def _on_height(self, record: Executed | Installed) -> bool:
         ends_round = self._rounds and record.node in self._changing and not record.replayed
@@ -273,16 +290,20 @@ class Availability:
             for link in dropped
             if link[0] in committee and link[1] in committee
         )
-        self.obstacles = self._obstacles(frozenset((*lost, *unforwarded)), spare)
+        all_lost = frozenset((*lost, *unforwarded))
+        entries = self._judge_entry_nodes(all_lost)
+        self.obstacles = self._obstacles(all_lost, spare) | entries.obstacles
         self.blocked = frozenset(self.obstacles)
+        self.cut_off = self.cut_off.union(entries.obstacles)
+        self.entry_states, self._unreliable = entries.states, entries.unreliable
         outgoing = [link for link in lost if link[0] in clients]
         self._unlinked = (
-            self._clients_on(outgoing, len(self.working) - 1)
+            self._clients_on(outgoing, len(self.working) - 1) | entries.unlinked
             if self.working
             else frozenset(clients)
         )
         slow = (node for node in links.machines if node in clients)
-        selected = self._clients_on(links.degraded, 0).union(slow, self.cut_off)
+        selected = self._clients_on(links.degraded, 0).union(slow, self.cut_off, entries.exposed)
         affected = selected | self.blocked
         if self._is_shared(self.blocked, selected) or self._leaves_none(self.blocked):
             self.singled_out = frozenset()
@@ -297,7 +318,8 @@ class Availability:
         obstacles: dict[NodeId, frozenset[Loss]] = {}
         if not self.working:
             return obstacles
-        for client in sorted({node for link in lost for node in link if node in self.clients}):
+        on_lost = {node for link in lost for node in link if node in self.clients}
+        for client in sorted(on_lost.difference(self._entry_nodes)):
             losses = {(Request.TYPE, link) for link in self._stopping_requests(client, lost)}
             unheard = lost.intersection((member, client) for member in self.working)
             if len(unheard) > spare:
@@ -305,6 +327,34 @@ class Availability:
             if losses:
                 obstacles[client] = frozenset(losses)
         return obstacles
+
+    def _judge_entry_nodes(self, lost: frozenset[Link]) -> Access:
+        """The access of the clients that have entry nodes. Without a quorum, none is to blame."""
+        if not (self._entry_nodes and self.working):
+            return Access()
+        used = sorted({node for nodes in self._entry_nodes.values() for node in nodes})
+        health = {node: self._entry_health(node, lost) for node in used}
+        return access_of(self._entry_nodes, health, lost, frozenset(self.links.degraded))
+
+    def _entry_health(self, node: NodeId, lost: frozenset[Link]) -> Health:
+        faults = [self._fault(index) for index, nodes in self._hit.items() if node in nodes]
+        state = self._stopped.get(node, "down") or ("halted" if node in self._halted else "")
+        if state := state or next(filter(None, (fault.inability() for fault in faults)), ""):
+            return Health(state, forwards=False, follows=False)
+        # A node outside the quorum fetches its blocks from the members, so one link is enough.
+        links = (((node, member), (member, node)) for member in self.working)
+        follows = node in self.working or any(lost.isdisjoint(both) for both in links)
+        forwards = not self._stopping_requests(node, lost)
+        if not (forwards and follows):
+            return Health("cut off", forwards=forwards, follows=follows)
+        if behaviours := [it.behaviour for it in faults if isinstance(it, ByzantineFault)]:
+            return Health("censoring" if "censor" in behaviours else "Byzantine")
+        if node in self.links.machines:
+            return Health("slow")
+        unreliable = {peer for link in self.links.lines if node in link for peer in link}
+        if len(self.working - (unreliable - {node})) < self.committee.quorum:
+            return Health("badly connected")
+        return Health()
 
     def _stopping_requests(self, client: NodeId, lost: frozenset[Link]) -> set[Link]:
         """The ``lost`` links that keep a client's requests from being ordered; none if they can

@@ -98,6 +98,14 @@ class Final(Record, frozen=True, tag="final"):
     latency_us: int
     """The time since the request's ``Submitted`` record."""
     result: bytes
+    via: NodeId | msgspec.UnsetType = msgspec.UNSET
+    """The entry node whose single reply the client has accepted, if it sends through one."""
+
+
+class Routed(Record, frozen=True, tag="routed"):
+    """A client (``node``) sends through the entry node ``via`` from now on."""
+
+    via: NodeId
 
 
 class Offered(Record, frozen=True, tag="offered"):
@@ -206,6 +214,14 @@ class NodeChanged(Record, frozen=True, tag="node"):
     """A node's process came up or went down: up, down, paused, resumed."""
 
     state: str
+
+
+class Moved(Record, frozen=True, tag="moved"):
+    """A node has switched to its other site, in ``city``, and is about to boot there."""
+
+    city: str
+    faults: tuple[int, ...] = ()
+    """The indexes of the active faults that apply to the node at that site."""
 
 
 class VotesLost(Record, frozen=True, tag="votes-lost"):
@@ -466,9 +482,10 @@ _Milestone = (
     | Proven
     | FaultChanged
     | NodeChanged
+    | Moved
     | Accused
 )
-_Note = Offered | Held | Awaited | Deferred | Refused | Violation | Skipped
+_Note = Offered | Held | Awaited | Deferred | Refused | Violation | Skipped | Routed
 AnyRecord = _Milestone | _Note | MessageMoved
 
 MILESTONES: tuple[type[Record], ...] = get_args(_Milestone)

@@ -58,6 +58,8 @@ def spell_cities(document: dict[str, Any]) -> None:
     placed = (("validators",), ("observers",), ("genesis", "parties"))
     cities: list[Any] = [str(DEFAULT_NODE_CITY)]
     cities += [one.get("city") for path in placed for one in _items(document, dict, *path)]
+    standbys = [one.get("standby") for path in placed for one in _items(document, dict, *path)]
+    cities[:0] = [standby.get("city") for standby in standbys if isinstance(standby, dict)]
     cities += _items(document, str, "cities")
     spelled = {city_key(city): city for city in cities if isinstance(city, str)}
     for pair in _items(document, dict, "network", "latency", "pairs"):

@@ -46,6 +46,7 @@ from scenarios.schema import (
     light_observers,
     seats,
 )
+from scenarios.sites import standby_cities, stated_standbys
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import inline
@@ -64,6 +65,7 @@ from scenarios.validation.placement import (
 from scenarios.validation.protocol import protocol_problems
 from scenarios.validation.reliability import reliability_problems
 from scenarios.validation.schedule import schedule_problems
+from scenarios.validation.sites import entry_problems, standby_problems
 from scenarios.workload import Workload
 from scenarios.workload.evidence import EvidenceDesk
 
@@ -94,6 +96,8 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
         *_consensus(scenario),
         *schedule_problems(scenario),
         *reply_problems(scenario),
+        *entry_problems(scenario),
+        *standby_problems(scenario, has_clients=genesis is not None and bool(seats(scenario))),
         *_times(scenario),
         *genesis_problems,
         *observer_problems(scenario, genesis),
@@ -177,6 +181,8 @@ def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError(f"{unplaced[0]}.city", _unplaced(field, matrix))
     for path, party in entries("genesis.parties", scenario.genesis.parties, PartySpec):
         yield from _unknown_city(f"{path}.city", party.city, matrix)
+    for path, _, standby in stated_standbys(scenario):
+        yield from _unknown_city(f"{path}.city", standby.city, matrix)
     if scenario.meanings.stated_cities:
         for path, crowd in entries("genesis.crowds", scenario.genesis.crowds, CrowdSpec):
             yield from _unknown_city(f"{path}.city", crowd.city, matrix)
@@ -207,7 +213,9 @@ def _unplaced(field: str, matrix: CityMatrix) -> str:
 
 def _furthest(scenario: Scenario, matrix: CityMatrix) -> tuple[str, str] | None:
     """The cities of ledger nodes with the largest round trip; they may be the same."""
-    cities = sorted({v.city for v in ledger_nodes(scenario)} & set(matrix.cities))
+    used = {node.city for node in ledger_nodes(scenario)}
+    used.update(it.city for _, of, it in stated_standbys(scenario) if isinstance(of, Validator))
+    cities = sorted(used & set(matrix.cities))
     pairs = (pair for pair in product(cities, cities) if pair in matrix.one_ways_us)
     return max(pairs, key=lambda pair: matrix.round_trip_us(*pair), default=None)
 
@@ -277,7 +285,7 @@ def _missing_pairs(scenario: Scenario, *, has_clients: bool) -> Iterator[Scenari
         return
     missing = own_matrix(latency)[1]
     used = {node.city for node in (*ledger_nodes(scenario), *light_observers(scenario))}
-    used.update(scenario.cities)
+    used.update(scenario.cities, standby_cities(scenario))
     if missing and has_clients and scenario.validators and whole(scenario.validators):
         used.update(client_cities(scenario).values(), investor_cities(scenario).values())
     if needed := [pair for pair in missing if used.issuperset(pair)]:
@@ -321,6 +329,8 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
     validators = seats(scenario)
     kind, _, rest = selector.partition(":")
     if selector == "primary" or selector in names:
+        return ""
+    if kind == "city" and rest in standby_cities(scenario):
         return ""
     if kind == "random" and (rest == "f" or rest.isdecimal()):
         return _random_problem(rest, len(validators), declared(scenario).fault_bound)

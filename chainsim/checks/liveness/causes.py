@@ -175,7 +175,13 @@ class Causes:
         if not wait.node or is_served or (not quorums and connectivity.is_reachable(wait.node)):
             return None
         clause = f"a fault impaired {shown_node(wait.node)} or its links to the validators"
-        faults = self._faults([wait.node], 0) or self._impairments()
+        entry_nodes = self._context.entry_nodes.get(wait.node, ())
+        if entry_nodes:
+            clause = (
+                f"a fault impaired {shown_node(wait.node)}, its links or its "
+                f"entry {'nodes' if entry_nodes[1:] else 'node'} {names(entry_nodes)}"
+            )
+        faults = self._faults([wait.node, *entry_nodes], 0) or self._impairments()
         return Cause("client-cut-off", clause, "", faults)
 
     def _needs_laggard(self, wait: Wait) -> Cause | None:

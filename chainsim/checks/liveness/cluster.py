@@ -64,6 +64,7 @@ class ClusterState:
             context.clients,
             context.client_settings,
             gossip=context.conduct.relays,
+            entry_nodes=context.entry_nodes,
         )
         self.bounds: Final = Bounds(context)
         self.requests: Final = OpenRequests(context.clients)
@@ -176,6 +177,15 @@ class ClusterState:
         steps = (self.validators[node].reached for node in sources if node in self.context.honest)
         firsts = (it[bisect_left(it, (height,))] for it in steps if it and it[-1][0] >= height)
         return min((at_us for _, at_us in firsts), default=None)
+
+    def detour_us(self, node: NodeId) -> int:
+        """The time that a client may need to try each of its entry nodes; 0 if it has none."""
+        return len(self.context.entry_nodes.get(node, ())) * self.context.client_retry_us
+
+    def entry_ready_us(self, client: NodeId) -> int:
+        """When an entry node of a client last took a step to catch up; it can't answer before."""
+        nodes = self.connectivity.honest_entry_nodes(client)
+        return max((self.validators[node].catching_up.step_us for node in nodes), default=0)
 
     def lost_clients(self) -> list[NodeId]:
         """The clients that have open requests but are stopped or cut off from the validators."""

@@ -7,7 +7,7 @@ the links between them. With gossip, a path through other members replaces a lin
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from itertools import starmap
 from typing import Final, NamedTuple
 
@@ -41,7 +41,9 @@ class Connectivity:
         client_settings: Clients | None = None,
         *,
         gossip: bool = False,
+        entry_nodes: Mapping[NodeId, tuple[NodeId, ...]] = {},
     ) -> None:
+        self._entry_nodes: Final = entry_nodes
         self._gossip: Final = gossip
         self.committee = committee
         self._clients: Final = clients
@@ -105,12 +107,21 @@ class Connectivity:
         return self.committee.weak_quorum
 
     def is_reachable(self, node: NodeId) -> bool:
-        """Whether the node is running and has uncut links to enough running members."""
+        """Whether the node is running and has uncut links to enough running members. A client with
+        entry nodes needs an honest one that is reachable itself."""
+        if node in self._entry_nodes:
+            linked = (it for it in self.honest_entry_nodes(node) if not self.is_cut(node, it))
+            return node in self.running and any(map(self.is_reachable, linked))
         peers = sum(
             peer != node and not self.is_cut(node, peer) for peer in self._running_members()
         )
         needed = min(self._peers_needed(node), self.committee.n - (node in self.committee))
         return node in self.running and peers >= needed
+
+    def honest_entry_nodes(self, client: NodeId) -> list[NodeId]:
+        """The entry nodes of a client that the protocol can be held to; a Byzantine one may ignore
+        its clients for ever."""
+        return [node for node in self._entry_nodes.get(client, ()) if node in self._honest]
 
     def is_lost(self, client: NodeId) -> bool:
         """Whether a client is stopped or cut off while the validators are able to serve."""
@@ -174,13 +185,26 @@ class Connectivity:
         return Quorum(self.changed_us, group.union(self.interfering(group)), min(failed, spare))
 
     def connected_since(self, node: NodeId, quorum: Quorum) -> int | None:
-        """Since when the node has been healthy and linked to enough members of the quorum."""
+        """Since when the node has been healthy and linked to enough members of the quorum. A client
+        with entry nodes needs a link to an honest one that is."""
+        if node in self._entry_nodes:
+            return self._entered_since(node, quorum)
         links = [_link(node, member) for member in quorum.members if member != node]
         times = sorted(self._link_since.get(it, 0) for it in links if it not in self._impaired)
         needed = min(self._peers_needed(node), len(links))
         if not self.is_healthy(node) or len(times) < needed:
             return None
         return max(quorum.since_us, self.since_us(node), *times[:needed])
+
+    def _entered_since(self, client: NodeId, quorum: Quorum) -> int | None:
+        times = []
+        for node in self.honest_entry_nodes(client):
+            link, node_us = _link(client, node), self.connected_since(node, quorum)
+            # A cut counts as an impairment only once it has stopped a message.
+            is_linked = self.is_clear(client, node) and self.is_reachable(node)
+            if node_us is not None and is_linked:
+                times.append(max(node_us, self._link_since.get(link, 0), self.since_us(client)))
+        return min(times) if times and self.is_healthy(client) else None
 
     def _running_members(self) -> set[NodeId]:
         return self.running.intersection(self.committee.ids)

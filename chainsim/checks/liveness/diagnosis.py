@@ -238,7 +238,15 @@ class Diagnosis:
         parties = names(self._context.clients[client] for client in lost)
         who = f"clients {parties} were" if lost[1:] else f"client {parties} was"
         count = cluster.requests.count - len(cluster.servable())
-        return f"{who} lost with {plural(count, 'open request')}"
+        note = f"{who} lost with {plural(count, 'open request')}"
+        connectivity = cluster.connectivity
+        stranded = (client for client in lost if client in connectivity.running)
+        nodes = {
+            it: None for client in stranded for it in self._context.entry_nodes.get(client, ())
+        }
+        if nodes:
+            note += f", behind the entry {'nodes' if len(nodes) > 1 else 'node'} {names(nodes)}"
+        return note
 
     def _holders(self, wait: Wait) -> str:
         """Name the validators that hold a waiting client's request; empty if all of them do."""

@@ -105,7 +105,7 @@ class OpaqueLiveness(Liveness):
         step_us = self._step_us(quorum.members | {node}, start_us)
         served_us = max(0, self.cluster.requests.ordered_us - start_us)
         due_us = start_us + self._bound_us(quorum, step_us, since_us)
-        due_us += min(served_us, self._backlog_us(step_us))
+        due_us += min(served_us, self._backlog_us(step_us)) + self.cluster.detour_us(node)
         if due_us >= now_us:
             self._next_due_us = min(self._next_due_us, due_us)
             return None

@@ -181,7 +181,7 @@ class Liveness(ClusterCheck):
             available_us = 0 if is_client else cluster.available_us(number + 1, quorum.members)
             if connected_us is None or available_us is None:
                 continue
-            start_us = max(since_us, connected_us, available_us)
+            start_us = max(since_us, connected_us, available_us, cluster.entry_ready_us(node))
             due_us = start_us + cluster.bounds.shortest_us
             if due_us < now_us:
                 due_us = start_us + self._bound.progress_us(quorum, start_us, node)

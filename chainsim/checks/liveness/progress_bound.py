@@ -43,6 +43,10 @@ class ProgressBound:
         timeout_us = cluster.timeout_us(quorum, since_us)
         grace_us = timeout_us + bounds.repair_us
         validators = quorum.members.union(node for node in waiting if node not in context.clients)
+        entry_nodes = {
+            it for node in waiting for it in cluster.connectivity.honest_entry_nodes(node)
+        }
+        validators |= entry_nodes
         conditions = bounds.conditions(
             validators, since_us, max(since_us, cluster.active_us) + grace_us
         )
@@ -57,6 +61,9 @@ class ProgressBound:
                 timeout_us = max(timeout_us, cluster.timeout_us(quorum, cluster.active_us))
         bound_us = quorum.hops * bounds.progress_us(conditions, timeout_us, failed)
         bound_us *= self._heights(quorum, since_us)
+        if not entry_nodes <= quorum.members:  # such a node fetches the block once it is decided
+            bound_us *= 2
+        bound_us += conditions.with_loss(max(map(cluster.detour_us, waiting), default=0))
         by_us = max(since_us, cluster.executed_us) + grace_us
         access_us = bounds.request_queue_us(validators, since_us, by_us)
         access_us += bounds.conditions(waiting, since_us, by_us).step_us

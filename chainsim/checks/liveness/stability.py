@@ -30,6 +30,7 @@ class Stability:
 
     def __init__(self, cluster: ClusterState) -> None:
         self._connectivity: Final = cluster.connectivity
+        self._entry_nodes: Final = cluster.context.entry_nodes
         self._drifting: Final[dict[int, tuple[NodeId, ...]]] = {}
         """The nodes of each active drift fault."""
         self.latency_us = 0
@@ -65,6 +66,9 @@ class Stability:
         if drifting:
             return f"the clock of {names(sorted(drifting))} drifts"
         is_linked = all(connectivity.is_clear(node, member) for member in members)
+        if node in self._entry_nodes:
+            entries = members.intersection(self._entry_nodes[node])
+            is_linked = any(connectivity.is_clear(node, entry) for entry in entries)
         if not is_linked or not connectivity.is_healthy(node):
             return f"faults impair {shown_node(node)} or its links to the validators"
         return ""

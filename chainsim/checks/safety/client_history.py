@@ -3,16 +3,22 @@
 Each confirmed result is the receipt at its position in the chain. A request that was submitted
 after another one was confirmed comes after it in the chain. A client refuses a transaction only if
 its queue is full. The client never reuses a sent request's number, and abandons a sent request only
-after losing its disk.
+after losing its disk. A false result from a client's own Byzantine entry node is only a warning,
+because the client has chosen to trust that node.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from collections.abc import Iterator
 
-from chainsim.checks.base import Text, Words
+from msgspec.structs import replace
+
+from chainsim.checks.base import CheckResult, Text, Words
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ChainProperty, Numbers, Outcome, outcome_of
+from chainsim.text.names import names
+from chainsim.text.quantities import plural
 from chainsim.trace.records import (
     Executed,
     FaultChanged,
@@ -56,6 +62,8 @@ class ClientHistory(ChainProperty):
         self._highest_sent: Counter[NodeId] = Counter()
         self._forgetful: set[NodeId] = set()
         """Nodes whose disk may have lost synced data."""
+        self._untrusted: list[tuple[NodeId, str, int, Outcome | None]] = []
+        """(entry node, party, request number, result) of each answer of a Byzantine entry node."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is FaultChanged and record.kind == "lost-fsync":
@@ -112,7 +120,9 @@ class ClientHistory(ChainProperty):
     def _on_final(self, record: Final) -> None:
         outcome = outcome_of(record.result)
         height = outcome.height if outcome else 0
-        if problem := self._problem(record, outcome):
+        if isinstance(record.via, str) and record.via not in self.context.honest:
+            self._on_untrusted(record, record.via, outcome)
+        elif problem := self._problem(record, outcome):
             self.fail(
                 record.at_us, record.node, height, Text("request {}: ", record.number) + problem
             )
@@ -121,6 +131,32 @@ class ClientHistory(ChainProperty):
             self._confirmed[record.node].add(record.number)
             self._latest_final = max(self._latest_final, place)
             del self._receipts[place], self._lower_bound[record.node, record.number]
+
+    def _on_untrusted(self, record: Final, via: NodeId, outcome: Outcome | None) -> None:
+        """Keep a result that only a Byzantine entry node vouches for, to compare it at the end.
+        That node may have executed the block before any honest one."""
+        self._lower_bound.pop((record.node, record.number), None)
+        self._confirmed[record.node].add(record.number)
+        self._untrusted.append((via, self.context.clients[record.node], record.number, outcome))
+
+    def _deceptions(self) -> Iterator[tuple[NodeId, str]]:
+        """Yield (entry node, party) for each result that is not the chain's."""
+        for via, party, number, outcome in self._untrusted:
+            receipt = self._receipts.get((outcome.height, outcome.index)) if outcome else None
+            found = receipt and (receipt.client, receipt.number, receipt.code, receipt.detail)
+            if outcome is None or found != (party, number, outcome.code, outcome.detail):
+                yield via, party
+
+    def result(self) -> CheckResult:
+        result, deceptions = super().result(), list(self._deceptions())
+        if not deceptions:
+            return result
+        nodes, parties = (sorted(set(ids)) for ids in zip(*deceptions, strict=True))
+        doubt = (
+            f"the Byzantine entry {'nodes' if nodes[1:] else 'node'} {names(nodes)} deceived "
+            f"{names(parties)} with {plural(len(deceptions), 'false result')}"
+        )
+        return replace(result, doubt=doubt)
 
     def _problem(self, record: Final, outcome: Outcome | None) -> Words:
         key = (record.node, record.number)
@@ -148,5 +184,5 @@ class ClientHistory(ChainProperty):
         )
 
     def held(self) -> str:
-        confirmed = sum(map(len, self._confirmed.values()))
+        confirmed = sum(map(len, self._confirmed.values())) - len(list(self._deceptions()))
         return f"{confirmed:,} confirmed results are the chain's, in real-time order"

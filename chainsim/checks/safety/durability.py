@@ -2,7 +2,8 @@
 
 Honest validators sync a block before they reply (rule 23). Every later execution of that height
 must give the same receipt. At the end, f+1 validators must still have the block, less one for each
-validator that is Byzantine or has a damaged disk.
+validator that is Byzantine or has a damaged disk. An honest entry node confirms on its own, so it
+must keep the block itself.
 """
 
 from __future__ import annotations
@@ -41,6 +42,8 @@ class Durability(Check):
         """The height that each honest validator executed or installed last."""
         self._holders: dict[Sequence, frozenset[NodeId]] = {}
         """Height -> the validators that had executed it at its first acknowledgement."""
+        self._entry_nodes: dict[Sequence, set[NodeId]] = {}
+        """Height -> the honest entry nodes that have acknowledged a request on their own."""
         self._rotted: set[NodeId] = set()
         """Honest validators whose blocks were damaged at rest."""
 
@@ -65,10 +68,14 @@ class Durability(Check):
             outcome = outcome_of(record.result)
             if outcome is None:
                 return  # client history reports it
+            if isinstance(record.via, str) and record.via not in self.context.honest:
+                return  # the protocol can't vouch for the word of a Byzantine entry node
             self._count += 1
             answer = (self.context.clients[record.node], record.number, outcome.code)
             self._acknowledged.setdefault(outcome.height, {})[outcome.index] = answer
-            if outcome.height not in self._holders:
+            if isinstance(record.via, str):
+                self._entry_nodes.setdefault(outcome.height, set()).add(record.via)
+            elif outcome.height not in self._holders:
                 self._holders[outcome.height] = frozenset(
                     node for node, height in self._heights.items() if height >= outcome.height
                 )
@@ -85,11 +92,18 @@ class Durability(Check):
         """Drop heights up to ``last``, but keep the latest acknowledged one for the final check."""
         latest = max(self._acknowledged, default=0)
         for height in [known for known in self._acknowledged if known <= last and known < latest]:
-            del self._acknowledged[height], self._holders[height]
+            del self._acknowledged[height]
+            self._holders.pop(height, None)
+            self._entry_nodes.pop(height, None)
 
     def at_end(self, end: RunEnd) -> None:
         enough = max(1, self._weak - self._byzantine - len(self._rotted))
-        for height in sorted(self._acknowledged):
+        for height, nodes in sorted(self._entry_nodes.items()):
+            for node in sorted(nodes - self._rotted):
+                if not (end.interrupted or self._reaches(node, height, end)):
+                    text = Text("as an entry node, acknowledged a block; {}", _lost([node], ()))
+                    self.fail(end.at_us, node, height, text, "lost")
+        for height in sorted(self._holders):
             holders = self._holders[height]
             keeping = [node for node in sorted(holders) if self._reaches(node, height, end)]
             # A holder that has fallen behind may still fetch the block again.

@@ -51,7 +51,9 @@ def _validator(scene: Scene, place: int, name: int, role: int, *, wide: bool) ->
         span(f" {cells(config.role, role)} ", "dim"),
     ]
     if wide:
-        text.append(span(f"{cells(config.city, 10)} ", "dim"))
+        text.append(
+            span(f"{cells(node.moved_to or config.city, 10)} ", "warn" if node.moved_to else "dim")
+        )
     text.append(span(cells(f"{mark} {words}", 16), style))
     if not node.up:
         return row(*text)

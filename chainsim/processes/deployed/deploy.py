@@ -27,6 +27,7 @@ from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario, ledger_nodes
+from scenarios.sites import simulated_sites
 
 
 class Site(NamedTuple):
@@ -74,6 +75,8 @@ def deploy(
 
 def deployable(scenario: Scenario) -> Scenario:
     """The scenario without the parts that only a simulation has. Raises ``Unusable``."""
+    if obstacle := simulated_sites(scenario):
+        raise Unusable(obstacle)
     name = scenario.consensus.protocol
     if name in PROTOCOLS and declaration_of(name).opaque:
         raise Unusable(

@@ -10,6 +10,7 @@ from chainsim.exit_codes import Refused
 from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.schema import Scenario, ledger_nodes, own_values
+from scenarios.sites import simulated_sites
 from scenarios.validation.fault_budget import is_foreseen
 
 MAX_VALIDATORS: Final = 32
@@ -33,6 +34,8 @@ class Impossible(Refused):
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     """Adapts a scenario to real processes, with real signatures. Simulation-only faults raise
     ``Impossible``, or are removed if ``skip_faults`` is set."""
+    if obstacle := simulated_sites(scenario):
+        raise Impossible(obstacle)
     consensus = msgspec.structs.replace(scenario.consensus, signatures="ed25519")
     scenario = msgspec.structs.replace(scenario, consensus=consensus)
     count = len(ledger_nodes(scenario))

@@ -1,9 +1,10 @@
-"""Finds the leader that kept a request waiting by censoring it."""
+"""Finds the leader or entry node that kept a request waiting by censoring it."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from functools import cache
 from typing import Final, NamedTuple
 
 from chainsim.results.request_log import RequestRow
@@ -15,12 +16,14 @@ from scenarios.faults.byzantine import ByzantineFault
 
 
 class _Censor(NamedTuple):
-    """A validator, the requests that it drops, and the times at which it did so as the leader."""
+    """A validator, the requests that it drops, and the times at which it did so."""
 
     node: NodeId
     parties: Sequence[str]
     types: Sequence[str]
+    active: Spans
     leading: Spans
+    """The part of ``active`` in which it was the leader."""
 
 
 class Censorship:
@@ -29,17 +32,21 @@ class Censorship:
     def __init__(self, requests: Requests, faults: Sequence[Fault]) -> None:
         self._censors: Final = list(_censors(requests, faults))
         self._away: Final = requests.away
+        self._sent_through: Final = cache(requests.history.sent_through)
 
     def of(self, row: RequestRow, from_us: int, until_us: int) -> Counter[NodeId]:
-        """For each leader, the part of an interval in which it censored a request. That includes
-        the change of view that replaced it, but not the time in which the client was away."""
+        """For each leader or entry node, the part of an interval in which it censored a request.
+        That includes the change of view that replaced a leader, but not the time in which the
+        client was away."""
         found = Counter[NodeId]()
         if self._censors and row.plan and row.sent_us is not None:
             wait = max(from_us, row.sent_us), min(until_us, row.executed_us or NEVER_US)
             present = ~self._away.get(row.client, Spans()).between(*wait)
             for it in self._censors:
                 if row.plan.party in it.parties or row.type in it.types:
-                    found[it.node] += (it.leading.between(*wait) & present).within(*wait)
+                    entering = self._sent_through(row.client, it.node).between(*wait) & it.active
+                    censored = it.leading.between(*wait) | entering
+                    found[it.node] += (censored & present).within(*wait)
         return +found
 
 
@@ -51,14 +58,13 @@ def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
             continue
         is_aimed = fault.clients or fault.transactions
         parties = fault.clients if is_aimed else _first_sender(requests, period.from_us)
-        active = Spans([(period.from_us, period.until_us or NEVER_US)])
-        active &= ~requests.service.spans("no-quorum")
+        has_quorum = ~requests.service.spans("no-quorum")
         ends = [*(it.at_us for it in history.leads[1:]), NEVER_US]
         for node in period.nodes:
             terms = zip(history.leads, ends, strict=True)
             leading = Spans((it.at_us, end) for it, end in terms if it.node == node)
-            leading &= active & ~history.downtime(node)
-            yield _Censor(node, parties, fault.transactions, leading)
+            active = history.at_site(period, node) & has_quorum & ~history.downtime(node)
+            yield _Censor(node, parties, fault.transactions, active, leading & active)
 
 
 def _first_sender(requests: Requests, from_us: int) -> list[str]:

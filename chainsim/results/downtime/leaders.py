@@ -36,7 +36,7 @@ def leader_failures(
     classes: dict[int, list[tuple[float, Unit, str]]] = {}
     for unit in units:
         failed = {position[id_] for id_ in unit.validators}
-        if len(failed) >= halt:
+        if not 0 < len(failed) < halt:
             continue
         runs = {
             ids[first]: next(k for k in range(len(ids)) if (first + k) % len(ids) not in failed)

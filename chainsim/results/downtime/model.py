@@ -12,7 +12,7 @@ imaginary part of the result is that sum times ``STEP`` (complex-step differenti
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -47,6 +47,16 @@ class Unit(msgspec.Struct, frozen=True):
         return complex(self.mttr_us / (self.mtbf_us + self.mttr_us), STEP * self.failures_per_year)
 
 
+class Outage(NamedTuple):
+    """Validators that are down together, independently of all other outages: a unit's failure, or
+    one stage of it if some of its validators have standby sites."""
+
+    kind: Kind
+    name: str
+    validators: tuple[str, ...]
+    down: complex
+
+
 def units_of(members: Sequence[Validator], reliability: Reliability) -> tuple[Unit, ...]:
     """List the validators, cities and owners of ``members`` that have failure and repair times.
     The default for owners doesn't apply to a validator that only owns itself."""
@@ -58,6 +68,8 @@ def units_of(members: Sequence[Validator], reliability: Reliability) -> tuple[Un
             name = {"validator": member.id, "city": member.city, "owner": owner_of(member)}[kind]
             if kind != "owner" or name in owners:
                 groups.setdefault(name, []).append(member.id)
+            if kind == "city" and member.standby:  # it can fail even if no validator runs there
+                groups.setdefault(member.standby.city, [])
         for name, ids in groups.items():
             times = reliability.times(kind, name)
             if times.mtbf is not None and times.mttr is not None:
@@ -78,11 +90,11 @@ def add(one: Counts, other: Counts, cap: int) -> Counts:
 class Layout:
     """Which validators fail alone or together with a city or owner; sets of them are bit masks."""
 
-    def __init__(self, ids: Sequence[str], units: Iterable[Unit], halt: int) -> None:
+    def __init__(self, ids: Sequence[str], units: Iterable[Outage], halt: int) -> None:
         self.halt: Final = halt
         """The number of validators whose failure leaves no quorum."""
         self.everyone: Final = (1 << len(ids)) - 1
-        self.shared: Final[list[tuple[Unit, int]]] = []
+        self.shared: Final[list[tuple[Outage, int]]] = []
         """Cities and owners with their masks, largest first."""
         self._alike: Final[dict[complex, int]] = {}
         """The validators that fail alone, grouped by their probability."""

@@ -14,7 +14,7 @@ from itertools import accumulate
 from statistics import stdev
 from typing import Final, NamedTuple
 
-from chainsim.results.downtime.model import Layout, Unit, add
+from chainsim.results.downtime.model import Layout, Outage, add
 from scenarios.rng import Stream
 
 BEAM: Final = 1000
@@ -30,7 +30,7 @@ class Combination(NamedTuple):
     bound: float
     probability: complex
     mask: int
-    failed: tuple[Unit, ...]
+    failed: tuple[Outage, ...]
 
 
 def largest(layout: Layout) -> list[tuple[float, Combination]]:

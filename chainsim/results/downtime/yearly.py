@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from math import log, prod
 from typing import Final, Literal, TypeVar
 
@@ -11,14 +12,22 @@ from msgspec.structs import replace
 
 from chainsim.results.coalitions import to_halt
 from chainsim.results.downtime import exact, sampling
-from chainsim.results.downtime.model import STEP, YEAR_HOURS, Layout, Unit
+from chainsim.results.downtime.model import STEP, YEAR_HOURS, Layout, Outage, Unit, units_of
+from chainsim.results.downtime.standby import Case, cases
 from consensus.types import Bound
-from scenarios.reliability_spec import Kind
+from scenarios.reliability_spec import Kind, Reliability
+from scenarios.schema import Validator
+from scenarios.standby_spec import Standby
 
 MAX_CONTRIBUTORS: Final = 10
 RECOVERY_PER_OUTAGE: Final = 1 / log(2)
 """A validator that climbs through all rounds meets the others in the first round that is longer
 than the outage. That takes one to two times the outage; this is the mean over spread lengths."""
+
+STANDBY_ASSUMPTIONS: Final = (
+    "A validator with a standby resumes after its delay, unless that city or its owner is down. "
+    "Repair times are exponential, and the validator moves back without downtime after a repair."
+)
 
 _Scalable = TypeVar("_Scalable", bound=msgspec.Struct)
 
@@ -60,6 +69,15 @@ class Failover(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the measurement was stopped before results resumed."""
 
 
+class EntryDowntime(msgspec.Struct, frozen=True, kw_only=True):
+    """The expected time in which all entry nodes of some parties are down, with a quorum or not."""
+
+    nodes: tuple[str, ...]
+    parties: tuple[str, ...]
+    """The parties that name these nodes; empty if they are the default, ``clients.via``."""
+    hours_per_year: float
+
+
 class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     """The expected downtime of a validator set in a year of 365 days."""
 
@@ -82,41 +100,77 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     """The time after a quorum returns in which validators climb to a common round."""
     counted_hours_per_year: float = YEAR_HOURS
     """The hours of a year that the other figures count: all, or the market's opening hours."""
+    entry_nodes: tuple[EntryDowntime, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The further downtime of parties that send through entry nodes, the longest first."""
 
 
 def no_quorum(
-    ids: Sequence[str], units: Sequence[Unit], seed: int = 1, fault_model: Bound = "byzantine"
+    ids: Sequence[str],
+    units: Sequence[Unit],
+    seed: int = 1,
+    fault_model: Bound = "byzantine",
+    standbys: Mapping[str, Standby] = {},
 ) -> NoQuorum:
     """The expected yearly time in which ``ids`` lack a quorum; ``seed`` is for sampling."""
-    layout = Layout(ids, units, to_halt(len(ids), fault_model))
-    solved = exact.no_quorum(layout)
-    probability, error = sampling.estimate(layout, seed) if solved is None else (solved, 0.0)
+    return _down_together(ids, units, standbys, to_halt(len(ids), fault_model), seed)
+
+
+def entry_downtime(
+    nodes: Sequence[Validator], parties: tuple[str, ...], reliability: Reliability, seed: int
+) -> EntryDowntime:
+    """The expected yearly time in which all the entry ``nodes`` of ``parties`` are down."""
+    ids = tuple(node.id for node in nodes)
+    hours: float = YEAR_HOURS  # if the parties have no node left
+    if nodes:
+        units, standbys = units_of(nodes, reliability), standbys_of(nodes)
+        hours = _down_together(ids, units, standbys, len(ids), seed).hours_per_year
+    return EntryDowntime(nodes=ids, parties=parties, hours_per_year=hours)
+
+
+def standbys_of(nodes: Sequence[Validator]) -> dict[str, Standby]:
+    """The standby sites of those nodes that have one, by id."""
+    return {node.id: node.standby for node in nodes if node.standby}
+
+
+def _down_together(
+    ids: Sequence[str], units: Sequence[Unit], standbys: Mapping[str, Standby], halt: int, seed: int
+) -> NoQuorum:
+    """The expected yearly time in which at least ``halt`` of the nodes are down."""
+    total, error, is_exact = 0j, 0.0, True
+    hours: dict[Contributor, float] = defaultdict(float)
+    for case in cases(units, standbys):
+        layout = Layout(ids, case.outages, halt)
+        solved = exact.no_quorum(layout)
+        probability, spread = sampling.estimate(layout, seed) if solved is None else (solved, 0.0)
+        total += case.probability * probability
+        error += case.probability.real * spread
+        is_exact = is_exact and solved is not None
+        for part, combination in sampling.largest(layout):
+            cause = _contributor(combination.failed, case, halt)
+            hours[cause] += case.probability.real * part * YEAR_HOURS
+    largest = sorted(hours.items(), key=lambda item: -item[1])[:MAX_CONTRIBUTORS]
     return NoQuorum(
-        hours_per_year=probability.real * YEAR_HOURS,
-        method="estimate" if solved is None else "exact",
+        hours_per_year=total.real * YEAR_HOURS,
+        method="exact" if is_exact else "estimate",
         error_hours=error * YEAR_HOURS,
-        outages_per_year=max(0.0, probability.imag / STEP),
-        contributors=tuple(
-            _contributor(part, combination.failed, units, layout.halt)
-            for part, combination in sampling.largest(layout)[:MAX_CONTRIBUTORS]
-        ),
+        outages_per_year=max(0.0, total.imag / STEP),
+        contributors=tuple(replace(cause, hours_per_year=part) for cause, part in largest),
     )
 
 
-def _contributor(
-    probability: float, failed: Sequence[Unit], units: Sequence[Unit], halt: int
-) -> Contributor:
+def _contributor(failed: Sequence[Outage], case: Case, halt: int) -> Contributor:
+    """The cause that a combination of outages belongs to, without its hours."""
     covered = {id_ for unit in failed for id_ in unit.validators}
     needed = max(0, halt - len(covered))
-    others = [unit for unit in units if unit.kind == "validator" and unit.name not in covered]
+    others = [it for it in case.outages if it.kind == "validator" and it.name not in covered]
     others.sort(key=lambda unit: -unit.down.real)
     cutoff = others[needed].down.real if needed < len(others) else 1
     return Contributor(
-        cities=tuple(sorted(unit.name for unit in failed if unit.kind == "city")),
+        cities=tuple(sorted({*case.cities, *(it.name for it in failed if it.kind == "city")})),
         owners=tuple(sorted(unit.name for unit in failed if unit.kind == "owner")),
         validators=needed,
         least_reliable=tuple(unit.name for unit in others[:needed] if unit.down.real > cutoff),
-        hours_per_year=probability * YEAR_HOURS,
+        hours_per_year=0.0,
     )
 
 
@@ -128,6 +182,7 @@ def downtime(
     *,
     rotating: bool,
     climbs: bool = False,
+    standbys: Mapping[str, Standby] = {},
 ) -> Downtime:
     """The expected yearly downtime: time without a quorum plus time spent replacing leaders.
 
@@ -137,7 +192,10 @@ def downtime(
     measured = sum(each.per_year * (each.gap_us or 0) for each in failovers) / 3.6e9
     unknown = any(each.gap_us is None for each in failovers)
     hours = min(YEAR_HOURS, quorum.hours_per_year + recovery + measured)
-    all_up = prod(1 - unit.down.real for unit in units)
+    all_up = 0.0
+    for case in cases(units, standbys):
+        all_up += case.probability.real * prod(1 - outage.down.real for outage in case.outages)
+    assumptions = _assumptions(units, rotating=rotating, climbs=climbs)
     return Downtime(
         hours_per_year=hours,
         availability=1 - hours / YEAR_HOURS,
@@ -148,7 +206,7 @@ def downtime(
         degraded_hours_per_year=max(0.0, (1 - all_up) * YEAR_HOURS - quorum.hours_per_year),
         rotating_leader=rotating,
         units=tuple(units),
-        assumptions=_assumptions(units, rotating=rotating, climbs=climbs),
+        assumptions=(*assumptions, STANDBY_ASSUMPTIONS) if standbys else assumptions,
         recovery_hours_per_year=recovery,
     )
 
@@ -174,6 +232,8 @@ def within_hours(whole: Downtime, text: str, hours_per_day: float, days: int) ->
             contributors=tuple(scaled(it, "hours_per_year") for it in quorum.contributors),
         ),
         failovers=tuple(scaled(it, "per_year") for it in whole.failovers),
+        entry_nodes=whole.entry_nodes
+        and tuple(scaled(it, "hours_per_year") for it in whole.entry_nodes),
         assumptions=(note, *whole.assumptions),
     )
 

@@ -5,13 +5,18 @@ says something of the service. Such a *witness* is running and has no fault of i
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
+from functools import reduce
+from operator import and_
 from typing import Final
+
+from msgspec.structs import replace
 
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.service.periods import ClientDowntime, Period
 from chainsim.results.spans import NEVER_US, Membership, Spans
 from chainsim.results.summary import MAX_CLIENTS
-from chainsim.trace.availability import Availability, Loss
+from chainsim.trace.availability import Availability
+from chainsim.trace.entry_access import Loss
 from consensus.types import NodeId
 
 
@@ -43,6 +48,9 @@ class Absences:
         self._singled_out: Final = Membership()
         self._apart: Final = Membership()
         """The clients whose own links or machines keep them from being witnesses."""
+        self._entry_troubles: Final[dict[str, Membership]] = {}
+        """For each state of entry nodes, such as ``down``, the nodes that are in it."""
+        self._entry_nodes: Final = cluster.context.entry_nodes
         self._answered_us: Final[dict[NodeId, int]] = {}
         self._late_waits: Final[dict[NodeId, list[tuple[int, int]]]] = {}
 
@@ -53,6 +61,9 @@ class Absences:
         self._blocked.update(at_us, now.blocked)
         self._cut_off.update(at_us, now.cut_off | (now.blocked & now.singled_out))
         self._singled_out.update(at_us, now.singled_out)
+        for state in {*self._entry_troubles, *now.entry_states.values()}:
+            nodes = [node for node, its in now.entry_states.items() if its == state]
+            self._entry_troubles.setdefault(state, Membership()).update(at_us, nodes)
         apart = now.blocked | now.singled_out
         is_shared = self._users <= apart and (len(self._users) > 1 or not now.singled_out)
         self.blocks_all = is_shared and bool(now.blocked) and self._users <= now.blocked
@@ -108,6 +119,30 @@ class Absences:
             parts = (part for wait in waits for part in degraded.between(*wait))
             late = Spans.merged(part for part in parts if part[1] - part[0] > self._late_us)
             lost = (cut_off & ~down) | (late & served)
-            totals.append(ClientDowntime(node, down.within(0, now_us), lost.within(0, now_us)))
+            total = ClientDowntime(node, down.within(0, now_us), lost.within(0, now_us))
+            totals.append(self._with_entry_nodes(total, lost.between(0, now_us)))
         totals.sort(key=lambda client: (-client.down_us - client.cut_off_us, client.id))
         return tuple(each for each in totals[:MAX_CLIENTS] if each.down_us or each.cut_off_us)
+
+    def _with_entry_nodes(self, total: ClientDowntime, lost: Spans) -> ClientDowntime:
+        """Name the entry nodes that were in trouble while a client was cut off."""
+        entry_nodes = self._entry_nodes.get(total.id, ())
+        # A client that is cut off although it has a sound node has a fault of its own.
+        troubled = {node: Spans() for node in entry_nodes}
+        for members in self._entry_troubles.values():
+            for node in entry_nodes:
+                troubled[node] |= members.spans(node)
+        all_troubled = reduce(and_, troubled.values(), lost)
+        lost &= all_troubled | ~self._cut_off.spans(total.id)
+        states, explained = {}, Spans()
+        for node in entry_nodes:
+            if part := troubled[node] & lost:
+                times_us = {
+                    state: (members.spans(node) & part).within(0, NEVER_US)
+                    for state, members in sorted(self._entry_troubles.items())
+                }
+                states[node] = max(times_us, key=times_us.__getitem__)
+                explained |= part
+        if not states:
+            return total
+        return replace(total, entry_us=explained.within(0, NEVER_US), entry_nodes=states)

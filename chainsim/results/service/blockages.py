@@ -11,7 +11,8 @@ from typing import Final, NamedTuple
 from chainsim.checks.context import CheckContext
 from chainsim.results.service.periods import Period, State, append_uncovered
 from chainsim.results.service.reasons import Kind, Reason
-from chainsim.trace.availability import Availability, Loss
+from chainsim.trace.availability import Availability
+from chainsim.trace.entry_access import Loss
 from chainsim.trace.quorums import Link, unbridged, voters
 from chainsim.trace.records import Hindered
 from consensus.types import NodeId
@@ -54,6 +55,7 @@ class Blockages:
         self.out: Mapping[NodeId, str] = dict.fromkeys(context.committee.ids, "down")
         self._links = Hindered(0, "", (), (), 0, 0)
         self._blocks_all = False
+        self._entry_states: Mapping[NodeId, str] = {}
         self._since_us = 0
         self._conditions: Final[list[_Conditions]] = []
         self._periods: Final[list[Period]] = []
@@ -69,6 +71,7 @@ class Blockages:
         append_uncovered(self._periods, self._pending(at_us))
         self._committee, self.out, self.working = now.committee, now.out, now.working
         self._links, self._blocks_all = now.links, bool(obstacles)
+        self._entry_states = now.entry_states
         running = frozenset(now.committee.ids).difference(now.out)
         self._conditions.append(_Conditions(at_us, now.links, running, obstacles))
         self._since_us, self._reasons = at_us, {}
@@ -133,4 +136,7 @@ class Blockages:
             heard = (sum((sender, to) not in lost for sender in members) for to in members)
             if max(heard) < self._committee.quorum:
                 return "stalled", Reason("messages-lost", subject=name)
-        return ("stalled", Reason("clients-cut-off")) if self._blocks_all else None
+        if not self._blocks_all:
+            return None
+        nodes = self._entry_states
+        return "stalled", Reason("clients-cut-off", tuple(nodes), states=tuple(nodes.values()))

@@ -117,12 +117,18 @@ class ClientDowntime(msgspec.Struct, frozen=True):
     cut_off_us: int
     """The time for which the client ran without links to f+1 validators of a working quorum,
     or waited for late results outside an outage while its own links or machine were degraded."""
+    entry_us: int | msgspec.UnsetType = msgspec.UNSET
+    """The part of ``cut_off_us`` in which entry nodes failed the client, if there is any."""
+    entry_nodes: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
+    """Those entry nodes, each with the state in which it did most harm, such as ``down``."""
 
     def __str__(self) -> str:
         times = {"down": self.down_us, "cut off": self.cut_off_us}
-        return f"{shown_node(self.id)} " + ", ".join(
-            f"{what} {seconds(us)}" for what, us in times.items() if us
-        )
+        text = ", ".join(f"{what} {seconds(us)}" for what, us in times.items() if us)
+        if self.entry_nodes:
+            states = ", ".join(f"{node} {state}" for node, state in self.entry_nodes.items())
+            text += f" (entry: {states})"
+        return f"{shown_node(self.id)} {text}"
 
 
 class Service(msgspec.Struct, frozen=True):

@@ -21,6 +21,7 @@ from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
 from chainsim.results.story.recovery import Recovery, recovery_of
 from chainsim.results.story.setbacks import named_setbacks
+from chainsim.results.story.sites import entry_failures, moves
 from chainsim.results.summary import RunSummary
 from chainsim.text.prose import first_few
 from scenarios.schema import Scenario
@@ -66,6 +67,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     recovery: Recovery
     caveats: tuple[str, ...]
     credit: tuple[str, ...] = ()
+    sites: tuple[str, ...] = ()
+    """The moves to standby sites, and the parties that their entry nodes failed."""
 
 
 def story_of(
@@ -119,6 +122,7 @@ def story_of(
         cause_of_change=_cause_of_change(summary, names),
         recovery=recovery_of(summary, outcome),
         credit=tuple(credit_wording.story(money, names.party)),
+        sites=(*moves(summary, names), *entry_failures(summary, names)),
         caveats=tuple(caveats(summary, outcome)),
     )
 

@@ -48,7 +48,7 @@ def hindered(
     latency_us = shared_us = 0
     shared: set[tuple[int, int]] = set()
     for window in active:
-        selected = {host.instance for host in window.hosts if host.kind == "client"}
+        selected = {host.instance for host in window.present if host.kind == "client"}
         for client, link, rule in _client_links(world, window):
             if _filters_all(rule):
                 filtered.append(link)

@@ -86,6 +86,14 @@ class Interpreter:
             self._emit_impairments(now_us)
         self.set_reach()
 
+    def moved(self, now_us: int, host: Host) -> None:
+        """Give a host the links, speeds, disk faults and clock of the site that it has moved to."""
+        self._set_rules(now_us)
+        self._set_speeds()
+        self._watch_disks()
+        host.set_clock(now_us, self._clock(host))
+        self._emit_impairments(now_us)
+
     def _wait_for(self, now_us: int, window: Window) -> None:
         """Delay the recorded end of a slow-down until its hosts finish the work begun during it."""
         for host in window.hosts:
@@ -135,7 +143,7 @@ class Interpreter:
 
     # Links
 
-    def _rewire(self, now_us: int, window: Window) -> None:
+    def _set_rules(self, now_us: int) -> None:
         rules: dict[int, dict[int, list[LinkRule]]] = {}
         for each in self._by_start():
             if each.links is None:
@@ -150,6 +158,9 @@ class Interpreter:
             links = rules.get(host.instance, {})
             host.rules = {target: tuple(several) for target, several in links.items()}
         self._world.network.rules_changed(now_us)
+
+    def _rewire(self, now_us: int, window: Window) -> None:
+        self._set_rules(now_us)
         for _, rule in window.rules:
             if rule.gate and window not in self._active and self._world.network.gates:
                 self._world.network.gates.open(now_us)
@@ -208,16 +219,9 @@ class Interpreter:
 
     def _sides(self, window: Window, partition: Partition) -> dict[int, int]:
         """Map each node in a partition's groups, by instance number, to the index of its group."""
-        named = {host.id: -1 for host in window.hit(partition.bridge)}
-        for number, group in enumerate(partition.groups):
-            for host in window.hit(group):
-                named.setdefault(host.id, number)
-        for host in self._world.validators:
-            named.setdefault(host.id, len(partition.groups))
         sides: dict[int, int] = {}
         for host in self._world.hosts[1:]:
-            side = named.get(host.id, named.get(host.house, -1))
-            if side >= 0:
+            if (side := window.side(partition, host, host.city)) is not None:
                 sides[host.instance] = side
         return sides
 
@@ -243,22 +247,24 @@ class Interpreter:
                     host.fsyncs_slowed_by += (window.touched,)
 
     def _set_clocks(self, now_us: int, changed: Window) -> None:
-        for host in changed.hosts:
-            ahead_us, paces, because = 0, [], []
-            for window in self._active:
-                for step in window.of(Step):
-                    if host in window.hit(step.nodes):
-                        ahead_us += step.by_us
-                        because.append(window.touched)
-                for pace in window.of(Pace):
-                    if host in window.hit(pace.nodes):
-                        paces.append(ClockPace(window.began_us, pace.rate_ppm))
-                        because.append(window.touched)
-            wrong = ahead_us or paces
-            clock = Clock(ahead_us, tuple(paces), tuple(because)) if wrong else None
+        for host in changed.present:
             sign = 1 if changed in self._active else -1
             steps = [sign * step.by_us for step in changed.of(Step) if step.with_timers]
-            host.set_clock(now_us, clock, max(0, *steps, 0))
+            host.set_clock(now_us, self._clock(host), max(0, *steps, 0))
+
+    def _clock(self, host: Host) -> Clock | None:
+        """The clock that the active faults give a host; None if it is exact."""
+        ahead_us, paces, because = 0, [], []
+        for window in self._active:
+            for step in window.of(Step):
+                if host in window.hit(step.nodes):
+                    ahead_us += step.by_us
+                    because.append(window.touched)
+            for pace in window.of(Pace):
+                if host in window.hit(pace.nodes):
+                    paces.append(ClockPace(window.began_us, pace.rate_ppm))
+                    because.append(window.touched)
+        return Clock(ahead_us, tuple(paces), tuple(because)) if ahead_us or paces else None
 
     def _watch_disks(self) -> None:
         for host in self._world.hosts[1:]:
@@ -358,7 +364,7 @@ class Interpreter:
         assert host.node is not None
         node: Node = host.node
         for window in self._active:
-            if host.instance not in window.disguises:
+            if not window.disguises_host(host):
                 continue
             incarnation, wrapper = window.wrappers.get(host.instance, (0, None))
             if wrapper is None or incarnation != host.incarnation:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Final
 
 from chainsim.simulation.cluster import Cluster
@@ -27,7 +28,11 @@ ENDS_PROCESSES: Final = (Down, FullDisk, NewKey, PowerCut, RecoverNext)
 class ProcessFaults:
     """Applies faults that stop or restart processes or damage their disks."""
 
-    def __init__(self, world: Cluster, active: list[Window]) -> None:
+    def __init__(
+        self, world: Cluster, active: list[Window], on_stop: Callable[[int], None]
+    ) -> None:
+        """``on_stop`` is called with the time when a write lets a fault stop a process."""
+        self._on_stop: Final = on_stop
         self._world: Final = world
         self._active: Final = active
         self._recovered = 0
@@ -38,6 +43,8 @@ class ProcessFaults:
         for down in window.of(Down):
             for host in window.hit(down.nodes):
                 self._take_down(now_us, window, host, down.mode)
+            if down.mode == "amnesia":
+                self._lose_spare_disks(window)
         for new_key in window.of(NewKey):
             for host in window.hit(new_key.nodes):
                 self._rotate_key(now_us, host)
@@ -49,16 +56,33 @@ class ProcessFaults:
 
     def holds_down(self, host: Host) -> bool:
         """Whether an active fault keeps this node down."""
-        return any(host.instance in window.held_down for window in self._active)
+        return any(window.holds_down(host) for window in self._active)
+
+    def _has_lost_disk(self, host: Host, city: str) -> bool:
+        """Whether an active fault has destroyed the disk of a host's site in ``city``."""
+        return any(
+            window.hits_site(host, city) and any(it.mode == "amnesia" for it in window.of(Down))
+            for window in self._active
+        )
+
+    def _lose_spare_disks(self, window: Window) -> None:
+        """Erase the data of the hosts that now have lost the disks of both their sites."""
+        for host in self._world.hosts[1:]:
+            is_hit = host.standby is not None and window.hits_site(host, host.spare_city)
+            if is_hit and not host.up and self._has_lost_disk(host, host.city):
+                host.disk.crash("nothing")
 
     def _take_down(self, now_us: int, window: Window, host: Host, mode: str) -> None:
         survival = _SURVIVAL[mode]
+        if mode == "amnesia" and host.standby and not self._has_lost_disk(host, host.spare_city):
+            survival = "synced"  # the other site has a copy of all that was durable
         if host.up:
             window.stops(host)
             host.kill(now_us, survival)
         elif mode == "restart":
             for each in self._active:
-                each.held_down.discard(host.instance)
+                if each.holds_down(host):
+                    each.held_down.discard(host.instance)
             host.boot(now_us)
             if host.node is not None:
                 window.touched.add(STARTED)
@@ -111,7 +135,7 @@ class ProcessFaults:
         """At a fault's end, boot its nodes unless another fault keeps them down."""
         for instance in sorted(window.held_down):
             host = self._world.hosts[instance]
-            if host.up:
+            if host.up or not window.holds_down(host):
                 continue
             if self.holds_down(host):
                 self.stays_down(host)
@@ -120,7 +144,7 @@ class ProcessFaults:
 
     def stays_down(self, host: Host) -> None:
         """Attribute a prevented boot to the earliest active fault that keeps the node down."""
-        holding = [window for window in self._active if host.instance in window.held_down]
+        holding = [window for window in self._active if window.holds_down(host)]
         min(holding, key=lambda window: (window.began_us, window.order)).stops(host)
 
     def writes(self, now_us: int, host: Host, write: Write) -> None:
@@ -138,6 +162,7 @@ class ProcessFaults:
                 if host.up:
                     window.stops(host)
                     host.kill(now_us, "written")
+                    self._on_stop(now_us)
 
     def reaches(self, now_us: int, host: Host, boundary: str) -> None:
         """Trigger any power cut that waits for ``host`` to finish this disk write or fsync."""
@@ -149,3 +174,4 @@ class ProcessFaults:
                 for victim in window.hit(cut.nodes):
                     window.held_down.add(victim.instance)
                     self._take_down(now_us, window, victim, "durable")
+                self._on_stop(now_us)

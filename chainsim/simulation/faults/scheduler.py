@@ -13,6 +13,7 @@ from chainsim.simulation.faults.orders import Orders
 from chainsim.simulation.faults.processes import ENDS_PROCESSES, ProcessFaults
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.faults.stages import CUES, ActiveStage, Cues
+from chainsim.simulation.faults.standby import Standbys
 from chainsim.simulation.faults.windows import Planned, Window
 from chainsim.simulation.host import Host
 from chainsim.simulation.network.gates import Gates
@@ -53,7 +54,10 @@ class FaultScheduler:
         self.active: Final[list[Window]] = []
         """The active faults, in file order."""
         self.interpreter: Final = Interpreter(world, self.active)
-        self.processes: Final = ProcessFaults(world, self.active)
+        self.processes: Final = ProcessFaults(world, self.active, self._review_standbys)
+        self.standbys: Final = Standbys(
+            world, self.active, self.interpreter, self.processes, self._announce
+        )
         self.awaited: Final[dict[str, list[Planned]]] = {}
         """The faults that wait for each trigger event."""
         self._duplicates: dict[bytes, int] = {}
@@ -69,7 +73,7 @@ class FaultScheduler:
         self.executed, self.in_force = self.orders.executed, self.orders.in_force
         self.ahead = 0
         """The number of pending fault starts and ends, plus hosts still finishing slowed work."""
-        self._beginnings = 0
+        self._beginnings = self._closed_us = 0
         self.watcher: Watcher | None = None
         """A callback that may add faults; while it is set, no idle time is skipped."""
         self.changes = 0
@@ -152,6 +156,9 @@ class FaultScheduler:
             begins_us = planned.fault.begins_us()
             if "primary" in planned.fault.selectors() and begins_us != 0:
                 return None
+            by_city = any(name.startswith("city:") for name in planned.fault.selectors())
+            if by_city and self.standbys.hosts:  # it is not known yet who will be there
+                return None
             for window in range(1, _max_windows(planned.fault, until_us) + 1):
                 selection = Selection(self._world, f"{planned.name}/{window}")
                 hosts = selection.hosts(planned.fault.selectors())
@@ -172,11 +179,24 @@ class FaultScheduler:
         if not any(it == "primary" or it.startswith("random:") for it in selectors):
             targets = Selection(self._world, "").hosts(tuple(selectors))
             for host in self._world.validators:
-                host.promised.may_crash = host in targets
+                host.promised.may_crash = host in targets or host.standby is not None
 
     def is_hostile(self, host: Host) -> bool:
         """Whether an active fault makes the node Byzantine."""
-        return any(host.instance in window.disguises for window in self.active)
+        return any(window.disguises_host(host) for window in self.active)
+
+    def is_pending(self) -> bool:
+        """Whether the run must wait for a fault to begin or end, or for a node to move."""
+        now_us = self._world.now_us
+        # After the scenario's end, a move is awaited for as long as the end of a fault would be.
+        near_us = self._near_us(self._closed_us) if self._world.closed else None
+        return bool(self.ahead) or self.standbys.is_waiting(now_us, near_us)
+
+    def _near_us(self, closed_us: int) -> int:
+        return max(closed_us, NEAR_INTERVALS * self._world.settings.status_interval_us)
+
+    def _review_standbys(self, now_us: int) -> None:
+        self.standbys.review(now_us)
 
     def is_steady(self) -> bool:
         """Whether the faults allow skipping idle time. More of them do once a run is long, provided
@@ -213,7 +233,7 @@ class FaultScheduler:
         for planned in self._planned:
             planned.latest = None
         self._stage = self.watcher = None
-        break_cycles(self)
+        break_cycles(self.processes, self.standbys, self)
 
     # Scheduling
 
@@ -222,11 +242,11 @@ class FaultScheduler:
         off."""
         self.ahead -= self._beginnings
         self._beginnings = 0
-        now_us = self._world.now_us
+        now_us = self._closed_us = self._world.now_us
         interval_us = self._world.settings.status_interval_us
         for window in self.active:
             left_us = 0 if window.ends_us is None else window.ends_us - now_us
-            if left_us > max(now_us, NEAR_INTERVALS * interval_us) and window not in self.distant:
+            if left_us > self._near_us(now_us) and window not in self.distant:
                 self.ahead -= 1
                 if left_us > DISTANT_INTERVALS * interval_us:
                     window.ends_us = None
@@ -267,6 +287,7 @@ class FaultScheduler:
         self._record(now_us, window, True)
         self.interpreter.change(now_us, window)
         self.processes.strike(now_us, window)
+        self.standbys.review(now_us)
 
     def end(self, index: int, at_us: int) -> None:
         """Schedule a future end for the active, open-ended fault ``index``, as ``until`` would."""
@@ -309,6 +330,7 @@ class FaultScheduler:
         self._record(now_us, window, False)
         self.interpreter.change(now_us, window)
         self.processes.release(now_us, window)
+        self.standbys.review(now_us)
         self._emit(now_us, window)
         window.links = window.links and window.links[:1]  # only emptiness matters now
         if any(window.of(Gate)):
@@ -316,10 +338,13 @@ class FaultScheduler:
         for planned in () if self._world.closed else window.planned.successors:
             self._begin(now_us, planned)
 
-    def _record(self, now_us: int, window: Window, active: bool) -> None:
+    def _announce(self, now_us: int) -> None:
         self.changes += 1
         if self.before_change is not None:
             self.before_change(now_us)
+
+    def _record(self, now_us: int, window: Window, active: bool) -> None:
+        self._announce(now_us)
         planned = window.planned
         nodes = tuple(host.id for host in window.hosts)
         self._world.recorder.record(

@@ -39,6 +39,13 @@ class Selection:
             self._known[selector] = self._resolve(selector)
         return self._known[selector]
 
+    def spare_sites(self, selector: str) -> tuple[Host, ...]:
+        """The hosts whose unused site is in the city that a selector names, if it names one."""
+        kind, _, city = selector.partition(":")
+        if kind != "city":
+            return ()
+        return tuple(host for host in self._world.hosts[1:] if host.spare_city == city)
+
     def spelled_out(self, value: object) -> object:
         """A fault's action, or a field of one, with the ids of the nodes of each city and role."""
         if isinstance(value, Primitive):

@@ -18,6 +18,7 @@ from nodes.byzantine.base import Behaviour
 from nodes.touched import STOPPED, Touched
 from scenarios.faults import Fault
 from scenarios.faults.primitives import (
+    EVERYBODY,
     Clog,
     Corrupt,
     Cut,
@@ -73,7 +74,11 @@ class Planned:
 
 
 class Window:
-    """One activation of a fault, with its selectors resolved at the start."""
+    """One activation of a fault, with its selectors resolved at the start.
+
+    A fault hits sites, and not nodes: a node that moves to its standby leaves the fault behind. It
+    meets the faults that take down or cut off the new city, even if they began earlier.
+    """
 
     def __init__(self, planned: Planned, world: Cluster, now_us: int) -> None:
         self.planned: Final = planned
@@ -84,10 +89,17 @@ class Window:
         self.order: Final = (planned.index, planned.windows)
         self.selection: Final = Selection(world, f"{planned.name}/{planned.windows}")
         self.hosts: Final = self.selection.hosts(planned.fault.selectors())
+        self._selectors: Final = planned.fault.selectors()
+        self._sites: Final[dict[str, frozenset[tuple[Host, str]]]] = {}
+        for selector in self._selectors:
+            self._sites_of(selector)  # resolve it now, before any host moves
+        self._first_cities: Final = {host: host.city for host in world.hosts[1:] if host.standby}
+        """Where the hosts with two sites were when the fault began."""
+        self._has_moves = False
         self._incarnations: Final = [host.incarnation for host in self.hosts]
         self._stood_still: Final = not any(host.up and not host.paused for host in self.hosts)
         self.held_down = {host.instance for down in self.of(Down) for host in self.hit(down.nodes)}
-        """The indexes of the hosts that the fault keeps down."""
+        """The indexes of the hosts that the fault keeps down, or did before they moved."""
         self.rules: Final = tuple(
             (primitive, rule)
             for number, primitive in enumerate(planned.primitives)
@@ -128,8 +140,78 @@ class Window:
         return any(rule.loss or rule.duplicate or rule.reorder for _, rule in self.rules)
 
     def hit(self, selectors: Iterable[str]) -> tuple[Host, ...]:
-        """The hosts that ``selectors`` matched when the fault began."""
-        return self.selection.hosts(tuple(selectors))
+        """The hosts that are at a site which ``selectors`` matched when the fault began."""
+        if not self._has_moves:
+            return self.selection.hosts(tuple(selectors))
+        found: dict[int, Host] = {}
+        for name in selectors:
+            if name == EVERYBODY:  # wherever they are
+                hosts = list(self.selection.one(name))
+            else:
+                hosts = [host for host, city in self._sites_of(name) if host.city == city]
+            found.update((host.instance, host) for host in hosts)
+        return tuple(found[instance] for instance in sorted(found))
+
+    @property
+    def present(self) -> tuple[Host, ...]:
+        """The hosts that are at one of the fault's sites now."""
+        return self.hit(self._selectors) if self._has_moves else self.hosts
+
+    def holds_down(self, host: Host) -> bool:
+        """Whether the fault keeps a host down at its present site."""
+        return host.instance in self.held_down and (not self._has_moves or host in self.present)
+
+    def disguises_host(self, host: Host) -> bool:
+        """Whether the fault makes a host Byzantine at its present site."""
+        return host.instance in self.disguises and (not self._has_moves or host in self.present)
+
+    def hits_site(self, host: Host, city: str) -> bool:
+        """Whether the fault selects the site that a host has in ``city``."""
+        return any((host, city) in self._sites_of(name) for name in self._selectors)
+
+    def follow_moves(self) -> None:
+        """Note that some host has moved, so that the affected links must be computed again."""
+        self._has_moves, self.links = True, None
+
+    def _sites_of(self, selector: str) -> frozenset[tuple[Host, str]]:
+        """The sites that a selector matches, each as its host and city."""
+        if selector in self._sites:
+            return self._sites[selector]
+        sites = [(host, host.city) for host in self.selection.one(selector)]
+        fault = self.planned.fault
+        # The checks must know in advance whose clock, disk or conduct a fault changes.
+        if fault.is_outage() or fault.CUTS_LINKS:
+            sites += [(host, host.spare_city) for host in self.selection.spare_sites(selector)]
+        return self._sites.setdefault(selector, frozenset(sites))
+
+    def side(self, partition: Partition, host: Host, city: str) -> int | None:
+        """The index of the group that a host's site in ``city`` belongs to; None if it reaches all.
+        Unlisted validators form one more group."""
+        listed = [(None, partition.bridge), *enumerate(partition.groups)]
+        for number, group in listed:
+            if any((host, city) in self._sites_of(name) for name in group):
+                return number
+        is_spare = city != self._first_cities.get(host, city)
+        if host.kind != "validator":
+            house = self._world.network.hosts.get(host.house)
+            if house is None:
+                return None
+            if not is_spare:  # an unlisted client joins its validator
+                return self.side(partition, house, house.city)
+        return self.main_side(partition) if is_spare else len(partition.groups)
+
+    def main_side(self, partition: Partition) -> int:
+        """The group that stays with the rest of the world, and so with all standby sites: that of
+        the unlisted validators, or else the last of those with the most validators."""
+        validators = set(self._world.validators) - set(self.selection.hosts(partition.bridge))
+        groups = [validators.intersection(self.selection.hosts(it)) for it in partition.groups]
+        if validators.difference(*groups):
+            return len(groups)
+        return max(range(len(groups)), key=lambda number: (len(groups[number]), number))
+
+    def is_apart(self, partition: Partition, host: Host, city: str) -> bool:
+        """Whether a partition separates a host's site in ``city`` from the rest of the world."""
+        return self.side(partition, host, city) not in (None, self.main_side(partition))
 
     def stream(self, host: Host) -> Stream:
         """A random stream specific to this activation and host."""

@@ -266,6 +266,7 @@ class Network:
     def longest_us(self) -> int:
         """The 99.9th percentile of latency on the slowest fault-free link."""
         cities = {host.city: None for host in self.hosts.values()}
+        cities |= {host.spare_city: None for host in self.hosts.values() if host.standby}
         return self._settings.latency.longest_us(cities, self._settings.network.jitter)
 
     def recovery_us(self) -> int:
@@ -286,6 +287,11 @@ class Network:
 
     def rules_changed(self, now_us: int) -> None:
         """Called when a link fault has begun or ended."""
+
+    def relocated(self) -> None:
+        """Called when a host has moved to another city, while its process is down."""
+        for host in self.hosts.values():
+            host.forget_latencies()
 
     def discard(self) -> None:
         self.hosts.clear()

@@ -98,15 +98,25 @@ class OrderedNetwork(Network):
                 else:
                     self._connections.redial(now_us, pair)
 
+    def relocated(self) -> None:
+        super().relocated()
+        for peers in self._pairs.values():
+            for pair, side in peers.values():
+                if not side:
+                    pair.routes = self._routes(pair.host(0), pair.host(1))
+
+    def _routes(self, one: Host, other: Host) -> tuple[Route, Route]:
+        there, back = self._target(one, other.id), self._target(other, one.id)
+        assert there is not None
+        assert back is not None
+        return Route(one, there), Route(other, back)
+
     def _pair(self, host: Host, peer: Host) -> tuple[Pair, int]:
         found = self._pairs[host.instance].get(peer.instance)
         if found is None:
             one, other = sorted((host, peer), key=lambda it: it.instance)
-            there, back = self._target(one, other.id), self._target(other, one.id)
-            assert there is not None
-            assert back is not None
             reported = self._reports and one.kind == other.kind == "validator"
-            pair = Pair((Route(one, there), Route(other, back)), reported)
+            pair = Pair(self._routes(one, other), reported)
             self._pairs[one.instance][other.instance] = pair, 0
             self._pairs[other.instance][one.instance] = pair, 1
             found = pair, int(host is other)

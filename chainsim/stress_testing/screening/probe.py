@@ -3,7 +3,8 @@
 The starts and ends of the faults cut time into *phases*. When a fault starts, each client sends one
 request, and is unserved until that is executed. In the middle of each phase, a stream of requests
 gives the pace. Phases are shortened unless the whole service stops, because a protocol may need
-longer to recover from a longer stop.
+longer to recover from a longer stop. Nor are they if a node may move to its standby site, which
+depends on their lengths. Each time at which it may do so begins a further phase.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from chainsim.results.spans import NEVER_US, Membership, Spans
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import conditions_of
 from chainsim.simulation.dispatch.interface import Conditions
+from chainsim.simulation.faults.selectors import Selection
 from chainsim.stopping import checkpoint
 from chainsim.stress_testing.screening.schedule import DeadLeader, Pace, Schedule
 from chainsim.trace.recorder import Recorder
@@ -32,6 +34,7 @@ from consensus.types import NodeId
 from nodes.ledger.memo import ExecutionMemo
 from nodes.ledger.transactions import Noop
 from scenarios.faults import Fault
+from scenarios.faults.network import Partition
 from scenarios.faults.windows import windows
 from scenarios.workload.base import Submission
 
@@ -86,7 +89,8 @@ class Probe:
         ]
         if not single:
             return Schedule()
-        edges_us, brief = _edges_us(single), self._schedule(single, self._phase_us)
+        longest_us = NEVER_US if self._moves_us(single) else self._phase_us
+        edges_us, brief = _edges_us(single), self._schedule(single, longest_us)
         is_stopped = any(
             all(edge_us - 1 in spans for spans in brief.unserved.values()) for edge_us in edges_us
         )
@@ -95,6 +99,18 @@ class Probe:
         if brief.halts and len(single) == 1:
             return replace(brief, dead_leader=self._dead_leader(single[0]))
         return brief
+
+    def _moves_us(self, faults: Sequence[Fault]) -> list[int]:
+        """The sorted times at which the faults may make a node move to its standby site."""
+        world, times_us = self._market.world, set()
+        for fault in faults:
+            hosts = world.faults.standbys.hosts
+            if not isinstance(fault, Partition):  # that also cuts off nodes which it doesn't name
+                hosts = list(Selection(world, "").hosts(fault.selectors()))
+            times_us |= {(fault.at or 0) + host.standby.after for host in hosts if host.standby}
+        # Faults that overlap add up to one outage of a node, so only the last end is a limit.
+        end_us = max(fault.until or NEVER_US for fault in faults)
+        return sorted(at_us for at_us in times_us if at_us < end_us)
 
     def _dead_leader(self, fault: Fault) -> DeadLeader | None:
         """Find out whether the first request pays for the change of leader, however late it comes.
@@ -108,7 +124,8 @@ class Probe:
         wait_us = self._first_waits_us[lasting]
         if wait_us <= self._market.measurement.service.late_us:
             return None
-        return DeadLeader(fault.at or 0, fault.until or NEVER_US, wait_us)
+        until_us = min((fault.until or NEVER_US, *self._moves_us([fault])))
+        return DeadLeader(fault.at or 0, until_us, wait_us)
 
     def _schedule(self, faults: Sequence[Fault], longest_us: int) -> Schedule:
         """The schedule from a run in which no phase lasts longer than ``longest_us``."""
@@ -130,7 +147,8 @@ class Probe:
         return self._measured[key].moved(real)
 
     def _measure(self, faults: tuple[Fault, ...], duration_us: int) -> Schedule:
-        edges_us, starts_us = _edges_us(faults), {(fault.at or 0) + 1 for fault in faults}
+        edges_us = sorted({*_edges_us(faults), *self._moves_us(faults)})
+        starts_us = {(fault.at or 0) + 1 for fault in faults}
         phases = pairwise((*edges_us, NEVER_US))
         paced_us = [from_us for from_us, until_us in phases if until_us - from_us >= self._phase_us]
         times_us = [at_us for at_us in starts_us for _ in self._senders]

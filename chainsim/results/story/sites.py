@@ -1,0 +1,60 @@
+"""Says which nodes moved to their standby sites, and which parties their entry nodes failed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from chainsim.results.highlight_values import Move
+from chainsim.results.service.periods import ClientDowntime
+from chainsim.results.story.faults import moment
+from chainsim.results.story.names import Names, city_name, own_system, party_of
+from chainsim.results.summary import RunSummary
+from chainsim.text.prose import MAX_NAMED, first_few, listed
+from chainsim.text.quantities import long_duration, plural
+
+
+def moves(summary: RunSummary, names: Names) -> Iterator[str]:
+    """Yield a clause for the nodes that resumed in one city at one time."""
+    together: dict[tuple[int, str], list[Move]] = {}
+    for move in (summary.highlights and summary.highlights.moves) or ():
+        together.setdefault((move.at_us, move.city), []).append(move)
+    groups = list(together.items())
+    for (at_us, city), group in groups[:MAX_NAMED]:
+        validators = {move.node for move in group if not move.is_client}
+        parties = dict.fromkeys(party_of(move.node) for move in group)
+        who = [
+            names.party(it) if it in validators else own_system(names.party(it)) for it in parties
+        ]
+        site = "standby sites" if who[1:] else "its standby site"
+        where = f"{site} in {city_name(city)}"
+        yield f"at {moment(summary, at_us)}, {listed(first_few(who))} resumed at {where}"
+    if rest := sum(len(group) for _, group in groups[MAX_NAMED:]):
+        yield f"{plural(rest, 'further move')} between sites followed"
+
+
+def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
+    """Yield a clause for the parties that lost the same time to the same entry nodes."""
+    alike: dict[tuple[str, str], list[str]] = {}
+    for client in summary.service.clients:
+        if client.entry_nodes:
+            cause = entry_cause(client, names)
+            alike.setdefault((long_duration(client.entry_us or 0), cause), []).append(client.id)
+    groups = list(alike.items())  # the longest absences come first
+    for (length, cause), ids in groups[:MAX_NAMED]:
+        whose = "their" if ids[1:] else "its"
+        yield f"{names.of(ids)} could not use the ledger for {length}, because {whose} {cause}"
+    if groups[MAX_NAMED:]:
+        yield "entry nodes also failed other parties"
+
+
+def entry_cause(client: ClientDowntime, names: Names) -> str:
+    """Name a client's failed entry nodes: ``entry node Bank A was down``."""
+    by_state: dict[str, list[str]] = {}
+    for node, state in (client.entry_nodes or {}).items():
+        by_state.setdefault(state, []).append(node)
+    parts = [
+        f"{names.of(nodes)} {'were' if nodes[1:] else 'was'} {state}"
+        for state, nodes in by_state.items()
+    ]
+    noun = "entry nodes" if len(client.entry_nodes or ()) > 1 else "entry node"
+    return f"{noun} {listed(parts)}"

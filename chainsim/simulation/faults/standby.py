@@ -1,0 +1,149 @@
+"""Moves a node to its other site once faults have kept it down or cut off for long enough.
+
+    running ── down or cut off ──> waiting ── ``after`` has passed, other site works ──> moved
+       ^                              │
+       └───────── repaired ───────────┘
+
+A move is a crash and a boot from the same disk in another city. So the new site has all that was
+durable, and the two never run at once. Each fault stays with the site that it hit (``Window``).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from chainsim.simulation.cluster import Cluster
+from chainsim.simulation.faults.impairments import carries_nothing
+from chainsim.simulation.faults.interpreter import Interpreter
+from chainsim.simulation.faults.processes import ProcessFaults
+from chainsim.simulation.faults.windows import Window
+from chainsim.simulation.host import Host
+from chainsim.simulation.scheduler import FAULT
+from chainsim.trace.records import Moved
+from consensus.types import quorum_size
+from scenarios.faults.primitives import Down, Freeze, Partition
+
+
+class Standbys:
+    """Times the outages of the nodes that have a standby site, and moves them."""
+
+    def __init__(
+        self,
+        world: Cluster,
+        active: list[Window],
+        interpreter: Interpreter,
+        processes: ProcessFaults,
+        announce: Callable[[int], None],
+    ) -> None:
+        """``announce`` is called with the time before a move takes effect."""
+        self._world: Final = world
+        self._active: Final = active
+        self._interpreter: Final = interpreter
+        self._processes: Final = processes
+        self._announce: Final = announce
+        self.hosts: Final[list[Host]] = []
+        """The hosts that have a standby site."""
+        self._due_us: Final[dict[Host, int]] = {}
+        """For each host that is down or cut off, the time from which it may move."""
+
+    def is_waiting(self, now_us: int, within_us: int | None = None) -> bool:
+        """Whether a move is still to come, in at most ``within_us`` if that is given."""
+        waits_us = [due_us - now_us for due_us in self._due_us.values() if due_us >= now_us]
+        return bool(waits_us) and (within_us is None or min(waits_us) <= within_us)
+
+    def review(self, now_us: int) -> None:
+        """Start or stop the hosts' timers; call it whenever faults may have changed their state."""
+        for host in self.hosts:
+            assert host.standby is not None
+            if not self._is_out(host):
+                self._due_us.pop(host, None)
+                continue
+            if host not in self._due_us:
+                due_us = self._due_us[host] = now_us + host.standby.after
+            elif self._due_us[host] < now_us and not any(self._outages_of_spare(host)):
+                due_us = self._due_us[host] = now_us  # the other site has just been repaired
+            else:
+                self._blame_spare(now_us, host)
+                continue
+            # A host's events follow the faults of the same instant, so a node that is repaired
+            # just in time stays where it is.
+            host.push(due_us, FAULT, self._on_due, host)
+
+    def _on_due(self, now_us: int, _event_id: int, host: Host) -> None:
+        if self._due_us.get(host) != now_us:
+            return
+        self._due_us[host] = now_us - 1  # overdue from now on, so that a repair moves it at once
+        if any(self._outages_of_spare(host)):
+            self._blame_spare(now_us, host)
+            return
+        del self._due_us[host]
+        self._move(now_us, host)
+        self.review(now_us)
+
+    def _blame_spare(self, now_us: int, host: Host) -> None:
+        """Count a move that is overdue as an effect of the faults of the other site."""
+        if self._due_us[host] < now_us:
+            for window in self._outages_of_spare(host):
+                window.stops(host)
+
+    def _move(self, now_us: int, host: Host) -> None:
+        world = self._world
+        self._announce(now_us)
+        if host.up:
+            host.kill(now_us, "synced")
+        host.city, host.spare_city = host.spare_city, host.city
+        world.network.relocated()
+        faults = []
+        for window in self._active:
+            window.follow_moves()
+            if host in window.present:
+                faults.append(window.planned.index)
+        world.recorder.record(Moved(now_us, host.id, host.city, tuple(faults)))
+        self._interpreter.moved(now_us, host)
+        host.boot(now_us)
+
+    def _is_out(self, host: Host) -> bool:
+        """Whether a fault keeps the host's present site down, paused or cut off."""
+        if host.paused or (not host.up and self._processes.holds_down(host)):
+            return True
+        # If links fail elsewhere, the node may reach too few as well, but a move would not help.
+        is_hit = any(self._cuts_off(window, host, host.city) for window in self._active)
+        return is_hit and not self._reaches_enough(host)
+
+    def _outages_of_spare(self, host: Host) -> Iterator[Window]:
+        """Yield the active faults that keep the host's other site from taking over."""
+        city = host.spare_city
+        for window in self._active:
+            stops = any(window.of(Down)) or any(window.of(Freeze))
+            stops = stops or host.instance in window.held_down
+            if (stops and window.hits_site(host, city)) or self._cuts_off(window, host, city):
+                yield window
+
+    def _cuts_off(self, window: Window, host: Host, city: str) -> bool:
+        """Whether a fault that cuts links is aimed at one of the host's sites."""
+        for primitive, rule in window.rules:
+            if isinstance(primitive, Partition):
+                if window.is_apart(primitive, host, city):
+                    return True
+            elif carries_nothing(rule) and window.hits_site(host, city):
+                return True
+        return False
+
+    def _reaches_enough(self, host: Host) -> bool:
+        """Whether links join a validator to a quorum, or a client to enough nodes to get results.
+        Whether those nodes run is no matter of this site."""
+        world = self._world
+        if host.entry_nodes:
+            return any(_are_linked(host, world.network.hosts[id_]) for id_ in host.entry_nodes)
+        committee = world.committee()
+        members = world.validators[: world.seats]
+        if committee is not None:
+            members = [each for each in world.validators if each.id in committee]
+        linked = sum(_are_linked(host, member) for member in members)
+        return linked >= quorum_size(len(members), world.fault_bound)
+
+
+def _are_linked(one: Host, other: Host) -> bool:
+    rules = (*one.rules.get(other.instance, ()), *other.rules.get(one.instance, ()))
+    return not any(map(carries_nothing, rules))

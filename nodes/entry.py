@@ -1,0 +1,54 @@
+"""The entry node's part in serving a party that reaches the ledger through it.
+
+    client ── EntryRequest ──> entry node ── Request ──> all validators
+    client <───── Reply ────── entry node, once it has executed the block
+
+The other nodes send such a party no replies. ``entry_client`` has the client's part.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import astuple
+
+from consensus.messages import Request
+from nodes.chain_spec import EntryNodes
+
+
+class EntryRequest(Request, frozen=True, dict=True, tag="entry"):
+    """A request on its way from a client to an entry node, which is to forward and answer it.
+
+    Its own class stands for the client's connection: without it, an entry node could not tell its
+    client's request from a copy that a validator has forwarded. Faults see it as any request.
+    """
+
+    @classmethod
+    def of(cls, request: Request) -> EntryRequest:
+        return cls(*astuple(request))
+
+    def unwrapped(self) -> Request:
+        """The request as validators pass it on and order it."""
+        return Request(*astuple(self))
+
+
+class Customers:
+    """Decides which parties one validator or full observer answers."""
+
+    def __init__(self, node: str, entry_nodes: EntryNodes) -> None:
+        self._node: Final = node
+        self._entry_nodes: Final = entry_nodes
+        self.served: Final[set[str]] = set()
+        """The parties that have sent through this process. After a restart, a retransmission adds
+        the party again."""
+
+    def admit(self, party: str) -> bool:
+        """Start answering a party; return False if this is not one of its entry nodes."""
+        if self._node not in self._entry_nodes.of(party):
+            return False
+        self.served.add(party)
+        return True
+
+    def answers(self, party: str) -> bool:
+        """Whether the node sends its replies to ``party``."""
+        return party in self.served or not self._entry_nodes.of(party)

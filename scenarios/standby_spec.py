@@ -1,0 +1,15 @@
+"""The table ``standby`` of a validator or party: its second site."""
+
+from __future__ import annotations
+
+from scenarios.table import Table
+from scenarios.units import Duration
+
+
+class Standby(Table, frozen=True, kw_only=True):
+    """A second site, which has all durable data and never runs together with the first."""
+
+    city: str
+    """The city of the second site."""
+    after: Duration
+    """The time for which the node must be down or cut off before it resumes at the other site."""

@@ -1,0 +1,51 @@
+"""Validates entry nodes (``via``) and standby sites (``standby``)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from scenarios.cities import client_cities
+from scenarios.errors import ScenarioError, quoted, unknown
+from scenarios.schema import Observer, Scenario, Validator, ledger_nodes, light_observers
+from scenarios.sites import NEAREST, stated_routes, stated_standbys
+from scenarios.syntax.conversion import entries
+from scenarios.syntax.shorthands import city_key
+
+
+def entry_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report entry nodes that don't exist, keep no ledger or are listed twice."""
+    nodes = [node.id for node in ledger_nodes(scenario)]
+    light = [node.id for node in light_observers(scenario)]
+    for path, via in stated_routes(scenario):
+        if not isinstance(via, tuple):
+            continue
+        seen = set()
+        for place, name in entries(path, via, str):
+            if name in light:
+                problem = f"{quoted(name)} is a light observer, which keeps no ledger"
+                yield ScenarioError(place, f"{problem}; name a validator or a full observer")
+            elif name == NEAREST and name not in nodes:
+                remedy = f'write clients.via = "{NEAREST}", without brackets'
+                yield ScenarioError(place, f"no node is called {quoted(name)}; {remedy}")
+            elif name in seen:
+                yield ScenarioError(place, f"{quoted(name)} is listed twice; remove one")
+            else:
+                yield from unknown(place, "validator or full observer", name, nodes)
+            seen.add(name)
+
+
+def standby_problems(scenario: Scenario, *, has_clients: bool) -> Iterator[ScenarioError]:
+    """Report standby sites that could never take over. ``has_clients`` says that the genesis is
+    valid, so that the parties' cities are known."""
+    for path, holder, standby in stated_standbys(scenario):
+        if not standby.after:
+            yield ScenarioError(f"{path}.after", 'expected a duration above zero, like "15m"')
+        if isinstance(holder, Observer) and holder.light is True:
+            yield ScenarioError(path, "a light observer stores nothing to resume from; remove it")
+            continue
+        home = holder.city
+        if has_clients and not isinstance(holder, Validator):
+            home = client_cities(scenario).get(holder.id)
+        if isinstance(home, str) and city_key(home) == city_key(standby.city):
+            problem = f"{holder.id} is in {home} already"
+            yield ScenarioError(f"{path}.city", f"{problem}; name another city for its standby")
