@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from msgspec.structs import replace
+
 from nodes.chain_spec import EntryNodes
 from scenarios.cities import client_cities
 from scenarios.genesis_spec import PartySpec
@@ -24,6 +26,21 @@ def entry_nodes(scenario: Scenario) -> EntryNodes:
         default = tuple(node.id for node in ledger_nodes(scenario))
     own = {party.id: party.via for party in scenario.genesis.parties if party.via is not None}
     return EntryNodes(tuple(default), own)
+
+
+def without_lost_entry_nodes(scenario: Scenario) -> Scenario:
+    """The scenario with only those entry nodes that it still has, after a sweep has dropped some
+    nodes. A party that loses all of them talks to the validators itself."""
+    nodes = {node.id for node in ledger_nodes(scenario)}
+    clients, parties = scenario.clients, []
+    if clients and isinstance(clients.via, tuple):
+        clients = replace(clients, via=tuple(it for it in clients.via if it in nodes))
+    for party in scenario.genesis.parties:
+        via = party.via and tuple(it for it in party.via if it in nodes)
+        parties.append(replace(party, via=via))
+    return replace(
+        scenario, clients=clients, genesis=replace(scenario.genesis, parties=(*parties,))
+    )
 
 
 def party_standbys(scenario: Scenario) -> dict[str, Standby]:

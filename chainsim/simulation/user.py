@@ -69,7 +69,7 @@ def code_of(result: bytes) -> str:
     """The receipt code at the start of a ``Reply.result``; empty if there is none."""
     try:
         fields = msgspec.msgpack.decode(result)
-    except msgspec.DecodeError:
+    except ValueError:  # a Byzantine entry node can send any bytes, and even invalid text
         return ""
     if isinstance(fields, list) and fields and isinstance(fields[0], str):
         return fields[0]

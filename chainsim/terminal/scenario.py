@@ -97,7 +97,9 @@ def _access(scenario: Scenario) -> Iterator[str]:
     if scenario.clients and scenario.clients.via:
         via = ("the nearest node",) if scenario.clients.via == NEAREST else routes.default
         alike.setdefault(f"via {', '.join(via)}", []).append("all others" if routes.own else "all")
-    for party, standby in party_standbys(scenario).items():
+    standbys = party_standbys(scenario)
+    for party in (it.id for it in merged(scenario).parties if it.id in standbys):
+        standby = standbys[party]
         site = f"with a standby in {standby.city} after {show_duration(standby.after)}"
         alike.setdefault(site, []).append(party)
     for how, ids in alike.items():

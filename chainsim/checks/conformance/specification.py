@@ -258,7 +258,8 @@ class FollowsSpecification(Check):
         self._facts.submitted.add(record.digest)
 
     def _confirmed(self, record: Confirmed) -> None:
-        if record.node in self._clients:
+        # A client with an entry node trusts it, so it doesn't follow rule 31.
+        if record.node in self._clients and record.node not in self.context.entry_nodes:
             fault = self._specification.confirms(record.node, record.number, record.result)
             self._judge(record, 0, fault)
 

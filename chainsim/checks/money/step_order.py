@@ -1,8 +1,9 @@
 """No planned step executes before the steps that it depends on.
 
 For example, a step waits for its day's opening, and for earlier steps on its trade or accounts. It
-need not wait for an absent party's step, or for one that a client lost. Unordered cash transfers,
-and the steps of a script with `wait = false`, are exempt.
+need not wait for an absent party's step, for one that a client lost, or for one that a Byzantine
+entry node has confirmed. Unordered cash transfers, and the steps of a script with `wait = false`,
+are exempt.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.results import ChainProperty
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Deferred, Executed, Offered, Record, Refused, Submitted
+from chainsim.trace.records import Final as Confirmed
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from scenarios.plan.order import Place
@@ -42,7 +44,7 @@ class StepOrder(ChainProperty):
     phrase = "a transaction was executed before one that the scenario plans earlier"
     kind = "money"
     formal = True
-    subscribes = (Offered, Submitted, Refused, Deferred)
+    subscribes = (Offered, Submitted, Refused, Deferred, Confirmed)
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
@@ -66,6 +68,11 @@ class StepOrder(ChainProperty):
                 self._steps[record.digest] = self._steps[record.node, record.number] = step
         elif isinstance(record, Deferred):
             self._excused.add(record.step)
+        elif isinstance(record, Confirmed):
+            # The plan goes on at the word of the entry node, even if nothing was executed.
+            is_doubtful = record.via is not UNSET and record.via not in self.context.honest
+            if is_doubtful and (record.node, record.number) in self._steps:
+                self._excused.add(self._steps[record.node, record.number])
         elif isinstance(record, Refused):
             if (lost := self._steps.get((record.node, record.number))) is not None:
                 self._excused.add(lost)

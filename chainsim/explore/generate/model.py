@@ -20,6 +20,7 @@ from scenarios.genesis import has_assets
 from scenarios.genesis_merge import merged
 from scenarios.genesis_spec import PARTY_ROLES
 from scenarios.schema import Scenario, UniformLatency, Validator, declared
+from scenarios.sites import without_lost_entry_nodes
 
 BYZANTINE: Final = "byzantine"
 BY_ROUND: Final = ("mutate-round", STALL)
@@ -192,7 +193,7 @@ def resized(scenario: Scenario, n: int) -> Scenario:
     cities = scenario.cities or [validator.city for validator in own]
     added = (Validator(id=next(ids), city=cities[k % len(cities)]) for k in range(len(own), n))
     validators = (*own[:n], *added)
-    return msgspec.structs.replace(scenario, validators=validators)
+    return without_lost_entry_nodes(msgspec.structs.replace(scenario, validators=validators))
 
 
 def hostile_in(scenario: Scenario) -> tuple[str, ...]:

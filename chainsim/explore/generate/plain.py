@@ -28,6 +28,7 @@ from scenarios.faults.disk import TornWrite
 from scenarios.genesis_spec import GenesisSpec
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Cpu, Scenario
+from scenarios.sites import without_lost_entry_nodes
 from scenarios.validation.rules import problems
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.requests import Requests
@@ -66,6 +67,7 @@ def plain_cluster(
         workload=(Requests(rate=max(1, rate), start=1_000, stop=2_000),),
         expect=Expect(safety=base.expect.safety, liveness=base.expect.liveness),
     )
+    scenario = without_lost_entry_nodes(scenario)
     if errors := problems(replace(scenario, duration=HOUR_US)):
         raise CantDraw(f"with plain requests, {errors[0].path}: {errors[0].message}")
     return scenario
