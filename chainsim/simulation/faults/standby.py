@@ -126,7 +126,7 @@ class Standbys:
             if isinstance(primitive, Partition):
                 if window.is_apart(primitive, host, city):
                     return True
-            elif carries_nothing(rule) and window.hits_site(host, city):
+            elif carries_nothing(rule) and not rule.gate and window.hits_site(host, city):
                 return True
         return False
 

@@ -171,7 +171,9 @@ class Window:
 
     def follow_moves(self) -> None:
         """Note that some host has moved, so that the affected links must be computed again."""
-        self._has_moves, self.links = True, None
+        self._has_moves = True
+        if not any(self.of(Gate)):  # a stage schedules nodes wherever they are, and owns its links
+            self.links = None
 
     def _sites_of(self, selector: str) -> frozenset[tuple[Host, str]]:
         """The sites that a selector matches, each as its host and city."""
