@@ -86,8 +86,8 @@ class PartySpec(Table, frozen=True, kw_only=True):
     via: tuple[Name, ...] | None = None
     """The validators or full observers through which the party sends, one at a time, and whose
     answers it trusts. If empty, it talks to all validators. Left out: ``clients.via``."""
-    standby: Standby | None = None
-    """A second site for the party's client. Left out: that of its validator, if any."""
+    standby: Standby | Literal["none"] | None = None
+    """A second site for the party's client, or ``none``. Left out: that of its validator, if any."""
 
 
 class AccountSpec(Table, frozen=True, kw_only=True):

@@ -276,8 +276,12 @@ class Validator(Table, frozen=True, kw_only=True):
     """This node's uplink. Left out: ``network.bandwidth``."""
     downlink: Bandwidth | None = None
     """This node's downlink. Left out: ``network.downlink``."""
-    standby: Standby | None = None
-    """A second site at which the node resumes after an outage. Left out: it has none."""
+    standby: Standby | Literal["none"] | None = None
+    """A second site at which the node resumes after an outage. Left out: ``none``."""
+
+    @property
+    def second_site(self) -> Standby | None:
+        return self.standby if isinstance(self.standby, Standby) else None
 
 
 class Observer(Validator, frozen=True, kw_only=True):

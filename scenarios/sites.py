@@ -45,8 +45,8 @@ def without_lost_entry_nodes(scenario: Scenario) -> Scenario:
 
 def party_standbys(scenario: Scenario) -> dict[str, Standby]:
     """Party id -> the standby site of its client: its own, or else that of its validator."""
-    standbys = {node.id: node.standby for node in ledger_nodes(scenario) if node.standby}
-    own = {party.id: party.standby for party in scenario.genesis.parties if party.standby}
+    standbys = {it.id: it.second_site for it in ledger_nodes(scenario) if it.second_site}
+    own = {it.id: it.standby for it in scenario.genesis.parties if it.standby is not None}
     if not (standbys or own):
         return {}
     # A party that already is in the city of its validator's standby has no other site there.
@@ -54,7 +54,8 @@ def party_standbys(scenario: Scenario) -> dict[str, Standby]:
     for party, standby in list(standbys.items()):
         if cities.get(party) == standby.city:
             del standbys[party]
-    return standbys | own
+    stated = {**standbys, **own}
+    return {party: standby for party, standby in stated.items() if isinstance(standby, Standby)}
 
 
 def stated_standbys(scenario: Scenario) -> Iterator[tuple[str, Validator | PartySpec, Standby]]:

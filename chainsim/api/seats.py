@@ -160,8 +160,8 @@ def _changed(
             raise Refused(f'--move requires ID:CITY, like "sbp:lahore", got "{text}"')
         moved = members[_known(id_, members)]
         members[id_] = replace(moved, city=spelled(city))
-        if moved.standby and moved.standby.city == spelled(city):
-            raise Refused(f"{id_} has its standby in {moved.standby.city}; name another city")
+        if moved.second_site and moved.second_site.city == spelled(city):
+            raise Refused(f"{id_} has its standby in {moved.second_site.city}; name another city")
     for id_ in remove:
         del members[_known(id_, members)]
     for number, text in enumerate(add, 1):

@@ -173,7 +173,7 @@ class NodeFactories:
                     formats=disk,
                     keys=self.key_rings[node.id],
                     seat=node.id in self._genesis.committee,
-                    standby=node.standby,
+                    standby=node.second_site,
                 )
             )
 

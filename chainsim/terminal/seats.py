@@ -46,8 +46,8 @@ def committee_view(
             table.add_row(label, "", f"any {needed} of the {n}")
     label = "standby"
     for member in members:
-        if member.standby:
-            site = f"in {member.standby.city} after {show_duration(member.standby.after)}"
+        if member.second_site:
+            site = f"in {member.second_site.city} after {show_duration(member.second_site.after)}"
             table.add_row(label, member.id, site)
             label = ""
     return Group(

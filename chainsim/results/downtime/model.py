@@ -68,8 +68,8 @@ def units_of(members: Sequence[Validator], reliability: Reliability) -> tuple[Un
             name = {"validator": member.id, "city": member.city, "owner": owner_of(member)}[kind]
             if kind != "owner" or name in owners:
                 groups.setdefault(name, []).append(member.id)
-            if kind == "city" and member.standby:  # it can fail even if no validator runs there
-                groups.setdefault(member.standby.city, [])
+            if kind == "city" and member.second_site:  # it can fail even if no validator runs there
+                groups.setdefault(member.second_site.city, [])
         for name, ids in groups.items():
             times = reliability.times(kind, name)
             if times.mtbf is not None and times.mttr is not None:

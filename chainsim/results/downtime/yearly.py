@@ -129,7 +129,7 @@ def entry_downtime(
 
 def standbys_of(nodes: Sequence[Validator]) -> dict[str, Standby]:
     """The standby sites of those nodes that have one, by id."""
-    return {node.id: node.standby for node in nodes if node.standby}
+    return {node.id: node.second_site for node in nodes if node.second_site}
 
 
 def _down_together(

@@ -67,8 +67,10 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     recovery: Recovery
     caveats: tuple[str, ...]
     credit: tuple[str, ...] = ()
-    sites: tuple[str, ...] = ()
-    """The moves to standby sites, and the parties that their entry nodes failed."""
+    moves: tuple[str, ...] = ()
+    """The moves to standby sites."""
+    entry_failures: tuple[str, ...] = ()
+    """The parties that their entry nodes kept from a working network."""
 
 
 def story_of(
@@ -122,7 +124,8 @@ def story_of(
         cause_of_change=_cause_of_change(summary, names),
         recovery=recovery_of(summary, outcome),
         credit=tuple(credit_wording.story(money, names.party)),
-        sites=(*moves(summary, names), *entry_failures(summary, names)),
+        moves=tuple(moves(summary, names)),
+        entry_failures=tuple(entry_failures(summary, names)),
         caveats=tuple(caveats(summary, outcome)),
     )
 

@@ -42,7 +42,7 @@ def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
     groups = list(alike.items())  # the longest absences come first
     for (length, cause), ids in groups[:MAX_NAMED]:
         whose = "their" if ids[1:] else "its"
-        yield f"{names.of(ids)} could not use the ledger for {length}, because {whose} {cause}"
+        yield f"{names.of(ids)} lost {length} of service, because {whose} {cause}"
     if groups[MAX_NAMED:]:
         yield "entry nodes also failed other parties"
 

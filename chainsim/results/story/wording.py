@@ -49,8 +49,8 @@ def sentences_of(story: Story, *, has_objectives: bool = False) -> tuple[str, ..
     cost = list(added_by_faults(story))
     if len(cost) == 1:  # too little for a paragraph
         closing.insert(0, cost.pop())
-    faults = list(filter(None, (*_faults(story), *story.sites, *story.defences)))
-    coping = list(filter(None, (*_service(story), *story.aftermath)))
+    faults = list(filter(None, (*_faults(story), *story.moves, *story.defences)))
+    coping = list(filter(None, (*_service(story), *story.entry_failures, *story.aftermath)))
     network = [faults, coping] if len(faults + coping) > MAX_PARAGRAPH else [faults + coping]
     business = list(filter(None, (*story.business, *own_setbacks(story))))
     if len(business) == 1 and not (story.rulings or story.faults):  # a quiet run needs only one
