@@ -87,7 +87,7 @@ class PartySpec(Table, frozen=True, kw_only=True):
     """The validators or full observers through which the party sends, one at a time, and whose
     answers it trusts. If empty, it talks to all validators. Left out: ``clients.via``."""
     standby: Standby | Literal["none"] | None = None
-    """A second site for the party's client, or ``none``. Left out: that of its validator, if any."""
+    """A second site for the party's client, or ``none``. Left out: that of its validator."""
 
 
 class AccountSpec(Table, frozen=True, kw_only=True):

@@ -195,7 +195,13 @@ class Converter:
         fitting = [t for t in members if _fits(t, value)]
         if not fitting:
             return self.reject(path, f"expected {wanted(type_)}, got {kind_of(value)}")
-        return self.value(fitting[0], value, path)
+        member, usual = fitting[0], members[0]
+        has_parts = isinstance(usual, inspect.StructType | inspect.VarTupleType)
+        if has_parts and isinstance(member, inspect.LiteralType):
+            # A string that is not like the one word allowed was meant for the table or array.
+            is_word = value in member.values or remedies.for_choice(member.values, value)
+            member = member if is_word else usual
+        return self.value(member, value, path)
 
 
 def date_of(text: str) -> datetime.date | str:
