@@ -42,11 +42,14 @@ class Customers:
         """The parties that have sent through this process. After a restart, a retransmission adds
         the party again."""
 
-    def admit(self, party: str) -> bool:
+    def admit(self, party: str, *, is_registered: bool) -> bool:
         """Start answering a party; return False if this is not one of its entry nodes."""
         if self._node not in self._entry_nodes.of(party):
             return False
-        self.served.add(party)
+        # Unknown names must not fill the memory. A party whose registration has not been executed
+        # here yet is added when it retransmits.
+        if is_registered:
+            self.served.add(party)
         return True
 
     def answers(self, party: str) -> bool:

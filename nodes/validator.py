@@ -222,7 +222,8 @@ class Validator:
         It goes to all members, as a client's retransmission would, because a dead or censoring
         leader is replaced only if enough of them wait for the request.
         """
-        if not self._customers.admit(request.sender):
+        is_registered = self.ledger.get(PARTY, request.sender) is not None
+        if not self._customers.admit(request.sender, is_registered=is_registered):
             return []
         if (answer := self._responder.table[Request](request, now_us)) is not None:
             return answer

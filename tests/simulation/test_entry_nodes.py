@@ -104,6 +104,6 @@ def test_a_client_that_its_only_entry_node_censors_is_no_violation_of_liveness(p
 
 
 def test_liveness_fails_if_an_honest_entry_node_forwards_nothing(monkeypatch):
-    monkeypatch.setattr("nodes.entry.Customers.admit", lambda _self, _party: False)
+    monkeypatch.setattr("nodes.entry.Customers.admit", lambda *_, **__: False)
     summary = run(via("v3"), "workload[0].stop=4s")
     assert [check.name for check in summary.checks if not check.ok] == ["liveness"]

@@ -22,6 +22,7 @@ from consensus.common.replica import Replica
 from consensus.parameters import Limits
 from nodes.chain import weight_of
 from nodes.client import LATER_REPLIES, Client
+from nodes.entry_client import EntryClient
 from nodes.ledger.kinds import PARTY
 from nodes.mempool import Mempool
 from nodes.proof_server import QUESTIONS_PER_INTERVAL
@@ -43,6 +44,10 @@ def bounds_of(node: object, limits: Limits) -> list[Bound]:
     """The bounds that apply to ``node``; none for other kinds of nodes, or a halted validator."""
     if type(node) is Client:
         return list(_of_client(node, limits))
+    if type(node) is EntryClient:
+        routes = {"sent_through": node._sent_through, "tried_here": node._tried_here}
+        own = Bound(routes, "only open requests", lambda t: set(t) <= node._outstanding.keys())
+        return [*_of_client(node, limits), own]
     if not isinstance(node, Validator) or node.halted:
         return []
     ledger = LedgerFacts(
@@ -117,6 +122,7 @@ def _of_validator(node: Validator, limits: Limits, ledger: LedgerFacts) -> Itera
         "at most snapshots_kept, and one per lease",
         lambda t: len(t) <= limits.snapshots_kept + len(node.snapshots.leased),
     )
+    yield per_party(ledger, {"customers.served": node._customers.served})
     yield per_party(ledger, {"responder.proven.given": responder._proven._given})
     yield per_peer("responder.proven.given", responder._proven._given, PROOFS_PER_PARTY)
     yield per_peer("responder.proofs.answers.given", proofs._answers._given, QUESTIONS_PER_INTERVAL)

@@ -101,7 +101,7 @@ def test_replica_subclass_gets_only_the_memory_bounds_of_the_generic_validator()
         simulation.world.node(simulation.context.committee.ids[0]), simulation.parameters.limits
     )
     owners = {name.partition(".")[0] for bound in bounds for name in bound.containers}
-    assert owners == {"pool", "responder", "snapshots"}
+    assert owners == {"customers", "pool", "responder", "snapshots"}
 
 
 LEAKS: dict[str, Edit] = {

@@ -96,7 +96,7 @@ def test_empty_consensus_table_gives_the_default_parameters() -> None:
 def test_per_validator_hardware_settings_apply_only_to_that_validator() -> None:
     cpu, disk = (own(**{it.name: -1 for it in fields(own)}) for own in (OwnCpu, OwnDisk))
     links = {it.name for it in fields(Validator)} - {"id", "name", "role", "city", "owner"}
-    links -= {"cpu", "disk"}
+    links -= {"cpu", "disk", "standby"}
     node = Validator(id="a", cpu=cpu, disk=disk, **dict.fromkeys(links, -1))
     scenario = replace(loader.load("quick"), validators=(node, Validator(id="b")))
     own, usual = map(world_settings(scenario).machine, "ab")
